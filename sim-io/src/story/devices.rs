@@ -11,6 +11,7 @@ use sim_runtime::trace::{
     Down, FutureCancelled, NodeDown, NodePaused, NodeUp, Record, TaskPanicked, WindowHit,
 };
 
+use super::cited::Cited;
 use super::connections::Connections;
 use super::description::{Description, Origin, Span, Weight};
 use super::files::Files;
@@ -33,6 +34,8 @@ pub(crate) struct Devices<'a> {
     custom: OrderedMap<u64, &'static str>,
     /// Of each node that has lost power since it started: what that did to files and folders.
     crashed: OrderedMap<NodeId, Vec<u64>>,
+    /// By record, the descriptions of faults. Their brief form lacks the label.
+    pub(super) cited: OrderedMap<u64, Cited>,
     pub(super) files: Files<'a>,
     pub(super) connections: Connections,
 }
@@ -50,6 +53,7 @@ impl<'a> Devices<'a> {
             planned: tape.fault_sentences(name),
             custom: tape.contents.custom_faults.iter().map(|fault| (fault.id, fault.name)).collect(),
             crashed: OrderedMap::new(),
+            cited: OrderedMap::new(),
             files: Files::new(tape),
             connections: Connections::default(),
         }
@@ -143,6 +147,7 @@ impl<'a> Devices<'a> {
             });
             let span = Span::Begins(Track::Fault.numbered(id), name(id, kind));
             let description = Description::new(weight_of(kind), format!("fault: {text}")).marked('#');
+            self.cited.insert(ordinal, Cited { full: description.text.clone(), ..text.into() });
             Some(Description { struck, span, ..description.by(Origin::Fault) })
         } else {
             let io::FaultEnded { id, kind } = record.get()?;

@@ -13,6 +13,7 @@ use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 use sim_runtime::trace::Record;
 
+use super::cited::Cited;
 use super::connections::Connections;
 use super::description::{Description, Program, Seen, Weight, describe};
 use super::devices::{Devices, lost};
@@ -72,6 +73,8 @@ pub struct TimelineEntries {
     names: BTreeMap<NodeId, String>,
     /// Where faults began.
     faults: Vec<u64>,
+    /// The descriptions of the devices that have a brief form.
+    cited: OrderedMap<u64, Cited>,
     pub(super) files: FileHistory,
     pub(super) connections: Connections,
     /// What the sendings of a known binary protocol say.
@@ -122,8 +125,17 @@ impl TimelineEntries {
         let names = nodes.map(|node| (node, program.name(node))).collect();
         let began = |(_, record): &(u64, &Record)| record.get::<io::FaultBegan>().is_some();
         let faults = (0..).zip(&tape.records).filter(began).map(|(ordinal, _)| ordinal).collect();
-        let Devices { files, connections, .. } = reader.devices;
-        Self { all: reader.all, names, faults, files: files.history, connections, decoded: OrderedMap::new() }
+        let Devices { mut files, connections, mut cited, .. } = reader.devices;
+        cited.extend(std::mem::take(&mut files.history.cited));
+        Self {
+            all: reader.all,
+            names,
+            faults,
+            cited,
+            files: files.history,
+            connections,
+            decoded: OrderedMap::new(),
+        }
     }
 
     /// How many there are.
@@ -163,6 +175,15 @@ impl TimelineEntries {
     /// Whether a power loss destroyed something there.
     pub(super) fn is_loss(&self, ordinal: u64) -> bool {
         self.files.losses.contains_key(&ordinal)
+    }
+
+    /// The text of an entry for a reader without the table of a story.
+    pub(super) fn brief(&self, ordinal: u64) -> String {
+        let text = &self[ordinal].description.text;
+        // A program may have added words of its own, or replaced ours.
+        self.cited
+            .get(&ordinal)
+            .map_or_else(|| text.clone(), |cited| text.replacen(&cited.full, &cited.brief, 1))
     }
 
     pub(super) fn description_mut(&mut self, ordinal: u64) -> &mut Description {

@@ -13,8 +13,8 @@ use sim_runtime::NodeId;
 use sim_runtime::trace::Record;
 use sim_runtime::words::counted;
 
+use super::cited::{Cited, cited};
 use super::description::{Description, Span, Weight};
-use super::devices::millis;
 use super::labels::Track;
 use super::tape::Tape;
 use crate::fs::{ChangedFile, DiskDetails, FileId, Name, PowerLossDetails, keeper};
@@ -87,6 +87,8 @@ pub(super) struct Contents {
 pub(super) struct FileHistory {
     pub changes: OrderedMap<u64, FileChange>,
     pub losses: OrderedMap<u64, Loss>,
+    /// The descriptions that cite records or moments.
+    pub cited: OrderedMap<u64, Cited>,
 }
 
 /// One file or folder since the latest power loss. Numbers are records.
@@ -155,8 +157,14 @@ impl<'a> Files<'a> {
         known.unwrap_or_else(|| if file == ROOT { "/".to_owned() } else { format!("file {file}") })
     }
 
-    fn when(&self, record: u64) -> String {
-        format!("{} (#{record})", millis(self.tape.records[record as usize].time_ns))
+    fn citing(&mut self, ordinal: u64, weight: Weight, text: Cited) -> Description {
+        let description = Description::new(weight, &text.full);
+        self.history.cited.insert(ordinal, text);
+        description
+    }
+
+    fn when(&self, record: u64) -> Cited {
+        cited!("{}{}", Cited::moment(self.tape.records[record as usize].time_ns), Cited::record(record))
     }
 
     /// The details of the power loss that a record tells of.
@@ -249,10 +257,11 @@ impl<'a> Files<'a> {
         let node = record.node;
         if let Some(io::FsyncStarted { file, done_ns }) = record.get() {
             self.file(node, file).syncing.push(ordinal);
-            let text = format!("begins an fsync of {}, due at {}", self.path(node, file), millis(done_ns));
+            let text =
+                cited!("begins an fsync of {}, due at {}", self.path(node, file), Cited::moment(done_ns));
             let span =
                 Span::Begins(Track::Fsync.numbered(format_args!("of file {file}")), "fsync".to_owned());
-            return Some(Description { span, ..Description::new(Weight::Cause, text) });
+            return Some(Description { span, ..self.citing(ordinal, Weight::Cause, text) });
         }
         let (file, has_synced, told) = if let Some(io::FsyncDone { file }) = record.get() {
             (file, true, Description::new(Weight::Cause, format!("has synced {}", self.path(node, file))))
@@ -350,17 +359,17 @@ impl<'a> Files<'a> {
             (crashed.len != changed.len_before)
                 .then(|| format!("length {}, not {}", crashed.len, changed.len_before)),
         );
-        let mut text = format!("loses unsynced data of {path}");
+        let mut text = Cited::from(format!("loses unsynced data of {path}"));
         if !facts.is_empty() {
             text += &format!(" ({})", facts.join(", "));
         }
         let first = changes.first().map(|(first, _)| *first);
         if let Some(first) = first {
             text +=
-                &format!(", written {} {}", if changes.len() > 1 { "since" } else { "at" }, self.when(first));
+                cited!(", written {} {}", if changes.len() > 1 { "since" } else { "at" }, self.when(first));
         }
-        text += &format!("; {}", self.missing_sync(node, file, first.unwrap_or(0), "the file"));
-        let description = Description::new(Weight::Scene, text).after(changes.iter().map(|(at, _)| *at));
+        text += cited!("; {}", self.missing_sync(node, file, first.unwrap_or(0), "the file"));
+        let description = self.citing(ordinal, Weight::Scene, text).after(changes.iter().map(|(at, _)| *at));
         let contents = Some(Contents { file, len_before: changed.len_before, len: crashed.len });
         self.history.losses.insert(ordinal, Loss { changes, paths: vec![path], contents });
         description
@@ -391,17 +400,17 @@ impl<'a> Files<'a> {
     }
 
     /// Why a change of a file or folder was not durable.
-    fn missing_sync(&mut self, node: NodeId, file: u64, change: u64, name: &str) -> String {
+    fn missing_sync(&mut self, node: NodeId, file: u64, change: u64, name: &str) -> Cited {
         let state = self.file(node, file);
         let syncing = state.syncing.iter().copied().find(|began| *began > change);
         match (state.failed.filter(|failed| *failed > change), syncing, state.synced) {
-            (Some(failed), ..) => format!("the fsync of {name} had no effect (#{failed})"),
-            (_, Some(began), _) => format!("the fsync of {name} (#{began}) had not finished"),
+            (Some(failed), ..) => cited!("the fsync of {name} had no effect{}", Cited::record(failed)),
+            (_, Some(began), _) => cited!("the fsync of {name}{} had not finished", Cited::record(began)),
             (.., Some(synced)) if synced < change => {
-                format!("{name} was last synced at {}", self.when(synced))
+                cited!("{name} was last synced at {}", self.when(synced))
             }
-            (.., Some(_)) => format!("no sync of {name} covered it"),
-            _ => format!("{name} was never synced"),
+            (.., Some(_)) => format!("no sync of {name} covered it").into(),
+            _ => format!("{name} was never synced").into(),
         }
     }
 
@@ -411,12 +420,12 @@ impl<'a> Files<'a> {
             return Description::new(Weight::Cause, format!("keeps {kept} unsynced changes of file names"));
         }
         let undone = self.undone_changes(ordinal, node);
-        let told = |at: &u64| format!("{} at {}", self.history.changes[at].noun(), self.when(*at));
+        let told = |at: &u64| cited!("{} at {}", self.history.changes[at].noun(), self.when(*at));
         let mut text = match undone.iter().take(MOST_NAMES).map(told).collect::<Vec<_>>() {
             told if told.is_empty() => {
-                format!("loses {lost} of {} unsynced changes of file names", lost + kept)
+                format!("loses {lost} of {} unsynced changes of file names", lost + kept).into()
             }
-            told => format!("loses the unsynced {}", told.join(", ")),
+            told => cited!("loses the unsynced {}", Cited::join(told, ", ")),
         };
         if undone.len() > MOST_NAMES {
             text += &format!(" and {} more changes of names", undone.len() - MOST_NAMES);
@@ -425,12 +434,12 @@ impl<'a> Files<'a> {
             undone.first().and_then(|first| Some((*first, self.details().names.get(first)?)))
         {
             let folder = format!("the folder {}", self.path(node, name.folder.0));
-            text += &format!("; {}", self.missing_sync(node, name.folder.0, first, &folder));
+            text += cited!("; {}", self.missing_sync(node, name.folder.0, first, &folder));
         }
         let paths = undone.iter().map(|at| self.history.changes[at].path.clone()).collect();
         let changes = undone.iter().map(|at| (*at, Vec::new())).collect();
         self.history.losses.insert(ordinal, Loss { changes, paths, contents: None });
-        Description::new(Weight::Cause, text).after(undone)
+        self.citing(ordinal, Weight::Cause, text).after(undone)
     }
 
     /// The records of the changes of names that a power loss undid, without those of names that came and went.

@@ -229,10 +229,10 @@ fn words(
     } else if let Some(change) = node_change(record) {
         return Some((LineKind::Node, change.to_owned()));
     } else if record.get::<FaultBegan>().is_some() {
-        return Some((LineKind::Fault, format!("begins: {}", without_fault(&told.text))));
+        return Some((LineKind::Fault, format!("begins: {}", entries.brief(ordinal))));
     } else if record.get::<FaultEnded>().is_some() {
-        let began = told.causes.first().map_or(&told.text, |began| &entries[*began].description.text);
-        return Some((LineKind::Fault, format!("ends: {}", without_fault(began))));
+        let began = told.causes.first().copied().unwrap_or(ordinal);
+        return Some((LineKind::Fault, format!("ends: {}", entries.brief(began))));
     } else if entries.is_loss(ordinal) {
         LineKind::Disk
     } else if record.get::<TaskPanicked>().is_some() {
@@ -259,10 +259,6 @@ fn operation_in_full(event: &Event) -> String {
         }
         _ => event_in_words(event).1,
     }
-}
-
-fn without_fault(sentence: &str) -> &str {
-    ["fault: ", "fault ends: "].iter().find_map(|start| sentence.strip_prefix(start)).unwrap_or(sentence)
 }
 
 /// A line of a node process is an event named after its stream.

@@ -7,6 +7,7 @@
 //! | [`tape`] | all records, events and messages of a run |
 //! | [`description`] | what a record says in words; what a program adds to that ([`Program`]) |
 //! | `labels` | the labels and tracks that stories interpret |
+//! | `cited` | sentences that cite records and moments, in full and in brief |
 //! | [`frames`] | messages in byte streams: HTTP/1, lines of text, length-prefixed frames; `resp`: those of Redis; `postgres`, `mysql`: those of these databases; `sql`: their statements |
 //! | `plain` | the words for a program that says nothing of itself |
 //! | `output`, `operations` | the words for printed lines, and for operations of clients |
@@ -39,6 +40,7 @@
 pub mod tape;
 pub mod description;
 mod labels;
+mod cited;
 pub mod frames;
 mod resp;
 mod sql;

@@ -66,10 +66,8 @@ impl Story {
     #[doc(hidden)]
     pub fn faults(&self) -> Vec<String> {
         let is_early = |span: &TimelineSpan| self.proof.noticed.is_none_or(|noticed| span.begins < noticed);
-        let sentence = |span: TimelineSpan| {
-            let text = &self.entries[span.begins].description.text;
-            format!("{}: {}", millis(span.from_ns), text.strip_prefix("fault: ").unwrap_or(text))
-        };
+        let sentence =
+            |span: TimelineSpan| format!("{}: {}", millis(span.from_ns), self.entries.brief(span.begins));
         spans(&self.entries)
             .into_iter()
             .filter(|span| is_fault(span) && is_early(span))

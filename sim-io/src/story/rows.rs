@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::NodeId;
 
-use super::devices::millis;
+use super::cited::{Cited, cited};
 use super::diagnosis::Caption;
 use super::entries::{Passage, TimelineEntries, TimelineEntry};
 
@@ -51,6 +51,24 @@ pub(super) fn arrange(
     captions: &OrderedMap<u64, Caption>,
     each_record: bool,
 ) -> Vec<Row> {
+    arrange_in(|text| text.full, entries, shown, captions, each_record)
+}
+
+/// The same for an outline, which has no numbers of records.
+pub(super) fn arrange_briefly(entries: &TimelineEntries, shown: &BTreeSet<u64>) -> Vec<Row> {
+    arrange_in(|text| text.brief, entries, shown, &OrderedMap::new(), false)
+}
+
+/// Chooses one form of a sentence.
+type Form = fn(Cited) -> String;
+
+fn arrange_in(
+    form: Form,
+    entries: &TimelineEntries,
+    shown: &BTreeSet<u64>,
+    captions: &OrderedMap<u64, Caption>,
+    each_record: bool,
+) -> Vec<Row> {
     let caption = |ordinal: &u64| captions.get(ordinal).filter(|_| !each_record);
     let covered: BTreeSet<u64> =
         shown.iter().filter_map(caption).flat_map(|caption| caption.covers.iter().copied()).collect();
@@ -65,15 +83,20 @@ pub(super) fn arrange(
         }
         let entry = &entries[ordinal];
         let row = match (&entry.passage, caption(&ordinal)) {
-            (Passage::Sent { to, .. }, Some(Caption { text, .. })) => {
-                Row { body: Some(text.clone()), ..sent(entries, ordinal, entry, *to, (None, false), None) }
-            }
+            (Passage::Sent { to, .. }, Some(Caption { text, .. })) => Row {
+                body: Some(text.clone()),
+                ..sent(form, entries, ordinal, entry, *to, (None, false), None)
+            },
             (Passage::None, Some(Caption { text, .. })) => {
                 Row { text: text.clone(), ..plain(ordinal, entry) }
             }
-            (Passage::None, None) => plain(ordinal, entry),
+            (Passage::None, None) => {
+                let text =
+                    form(Cited { brief: entries.brief(ordinal), ..Cited::from(&entry.description.text) });
+                Row { text: text + &note_of(entry), ..plain(ordinal, entry) }
+            }
             (Passage::Received { from, sent, alone }, _) => {
-                received(entries, ordinal, entry, *from, sent.filter(|_| *alone))
+                received(form, entries, ordinal, entry, *from, sent.filter(|_| *alone))
             }
             (Passage::Sent { to, arrivals, lost }, None) => {
                 let arrival = arrivals.iter().find(|arrival| shown.contains(arrival)).copied();
@@ -82,7 +105,7 @@ pub(super) fn arrange(
                         && at_once(&at_node[&entries[*arrival].node], ordinal, *arrival, &description)
                 });
                 description.extend(together);
-                sent(entries, ordinal, entry, *to, (together, arrival.is_some()), *lost)
+                sent(form, entries, ordinal, entry, *to, (together, arrival.is_some()), *lost)
             }
         };
         match rows.last_mut() {
@@ -108,6 +131,12 @@ fn at_once(receivers: &[u64], sent: u64, arrival: u64, description: &BTreeSet<u6
     !receivers.iter().any(|entry| (sent + 1..arrival).contains(entry) && !description.contains(entry))
 }
 
+fn note_of(entry: &TimelineEntry) -> String {
+    let note = &entry.description.note;
+    if note.is_empty() { String::new() } else { format!(" [{note}]") }
+}
+
+/// A row without text.
 fn plain(ordinal: u64, entry: &TimelineEntry) -> Row {
     Row {
         ordinal,
@@ -117,10 +146,7 @@ fn plain(ordinal: u64, entry: &TimelineEntry) -> Row {
         arrows: Vec::new(),
         struck: entry.description.struck.clone(),
         also: Vec::new(),
-        text: match &entry.description.note {
-            note if note.is_empty() => entry.description.text.clone(),
-            note => format!("{} [{note}]", entry.description.text),
-        },
+        text: String::new(),
         line: entry.description.line,
         body: None,
         notes: Vec::new(),
@@ -128,6 +154,7 @@ fn plain(ordinal: u64, entry: &TimelineEntry) -> Row {
 }
 
 fn sent(
+    form: Form,
     entries: &TimelineEntries,
     ordinal: u64,
     entry: &TimelineEntry,
@@ -140,7 +167,7 @@ fn sent(
         Some(arrival) => {
             let took_ns = arrival.time_ns - entry.time_ns;
             if took_ns > SLOW_NS {
-                notes.push(format!("arrives at {}", millis(arrival.time_ns)));
+                notes.push(form(cited!("arrives at {}", Cited::moment(arrival.time_ns))));
             }
             notes.extend(Some(arrival.description.note.clone()).filter(|note| !note.is_empty()));
         }
@@ -157,6 +184,7 @@ fn sent(
 }
 
 fn received(
+    form: Form,
     entries: &TimelineEntries,
     ordinal: u64,
     entry: &TimelineEntry,
@@ -164,13 +192,10 @@ fn received(
     sent: Option<u64>,
 ) -> Row {
     let (from_name, name) = (entries.name(from), entries.name(entry.node));
-    let when = sent
-        .map_or_else(String::new, |sent| format!(", sent at {} (#{sent})", millis(entries[sent].time_ns)));
-    let note = if entry.description.note.is_empty() {
-        String::new()
-    } else {
-        format!(" [{}]", entry.description.note)
-    };
+    let when = sent.map_or_else(String::new, |sent| {
+        form(cited!(", sent at {}{}", Cited::moment(entries[sent].time_ns), Cited::record(sent)))
+    });
+    let note = note_of(entry);
     let text = format!("{name} receives from {from_name}: {}{note}{when}", entry.description.text);
     Row { text, arrows: vec![(from, false)], ..plain(ordinal, entry) }
 }

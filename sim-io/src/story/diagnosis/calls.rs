@@ -11,6 +11,7 @@
 use std::ops::RangeInclusive;
 
 use super::{Caption, Case, Diagnosis, TELLING};
+use crate::story::cited::{Cited, cited};
 use crate::story::description::without_middle;
 use crate::story::devices::millis;
 use crate::story::labels::Track;
@@ -93,8 +94,8 @@ pub(super) fn show_faults(case: &Case<'_>, during: RangeInclusive<u64>, diagnosi
 }
 
 /// The beginning of a message in quotes, and its record.
-pub(super) fn quoted(message: &Message<'_>) -> String {
-    format!("`{}` (#{})", without_middle(&without_ids(&message.text), 60), message.at)
+pub(super) fn quoted(message: &Message<'_>) -> Cited {
+    cited!("`{}`{}", without_middle(&without_ids(&message.text), 60), Cited::record(message.at))
 }
 
 fn fate(case: &Case<'_>, message: &Message<'_>) -> String {

@@ -9,6 +9,7 @@ use sim_runtime::verdict::Category;
 
 use super::{Case, Diagnosis, HELPFUL, TELLING};
 use crate::records::Ended;
+use crate::story::cited::{Cited, cited};
 use crate::story::connections::{CLIENT, Connection, SERVER};
 use crate::story::entries::Passage;
 use crate::story::labels::Label;
@@ -51,8 +52,8 @@ pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
         observations.extend(never_opened(case, diagnosis));
     }
     let mut known = OrderedSet::new();
-    observations.retain(|observation| known.insert(observation.clone()));
-    diagnosis.observations.extend(observations.into_iter().take(MOST_TOLD));
+    observations.retain(|observation| known.insert(observation.full.clone()));
+    diagnosis.observe_all(observations.into_iter().take(MOST_TOLD));
 }
 
 /// The node that has crashed, and the records since its last event or operation.
@@ -83,7 +84,7 @@ fn breaks(connection: &Connection) -> Vec<u64> {
     ends.map(|(at, _)| *at).chain(unanswered(connection).map(|(_, closed)| closed)).collect()
 }
 
-fn closed_early(case: &Case<'_>, connection: &Connection, diagnosis: &mut Diagnosis) -> Option<String> {
+fn closed_early(case: &Case<'_>, connection: &Connection, diagnosis: &mut Diagnosis) -> Option<Cited> {
     let (request, closed) =
         unanswered(connection).filter(|(request, closed)| request.max(closed) < &case.end)?;
     let (server, client) = (case.who(closed), case.who(request));
@@ -100,9 +101,10 @@ fn closed_early(case: &Case<'_>, connection: &Connection, diagnosis: &mut Diagno
     };
     let quoted = case.quoted(request);
     if has_arrived {
-        return Some(format!(
-            "{server} closed the connection from {client} at {} without an answer to {quoted}.",
-            case.when(closed)
+        return Some(cited!(
+            "{server} closed the connection from {client} at {} without an answer to {}.",
+            case.when(closed),
+            quoted
         ));
     }
     let used = connection
@@ -113,10 +115,11 @@ fn closed_early(case: &Case<'_>, connection: &Connection, diagnosis: &mut Diagno
         .filter(|at| *at < request.min(closed))
         .max()
         .unwrap_or(opened);
-    Some(format!(
-        "{server} closed the connection from {client} at {}, after {} without traffic. {client} used it again: {quoted} was never read.",
+    Some(cited!(
+        "{server} closed the connection from {client} at {}, after {} without traffic. {client} used it again: {} was never read.",
         case.when(closed),
         case.between(used, closed),
+        quoted
     ))
 }
 
@@ -126,7 +129,7 @@ fn left_open(
     connection: &Connection,
     side: usize,
     diagnosis: &mut Diagnosis,
-) -> Option<String> {
+) -> Option<Cited> {
     let (gone, how) =
         connection.ended[1 - side].filter(|(at, how)| *at < case.end && *how != Ended::Closed)?;
     let opened = connection.opened[side]?;
@@ -152,14 +155,14 @@ fn left_open(
         true => "No reset has reached it",
         false => "It has sent nothing since, so it gets no reset",
     };
-    Some(format!(
+    Some(cited!(
         "The connection of {holder} {which} is half-open: {peer} {how} at {}, and {holder} was not told. {since}.",
         case.when(gone)
     ))
 }
 
 /// The address that a node has tried most often since it last reached it.
-fn never_opened(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<String> {
+fn never_opened(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<Cited> {
     let mut attempts: OrderedMap<_, Vec<&Connection>> = OrderedMap::new();
     for connection in case.entries.connections.0.values().filter(|connection| connection.started < case.end) {
         let failed = attempts.entry((connection.nodes[CLIENT], &connection.address)).or_default();
@@ -177,12 +180,12 @@ fn never_opened(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<String> {
     let moved = failed.last()?.former_address.map_or_else(String::new, |address| {
         format!(" It still asks for {address}, but the server got a new address when it was restarted.")
     });
-    Some(format!(
+    Some(cited!(
         "{} has not reached {} since {}: of {} attempts to connect, {refused} were refused and {} got no answer.{moved}",
         case.who(first.started),
-        first.address,
+        first.address.to_string(),
         case.when(first.started),
-        failed.len(),
-        failed.len() - refused,
+        failed.len().to_string(),
+        (failed.len() - refused).to_string()
     ))
 }

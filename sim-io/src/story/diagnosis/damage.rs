@@ -8,6 +8,7 @@ use sim_runtime::words::counted;
 
 use super::{Case, Diagnosis, NEEDED, Reruns, losses};
 use crate::fs::FileId;
+use crate::story::cited::{Cited, cited};
 use crate::story::files::{ChangeKind, Contents, Loss};
 
 const MOST_READ: usize = 2;
@@ -27,10 +28,12 @@ pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) 
     for (read, at, loss) in read.iter().take(if crashed.is_some() { MOST_READ } else { 1 }) {
         losses::choose(case, *at, NEEDED, diagnosis);
         let end = if crashed.is_some() { ", and then failed" } else { "" };
-        diagnosis.observe(format!(
-            "The power loss left {} (#{at}). {} read that file after its restart (before #{read}){end}.",
+        diagnosis.observe(cited!(
+            "The power loss left {}{}. {} read that file after its restart{}{end}.",
             states(case, loss).concat(),
-            case.who(*at)
+            Cited::record(*at),
+            case.who(*at),
+            Cited::aside(*read, format!(" (before #{read})"))
         ));
     }
     // The search for a missing file leaves no trace.

@@ -15,15 +15,12 @@ use sim_runtime::words::counted;
 use super::requests::Request;
 use super::{Case, Diagnosis, NEEDED, Reruns, TELLING};
 use crate::records::{CrashedFile, CrashedNames};
+use crate::story::cited::{Cited, cited};
 use crate::story::description::{Origin, Weight, without_middle};
-use crate::story::devices::millis;
 use crate::story::entries::Passage;
 use crate::story::files::{ChangeKind, FileChange, Loss};
 use crate::story::frames;
 use crate::story::output::{Severity, line_of, severity_of};
-
-/// Begins an observation that is about the table of a story, and not about the failure.
-pub(super) const NOT_SHOWN: &str = "Not shown:";
 
 const MOST_SHOWN: usize = 4;
 const MOST_PATHS: usize = 3;
@@ -77,17 +74,19 @@ pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) 
             diagnosis.observe(acknowledged(case, *at, *root, change, &nodes));
         }
         Some(Rated { at, loss, named: Some(place), .. }) => {
-            let change = loss
-                .changes
-                .get(*place)
-                .map_or_else(|| format!("data of {}", loss.paths[*place]), |change| told(case, change));
-            diagnosis.observe(format!(
-                "An error names a file that the power loss changed (#{at}): {} had not synced the {change}.",
-                case.who(*at)
+            let change = loss.changes.get(*place).map_or_else(
+                || format!("data of {}", loss.paths[*place]).into(),
+                |change| told(case, change),
+            );
+            diagnosis.observe(cited!(
+                "An error names a file that the power loss changed{}: {} had not synced the {}.",
+                Cited::record(*at),
+                case.who(*at),
+                change
             ));
         }
         _ if case.is_opaque() => {}
-        _ => diagnosis.observations.extend(shown.iter().find_map(|one| acted_upon(case, one))),
+        _ => diagnosis.observe_all(shown.iter().find_map(|one| acted_upon(case, one))),
     }
     if let Some((removal, sentence)) =
         shown.iter().filter(|one| is_of_names(one.at)).find_map(|one| outlived_by(case, one))
@@ -100,8 +99,9 @@ pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) 
     if !paths.is_empty() && !case.subject.has_own_words {
         let first: Vec<&str> = paths.iter().copied().take(MOST_PATHS).collect();
         let more = if paths.len() > MOST_PATHS { ", .." } else { "" };
-        diagnosis.observe(format!(
-            "{NOT_SHOWN} losses in {}: {}{more}",
+        // This is about the story, and no cause of the failure.
+        diagnosis.observations.push(format!(
+            "Not shown: losses in {}: {}{more}",
             counted(paths.len() as u64, "file"),
             first.join(", ")
         ));
@@ -161,7 +161,7 @@ fn has_word(bytes: &[u8], word: &str) -> bool {
 }
 
 /// "write of `SET x 7` to /log (at 12.000 ms, #7)".
-fn told(case: &Case<'_>, (at, bytes): &(u64, Vec<u8>)) -> String {
+fn told(case: &Case<'_>, (at, bytes): &(u64, Vec<u8>)) -> Cited {
     const SHORTEST_TEXT: usize = 4;
     let change = &case.entries.files.changes[at];
     let noun = match frames::as_text(bytes) {
@@ -170,7 +170,11 @@ fn told(case: &Case<'_>, (at, bytes): &(u64, Vec<u8>)) -> String {
         }
         _ => change.noun(),
     };
-    format!("{noun} (at {}, #{at})", millis(case.entries[*at].time_ns))
+    cited!(
+        "{noun} (at {}{})",
+        Cited::moment(case.entries[*at].time_ns),
+        Cited::aside(*at, format!(", #{at}"))
+    )
 }
 
 fn acknowledged(
@@ -179,20 +183,21 @@ fn acknowledged(
     root: u64,
     change: &(u64, Vec<u8>),
     others: &OrderedSet<String>,
-) -> String {
+) -> Cited {
     let others: Vec<&str> = others.iter().map(String::as_str).collect();
     let too = if others.is_empty() { String::new() } else { format!(" So did {}.", others.join(", ")) };
-    format!(
-        "{} got its answer for {}, but {} had not synced the {}, and lost it with the power (#{loss}).{too}",
+    cited!(
+        "{} got its answer for {}, but {} had not synced the {}, and lost it with the power{}.{too}",
         case.who(root),
         case.quoted(root),
         case.who(loss),
-        told(case, change)
+        told(case, change),
+        Cited::record(loss)
     )
 }
 
 /// The latest lost change after which the node sent a message or reported an event: that is how it may have acknowledged it.
-fn acted_upon(case: &Case<'_>, Rated { at, loss, .. }: &Rated<'_>) -> Option<String> {
+fn acted_upon(case: &Case<'_>, Rated { at, loss, .. }: &Rated<'_>) -> Option<Cited> {
     let is_action = |later: &u64| {
         let entry = &case.entries[*later];
         let is_own = entry.description.weight > Weight::Detail && entry.description.origin == Origin::Program;
@@ -202,15 +207,16 @@ fn acted_upon(case: &Case<'_>, Rated { at, loss, .. }: &Rated<'_>) -> Option<Str
     let change = loss.changes.iter().rfind(|(change, _)| *change < last_action)?;
     let action = (change.0..*at).find(is_action)?;
     let sentence = without_middle(&case.entries.sentence(action), 80);
-    Some(format!(
-        "{} had not synced the {} when it went on: {sentence} (#{action}).",
+    Some(cited!(
+        "{} had not synced the {} when it went on: {sentence}{}.",
         case.who(*at),
-        told(case, change)
+        told(case, change),
+        Cited::record(action)
     ))
 }
 
 /// A removal of data that was made after a lost rename, and that the power loss did not undo.
-fn outlived_by(case: &Case<'_>, Rated { at, loss, .. }: &Rated<'_>) -> Option<(u64, String)> {
+fn outlived_by(case: &Case<'_>, Rated { at, loss, .. }: &Rated<'_>) -> Option<(u64, Cited)> {
     let (files, node) = (&case.entries.files, case.entries[*at].node);
     let is_rename =
         |(change, _): &&(u64, Vec<u8>)| matches!(files.changes[change].kind, ChangeKind::Rename { .. });
@@ -224,10 +230,11 @@ fn outlived_by(case: &Case<'_>, Rated { at, loss, .. }: &Rated<'_>) -> Option<(u
             && !is_undone(**later)
     };
     let (removal, change) = files.changes.range(rename.0..*at).find(is_kept_removal)?;
-    let sentence = format!(
-        "The power loss undid the {}, but not the later {} (#{removal}).",
+    let sentence = cited!(
+        "The power loss undid the {}, but not the later {}{}.",
         told(case, rename),
-        change.noun()
+        change.noun(),
+        Cited::record(*removal)
     );
     Some((*removal, sentence))
 }

@@ -11,6 +11,7 @@ use sim_runtime::words::counted;
 
 use super::{Case, Diagnosis, HELPFUL, NEEDED, TELLING};
 use crate::records::DatagramDelivered;
+use crate::story::cited::cited;
 use crate::story::entries::Passage;
 use crate::story::labels::Label;
 
@@ -105,12 +106,13 @@ fn tell_copies(case: &Case<'_>, root: u64, diagnosis: &mut Diagnosis) -> Option<
     let lost = (first..root).find(is_lost);
     effects.chain([earliest, latest]).chain(lost).for_each(|at| diagnosis.choose(at, NEEDED));
     let lost =
-        lost.map(|reply| format!(" The reply {} did not arrive.", case.quoted(reply))).unwrap_or_default();
+        lost.map(|reply| cited!(" The reply {} did not arrive.", case.quoted(reply))).unwrap_or_default();
     let (sent, arrived) = (counted(copies.len() as u64, "time"), arrivals.len());
-    diagnosis.observe(format!(
-        "{} sent {} {sent}, and it arrived {arrived} times.{lost}",
+    diagnosis.observe(cited!(
+        "{} sent {} {sent}, and it arrived {arrived} times.{}",
         case.who(root),
-        case.quoted(first)
+        case.quoted(first),
+        lost
     ));
     Some(())
 }

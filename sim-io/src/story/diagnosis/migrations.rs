@@ -4,6 +4,7 @@ use sim_runtime::trace::{Down, NodeDown};
 
 use super::{Case, Diagnosis, NEEDED, TELLING, calls};
 use crate::records::{ConnectionEnded, Ended};
+use crate::story::cited::{Cited, cited};
 use crate::story::description::without_middle;
 use crate::story::traffic::Message;
 
@@ -26,9 +27,9 @@ pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
     // A node that goes down also causes resets.
     let mut stops = (0..case.end).filter(is_stop).chain((0..case.end).filter(is_reset));
     let interrupted = stops.find_map(|at| interruption(case, &requests, at, diagnosis));
-    diagnosis.observations.extend(interrupted);
+    diagnosis.observe_all(interrupted);
     let refused = refusal(case, &requests, diagnosis);
-    diagnosis.observations.extend(refused);
+    diagnosis.observe_all(refused);
 }
 
 fn changes_schema(request: &Message<'_>) -> bool {
@@ -36,15 +37,15 @@ fn changes_schema(request: &Message<'_>) -> bool {
     request.decoded.split(';').filter_map(|statement| statement.split_whitespace().next()).any(is_change)
 }
 
-fn quoted(message: &Message<'_>) -> String {
+fn quoted(message: &Message<'_>) -> Cited {
     // The results of the earlier statements of a query precede its error.
     let start = message.text.find(ERROR).filter(|_| !message.is_request).unwrap_or(0);
     let text = message.text[start..].trim_end_matches("; ready");
-    format!("`{}` (#{})", without_middle(text, LONGEST_QUOTE), message.at)
+    cited!("`{}`{}", without_middle(text, LONGEST_QUOTE), Cited::record(message.at))
 }
 
 /// If the record `stop` has ended a node at either end of a migration, or the connection of its client.
-fn interruption(case: &Case<'_>, requests: &[usize], stop: u64, diagnosis: &mut Diagnosis) -> Option<String> {
+fn interruption(case: &Case<'_>, requests: &[usize], stop: u64, diagnosis: &mut Diagnosis) -> Option<Cited> {
     let (all, stopped) = (&case.traffic, &case.entries[stop]);
     let earlier = || requests.iter().copied().filter(|place| all[*place].at < stop);
     let is_answered = |request: &Message<'_>| {
@@ -63,22 +64,23 @@ fn interruption(case: &Case<'_>, requests: &[usize], stop: u64, diagnosis: &mut 
         return None;
     }
     own.iter().rev().take(SHOWN_STATEMENTS).for_each(|place| calls::show(case, *place, TELLING, diagnosis));
-    let mut sentence = format!(
-        "{} {} (#{stop}) {} the statement {} of {}.",
+    let mut sentence = cited!(
+        "{} {}{} {} the statement {} of {}.",
         case.who(stop),
         if reset.is_some() { "lost its connection" } else { "went down" },
+        Cited::record(stop),
         if is_answered(last) { "after" } else { "during" },
         quoted(last),
-        case.who(last.at),
+        case.who(last.at)
     );
     if last.at != change.at {
-        sentence += &format!(" The last change of the schema before it was {}.", quoted(change));
+        sentence += cited!(" The last change of the schema before it was {}.", quoted(change));
     }
     Some(sentence)
 }
 
 /// The last change of the schema, if the database has answered it with an error that it had not given before the faults.
-fn refusal(case: &Case<'_>, requests: &[usize], diagnosis: &mut Diagnosis) -> Option<String> {
+fn refusal(case: &Case<'_>, requests: &[usize], diagnosis: &mut Diagnosis) -> Option<Cited> {
     let all = &case.traffic;
     let place = *requests.iter().rfind(|place| changes_schema(&all[**place]))?;
     let error = all[place].answers.iter().map(|it| &all[*it]).find(|it| it.decoded.contains(ERROR))?;
@@ -87,5 +89,5 @@ fn refusal(case: &Case<'_>, requests: &[usize], diagnosis: &mut Diagnosis) -> Op
         return None;
     }
     calls::show(case, place, NEEDED, diagnosis);
-    Some(format!("{} answered {} with {}.", case.who(error.at), quoted(&all[place]), quoted(error)))
+    Some(cited!("{} answered {} with {}.", case.who(error.at), quoted(&all[place]), quoted(error)))
 }

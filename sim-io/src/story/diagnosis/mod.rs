@@ -57,6 +57,7 @@ use sim_runtime::verdict::{Category, Failure, Findings};
 use sim_runtime::words::without_numbers;
 
 use super::causal_slice::{FEW_FAULTS, steps_back};
+use super::cited::{Cited, cited};
 use super::connections::{CLIENT, SERVER};
 use super::description::{Origin, Span, Weight};
 use super::devices::millis;
@@ -77,6 +78,10 @@ pub(crate) use requests::note_answers;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Diagnosis {
     pub(super) observations: Vec<String>,
+    /// The observations among which an outline chooses.
+    causes: Vec<Cited>,
+    /// The place among those of the one that names the first broken rule.
+    first_rule: Option<usize>,
     /// Entries to show, each with the number of steps from the violation at which it counts.
     pub(super) chosen: OrderedMap<u64, u32>,
     /// Entries to leave out, unless they are chosen or prove the violation.
@@ -433,8 +438,8 @@ impl<'a> Case<'a> {
     }
 
     /// "12.000 ms (#7)".
-    fn when(&self, at: u64) -> String {
-        format!("{} (#{at})", millis(self.entries[at].time_ns))
+    fn when(&self, at: u64) -> Cited {
+        cited!("{}{}", Cited::moment(self.entries[at].time_ns), Cited::record(at))
     }
 
     /// The time from one entry to a later one.
@@ -443,8 +448,12 @@ impl<'a> Case<'a> {
     }
 
     /// The beginning of an entry's text in quotes, and its number.
-    fn quoted(&self, at: u64) -> String {
-        format!("`{}` (#{at})", super::description::without_middle(&self.entries[at].description.text, 50))
+    fn quoted(&self, at: u64) -> Cited {
+        cited!(
+            "`{}`{}",
+            super::description::without_middle(&self.entries[at].description.text, 50),
+            Cited::record(at)
+        )
     }
 }
 
@@ -469,7 +478,13 @@ impl Diagnosis {
         self.captions.insert(entry, caption);
     }
 
-    fn observe(&mut self, sentence: impl Into<String>) {
-        self.observations.push(sentence.into());
+    fn observe(&mut self, sentence: impl Into<Cited>) {
+        let sentence: Cited = sentence.into();
+        self.observations.push(sentence.full.clone());
+        self.causes.push(sentence);
+    }
+
+    fn observe_all(&mut self, sentences: impl IntoIterator<Item = Cited>) {
+        sentences.into_iter().for_each(|sentence| self.observe(sentence));
     }
 }

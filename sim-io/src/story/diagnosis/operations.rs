@@ -5,6 +5,7 @@
 use sim_runtime::words::counted;
 
 use super::{Case, Diagnosis, HELPFUL, NEEDED, TELLING, calls};
+use crate::story::cited::{Cited, cited};
 use crate::story::operations::{Completion, completion};
 use crate::story::spans::TimelineSpan;
 
@@ -93,16 +94,16 @@ fn show_slowest(case: &Case<'_>, read: &TimelineSpan, diagnosis: &mut Diagnosis)
         show(case, rival, if nth == 0 { TELLING } else { HELPFUL }, diagnosis);
     }
     if let Some(first) = rivals.first() {
-        diagnosis.observe(format!(
-            "`{}` of {} (#{}) took {}, and overlaps {} of other clients, such as `{}` of {} (#{}).",
-            slowest.name,
+        diagnosis.observe(cited!(
+            "`{}` of {}{} took {}, and overlaps {} of other clients, such as `{}` of {}{}.",
+            &slowest.name,
             case.who(slowest.begins),
-            end_of(case, slowest),
+            Cited::record(end_of(case, slowest)),
             case.between(slowest.begins, end_of(case, slowest)),
             counted(rivals.len() as u64, "successful write"),
-            first.name,
+            &first.name,
             case.who(first.begins),
-            end_of(case, first),
+            Cited::record(end_of(case, first))
         ));
     }
 }

@@ -9,17 +9,16 @@
 use std::collections::BTreeSet;
 
 use sim_runtime::trace::{Down, NodeDown};
-use sim_runtime::words::{seconds, shortened};
+use sim_runtime::words::shortened;
 
-use super::losses::NOT_SHOWN;
-use super::premises::ORIGIN;
 use super::{Case, Diagnosis};
 use crate::records::FaultBegan;
+use crate::story::cited::Cited;
 use crate::story::description::{Origin, Span};
 use crate::story::labels::Label;
 use crate::story::outline::{Outline, OutlineEvent};
 use crate::story::page::is_steering;
-use crate::story::rows::{Row, arrange};
+use crate::story::rows::{Row, arrange_briefly};
 
 /// With a fault and its loss, these make five lines.
 const MOST_ROOTS: usize = 3;
@@ -42,30 +41,27 @@ impl Case<'_> {
         shown.extend(nearest_fault.as_ref().map(|(at, _)| *at));
 
         let event = |row: Row| {
-            let text = without_records(row.text.strip_prefix("fault: ").unwrap_or(&row.text));
             let remark = match &nearest_fault {
                 Some((at, remark)) if *at == row.ordinal => format!(" [{remark}]"),
                 _ => String::new(),
             };
-            OutlineEvent { at_ns: row.time_ns, text: shortened(&text, LONGEST_EVENT) + &remark }
+            OutlineEvent { at_ns: row.time_ns, text: shortened(&row.text, LONGEST_EVENT) + &remark }
         };
-        // The title of the failure names that rule already.
-        let cause = observation.filter(|text| !text.starts_with(ORIGIN));
-        let rows = arrange(self.entries, &shown, &Default::default(), false);
+        let rows = arrange_briefly(self.entries, &shown);
         Outline {
             events: rows.into_iter().map(event).collect(),
-            cause: cause.map(|text| shortened(&without_records(text), LONGEST_CAUSE)),
+            cause: observation.map(|cause| shortened(&cause.brief, LONGEST_CAUSE)),
         }
     }
 
     /// The first observation about an event of the violation, or else the first of all.
-    fn best_observation<'d>(&self, diagnosis: &'d Diagnosis) -> Option<&'d str> {
-        let all = diagnosis.observations.iter().map(String::as_str);
-        let mut about_failure = all.filter(|text| !text.starts_with(NOT_SHOWN));
+    fn best_observation<'d>(&self, diagnosis: &'d Diagnosis) -> Option<&'d Cited> {
+        let cites_root = |cause: &Cited| cause.records.iter().any(|at| self.proof.roots.contains(at));
+        let about_violation = diagnosis.causes.iter().position(cites_root).filter(|_| self.is_violation());
+        let place = about_violation.unwrap_or(0);
 
-        let cites_root = |text: &&str| records_in(text).any(|at| self.proof.roots.contains(&at));
-        let about_violation = about_failure.clone().find(cites_root).filter(|_| self.is_violation());
-        about_violation.or_else(|| about_failure.next())
+        // The title of the failure names that rule already.
+        diagnosis.causes.get(place).filter(|_| diagnosis.first_rule != Some(place))
     }
 
     /// The last root usually contradicts the first ones. Printed lines are left out, since the evidence has them.
@@ -87,9 +83,10 @@ impl Case<'_> {
     }
 
     /// The first stop or loss of data that an observation names. A loss comes with its power loss.
-    fn faults_cited_in(&self, observation: &str) -> Vec<u64> {
+    fn faults_cited_in(&self, observation: &Cited) -> Vec<u64> {
         let is_fault = |at: &u64| self.entries.is_loss(*at) || self.is_forced_stop(*at);
-        let Some(cited) = records_in(observation).filter(|at| *at < self.end).find(is_fault) else {
+        let Some(cited) = observation.records.iter().copied().filter(|at| *at < self.end).find(is_fault)
+        else {
             return Vec::new();
         };
         let causes = self.entries[cited].description.causes.iter().copied();
@@ -124,89 +121,6 @@ impl Case<'_> {
         match faults.iter().rfind(strikes_node).filter(|_| has_exited) {
             Some(last) => Some((*last, "the last fault of this host".to_owned())),
             None => Some((*faults.last()?, format!("the last of {} faults", faults.len()))),
-        }
-    }
-}
-
-/// The numbers that follow `#` in a sentence of a story.
-fn records_in(sentence: &str) -> impl Iterator<Item = u64> {
-    sentence.split('#').skip(1).filter_map(|rest| rest[..digits_at_start(rest)].parse().ok())
-}
-
-fn digits_at_start(text: &str) -> usize {
-    text.bytes().take_while(u8::is_ascii_digit).count()
-}
-
-/// A sentence of a story for a reader without its table: it lacks the numbers of records, and has its moments in seconds.
-fn without_records(sentence: &str) -> String {
-    let mut text = String::new();
-    let mut rest = sentence;
-    while let Some((before, after)) = rest.split_once('#') {
-        let after_number = &after[digits_at_start(after)..];
-        let is_record = after_number.len() < after.len() && after_number.starts_with(')');
-        let before_parentheses = before.strip_suffix(" (").or_else(|| before.strip_suffix(" (before "));
-
-        match (before_parentheses, before.strip_suffix(", ")) {
-            (Some(before), _) if is_record => {
-                text += before;
-                rest = &after_number[1..];
-            }
-            (None, Some(before)) if is_record => {
-                text += before;
-                rest = after_number;
-            }
-            _ => {
-                text += &rest[..=before.len()];
-                rest = after;
-            }
-        }
-    }
-    ["at ", "since "].into_iter().fold(text + rest, |text, preposition| in_seconds(&text, preposition))
-}
-
-/// Replaces each `12.000 ms` that follows `preposition` with `0.012000 s`.
-fn in_seconds(sentence: &str, preposition: &str) -> String {
-    let moment_at_start = |text: &'_ str| {
-        let (number, _) = text.split_once(" ms")?;
-        let (ms, us) = number.split_once('.').filter(|(_, us)| us.len() == 3)?;
-        let us: u64 = format!("{ms}{us}").parse().ok()?;
-        Some((seconds(us.checked_mul(1_000)?), number.len() + " ms".len()))
-    };
-    let converted = |part: &str| match moment_at_start(part) {
-        Some((moment, length)) => moment + &part[length..],
-        None => part.to_owned(),
-    };
-    let mut parts = sentence.split(preposition);
-    let first = parts.next().unwrap_or_default().to_owned();
-    parts.fold(first, |text, part| text + preposition + &converted(part))
-}
-
-#[cfg(test)]
-mod tests {
-    use sim_runtime::rng::Stream;
-
-    use super::*;
-
-    #[test]
-    fn sentences_lose_their_records_and_keep_other_text() {
-        for (sentence, expected) in [
-            ("n1 wrote (at 12.000 ms, #7), and fell (#9).", "n1 wrote (at 0.012000 s), and fell."),
-            ("it read that file (before #52), 1.500 ms later", "it read that file, 1.500 ms later"),
-            ("`PUT /a#3 (#x)` at noon", "`PUT /a#3 (#x)` at noon"),
-        ] {
-            assert_eq!(without_records(sentence), expected);
-        }
-        assert_eq!(Vec::from_iter(records_in("(#7) # (at 1.000 ms, #9)")), [7, 9]);
-    }
-
-    #[test]
-    fn any_text_can_be_shortened() {
-        let parts = ["#", " (", ")", ", ", "at ", "1", ".", "000", " ms", "é", "99999999999999999"];
-        let mut stream = Stream::derive(1, "sentences");
-        for _ in 0..2_000 {
-            let text: String = (0..10).map(|_| *stream.pick(&parts)).collect();
-            assert_eq!(without_records(&text).matches('é').count(), text.matches('é').count(), "{text}");
-            assert!(records_in(&text).count() <= text.matches('#').count());
         }
     }
 }

@@ -4,20 +4,19 @@ use sim_ordered::CompactSort;
 use sim_runtime::verdict::Findings;
 
 use super::{Case, Diagnosis};
+use crate::story::cited::{Cited, cited};
 use crate::story::description::without_middle;
 use crate::story::devices::millis;
 
 const LONGEST_EVIDENCE: usize = 250;
-
-/// Begins the observation about a rule whose breach fails the run.
-pub(super) const ORIGIN: &str = "The first broken protocol rule is ";
 
 pub(super) fn tell(case: &Case<'_>, found: &Findings, diagnosis: &mut Diagnosis) {
     if let Some(origin) = found.origin() {
         // The proof has its evidence, and the other premises follow from it.
         if origin != case.failure {
             let at = millis(origin.time_ns);
-            diagnosis.observe(format!("{ORIGIN}\"{}\", at {at}.", origin.property));
+            diagnosis.first_rule = Some(diagnosis.causes.len());
+            diagnosis.observe(format!("The first broken protocol rule is \"{}\", at {at}.", origin.property));
         }
         return;
     }
@@ -30,7 +29,9 @@ pub(super) fn tell(case: &Case<'_>, found: &Findings, diagnosis: &mut Diagnosis)
         let evidence = found.premise_evidence.get(property).map_or("", String::as_str);
         let evidence = without_middle(&evidence.replace(char::is_control, " "), LONGEST_EVIDENCE);
         let how = if evidence.is_empty() { evidence } else { format!(": {evidence}") };
-        diagnosis
-            .observe(format!("The protocol rule \"{property}\" was first broken at {}{how}.", millis(at_ns)));
+        diagnosis.observe(cited!(
+            "The protocol rule \"{property}\" was first broken at {}{how}.",
+            Cited::moment(at_ns)
+        ));
     }
 }

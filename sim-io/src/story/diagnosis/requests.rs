@@ -9,6 +9,7 @@ use sim_runtime::trace::{NodePaused, Record};
 
 use super::{Case, Diagnosis, HELPFUL, IF_ROOM, Subject};
 use crate::records as io;
+use crate::story::cited::{Cited, cited};
 use crate::story::description::{Origin, Weight};
 use crate::story::devices::millis;
 use crate::story::entries::{Passage, TimelineEntries};
@@ -206,12 +207,12 @@ pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
         let is_recent = |at: &u64| case.entries[sent].time_ns - case.entries[*at].time_ns <= JUST_AFTER_NS;
         let is_resumption = |at: &u64| case.record(*at).get::<NodePaused>().is_some_and(|pause| !pause.paused);
         let when = match (0..sent).rev().take_while(is_recent).filter(of_server).find(is_resumption) {
-            Some(resumed) => format!("{} after the end of its pause (#{resumed})", case.between(resumed, sent)),
+            Some(resumed) => cited!("{} after the end of its pause{}", case.between(resumed, sent), Cited::record(resumed)),
             None => {
                 let lasting = faults.iter().filter(|fault| fault.begins < sent && fault.ends.is_none_or(|end| end > sent));
                 let mut lasting = lasting.map(|fault| (fault, &case.entries[fault.begins].description));
                 let (fault, _) = lasting.rfind(|(_, told)| told.weight > Weight::Detail && told.struck.contains(&server))?;
-                format!("during the {} (#{})", fault.name, fault.begins)
+                cited!("during the {}{}", &fault.name, Cited::record(fault.begins))
             }
         };
         let is_from_server = |at: u64| {
@@ -219,7 +220,7 @@ pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
         };
         let is_alone = case.subject.last_server > NodeId(1) && asked.is_some_and(|asked| !(asked..sent).filter(of_server).any(is_from_server));
         let alone = if is_alone { ", and heard from no other server between request and answer" } else { "" };
-        Some(format!("{} answered {} {when}{alone}.", case.who(sent), case.quoted(request.root)))
+        Some(cited!("{} answered {} {}{alone}.", case.who(sent), case.quoted(request.root), when))
     });
-    diagnosis.observations.extend(observation);
+    diagnosis.observe_all(observation);
 }

@@ -4,6 +4,7 @@ use sim_ordered::OrderedMap;
 
 use super::operations::{calls_of, end_of};
 use super::{Case, Diagnosis, NEEDED, TELLING, calls};
+use crate::story::cited::{Cited, cited};
 use crate::story::operations::{Completion, completion};
 use crate::story::postgres::Transaction;
 use crate::story::spans::TimelineSpan;
@@ -14,7 +15,7 @@ const MOST_CALLS: usize = 10;
 pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) -> bool {
     let observation = open_transaction(case, diagnosis).or_else(|| abandoned_request(case, diagnosis));
     let is_found = observation.is_some();
-    diagnosis.observations.extend(observation);
+    diagnosis.observe_all(observation);
     is_found
 }
 
@@ -23,7 +24,7 @@ fn operation_of<'a>(case: &'a Case<'_>, place: usize) -> Option<&'a TimelineSpan
 }
 
 /// Shows the end of an operation, and returns it in quotes.
-fn cite(case: &Case<'_>, operation: &TimelineSpan, diagnosis: &mut Diagnosis) -> String {
+fn cite(case: &Case<'_>, operation: &TimelineSpan, diagnosis: &mut Diagnosis) -> Cited {
     let at = operation.ends.filter(|end| *end < case.end).unwrap_or(operation.begins);
     diagnosis.choose(at, NEEDED);
     case.quoted(at)
@@ -36,7 +37,7 @@ struct Requests {
     foreign: Option<usize>,
 }
 
-fn open_transaction(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<String> {
+fn open_transaction(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<Cited> {
     let (mut open, mut ended) = (OrderedMap::<Option<u64>, Requests>::new(), Vec::new());
     for (place, message) in case.traffic.iter().enumerate() {
         match (message.transaction, message.request) {
@@ -68,19 +69,19 @@ fn open_transaction(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<String
     let (first, later) = (&case.traffic[places[0]], &case.traffic[foreign]);
     let earlier = operation_of(case, places[0])?;
     calls::show_faults(case, earlier.begins..=end_of(case, earlier), diagnosis);
-    Some(format!(
+    Some(cited!(
         "{} left a transaction open on c{}: it began with {} in the operation {}, and was still open when the later operation {} sent {} on the same connection.",
         case.who(first.at),
-        first.connection?,
+        first.connection?.to_string(),
         calls::quoted(first),
         cite(case, earlier, diagnosis),
         cite(case, operation_of(case, foreign)?, diagnosis),
-        calls::quoted(later),
+        calls::quoted(later)
     ))
 }
 
 /// An operation of the violation whose connection still owed an answer to an earlier one.
-fn abandoned_request(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<String> {
+fn abandoned_request(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<Cited> {
     let all = &case.traffic;
     let (before, place, earlier, later) = case.root_operations().find_map(|later| {
         calls_of(case, later).into_iter().filter(|place| !all[*place].answers.is_empty()).find_map(|place| {
@@ -95,13 +96,13 @@ fn abandoned_request(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<Strin
         })
     })?;
     calls::show_some(case, &[before, place], MOST_CALLS, TELLING, diagnosis);
-    Some(format!(
+    Some(cited!(
         "The operation {} ended before {} had an answer. {} used the same connection, c{}, for {} of the later operation {}.",
         cite(case, earlier, diagnosis),
         calls::quoted(&all[before]),
         case.who(later.begins),
-        all[place].connection?,
+        all[place].connection?.to_string(),
         calls::quoted(&all[place]),
-        cite(case, later, diagnosis),
+        cite(case, later, diagnosis)
     ))
 }

@@ -5,6 +5,7 @@ use sim_runtime::trace::{Down, NodeDown, NodePaused, NodeUp};
 use sim_runtime::words::counted;
 
 use super::{Case, Diagnosis, HELPFUL, NEEDED, TELLING};
+use crate::story::cited::{Cited, cited};
 use crate::story::devices::millis;
 use crate::story::entries::Passage;
 use crate::story::files::ChangeKind;
@@ -42,17 +43,17 @@ pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
         }
         kills.extend((how == Some(Down::Kill)).then_some(at));
     }
-    let mut observations: Vec<String> = Vec::new();
+    let mut observations = Vec::new();
     for event in case.events().filter(|event| event.name == SIGTERM) {
         diagnosis.choose(event.record, NEEDED);
         observations.extend(still_running(case, event.record));
     }
     observations.extend(only_in_memory(case));
-    let mut last_steps: Vec<(bool, String)> =
+    let mut last_steps: Vec<(bool, Cited)> =
         kills.iter().rev().filter_map(|kill| last_steps(case, *kill, diagnosis)).collect();
     last_steps.compact_sort_by_key(|(leaves_empty_file, _)| !leaves_empty_file);
     observations.extend(last_steps.into_iter().map(|(_, sentence)| sentence));
-    diagnosis.observations.extend(observations.into_iter().take(MOST_TOLD));
+    diagnosis.observe_all(observations.into_iter().take(MOST_TOLD));
 }
 
 /// Servers that have gone down since the first fault, and are not up again at the failure.
@@ -73,7 +74,7 @@ fn still_down(case: &Case<'_>, diagnosis: &mut Diagnosis) {
     for (at, how) in earlier.take(MOST_TOLD) {
         diagnosis.choose(at, NEEDED);
         let verb = if how == Down::Exit { "ended" } else { "went down" };
-        diagnosis.observe(format!(
+        diagnosis.observe(cited!(
             "{} {verb} at {}, and had not been started again at the failure.",
             case.who(at),
             case.when(at)
@@ -82,7 +83,7 @@ fn still_down(case: &Case<'_>, diagnosis: &mut Diagnosis) {
 }
 
 /// A node that has not exited after SIGTERM when the failure comes.
-fn still_running(case: &Case<'_>, signal: u64) -> Option<String> {
+fn still_running(case: &Case<'_>, signal: u64) -> Option<Cited> {
     let node = case.entries[signal].node;
     let is_concerned = case.failure.category.is_about_progress()
         || case.proof.roots.iter().any(|root| case.entries[*root].node == node);
@@ -96,36 +97,37 @@ fn still_running(case: &Case<'_>, signal: u64) -> Option<String> {
         connection.opened[side].is_some_and(is_before_end)
             && !ended.into_iter().chain(connection.closed[side]).any(is_before_end)
     });
-    Some(format!(
+    Some(cited!(
         "{} received SIGTERM at {}, and was still running {} later, with {}.",
         case.who(signal),
         case.when(signal),
         millis(case.failure.time_ns.saturating_sub(case.entries[signal].time_ns)),
-        counted(open.count() as u64, "open connection"),
+        counted(open.count() as u64, "open connection")
     ))
 }
 
 /// A request of the violation that its server acknowledged, and wrote nothing for until it was stopped.
-fn only_in_memory(case: &Case<'_>) -> Option<String> {
+fn only_in_memory(case: &Case<'_>) -> Option<Cited> {
     let last = case.proof.roots.iter().copied().max().filter(|_| case.is_violation())?;
     case.requests.iter().find_map(|request| {
         let answer = request.acknowledgement().filter(|answer| answer.asked.is_some())?;
         let stop = case.next_stop(answer.sent).filter(|stop| request.root != last || *stop > last)?;
         let mut changes = case.entries.files.changes.range(request.during.start..stop);
         changes.all(|(at, _)| case.entries[*at].node != answer.server).then(|| {
-            format!(
-                "{} answered {} of {}, and went down {} later (#{stop}). It wrote to no file between the request and then.",
+            cited!(
+                "{} answered {} of {}, and went down {} later{}. It wrote to no file between the request and then.",
                 case.who(stop),
                 case.quoted(request.root),
                 case.who(request.root),
                 case.between(answer.sent, stop),
+                Cited::record(stop),
             )
         })
     })
 }
 
 /// The last change of a file before a kill, and the last message to a client. Also says whether the change left an empty file.
-fn last_steps(case: &Case<'_>, kill: u64, diagnosis: &mut Diagnosis) -> Option<(bool, String)> {
+fn last_steps(case: &Case<'_>, kill: u64, diagnosis: &mut Diagnosis) -> Option<(bool, Cited)> {
     let killed = &case.entries[kill];
     let of_life = |at: &u64| {
         (case.entries[*at].node, case.entries[*at].incarnation) == (killed.node, killed.incarnation)
@@ -140,8 +142,10 @@ fn last_steps(case: &Case<'_>, kill: u64, diagnosis: &mut Diagnosis) -> Option<(
         let (who, when, noun) = (case.who(kill), case.between(*at, kill), change.noun());
         return Some((
             true,
-            format!(
-                "{who} was killed (#{kill}) {when} after the {noun} (#{at}), before it wrote to the file. The file is left empty."
+            cited!(
+                "{who} was killed{} {when} after the {noun}{}, before it wrote to the file. The file is left empty.",
+                Cited::record(kill),
+                Cited::record(*at)
             ),
         ));
     }
@@ -152,17 +156,21 @@ fn last_steps(case: &Case<'_>, kill: u64, diagnosis: &mut Diagnosis) -> Option<(
     let mut steps = Vec::new();
     if let Some((at, change)) = change.filter(|(at, _)| is_recent(at)) {
         diagnosis.choose(*at, HELPFUL);
-        steps.push(format!("{} after the {} (#{at})", case.between(*at, kill), change.noun()));
+        steps.push(cited!("{} after the {}{}", case.between(*at, kill), change.noun(), Cited::record(*at)));
     }
     if let Some(answer) = (0..kill).rev().take_while(is_recent).find(is_answer) {
-        steps.push(format!("{} after {}", case.between(answer, kill), answered(case, answer)));
+        steps.push(cited!("{} after {}", case.between(answer, kill), answered(case, answer)));
     }
-    (!steps.is_empty())
-        .then(|| (false, format!("{} was killed (#{kill}) {}.", case.who(kill), steps.join(", and "))))
+    (!steps.is_empty()).then(|| {
+        (
+            false,
+            cited!("{} was killed{} {}.", case.who(kill), Cited::record(kill), Cited::join(steps, ", and ")),
+        )
+    })
 }
 
 /// A message to a client, by the operation that it completed if there is one.
-fn answered(case: &Case<'_>, answer: u64) -> String {
+fn answered(case: &Case<'_>, answer: u64) -> Cited {
     let completes = |arrival: &u64| {
         let client = case.entries[*arrival].node;
         let own = (arrival + 1..case.end).filter(|at| case.entries[*at].node == client);
@@ -174,7 +182,7 @@ fn answered(case: &Case<'_>, answer: u64) -> String {
         _ => None,
     };
     end.map_or_else(
-        || format!("it sent {} to a client", case.quoted(answer)),
-        |end| format!("it answered {}", case.quoted(end)),
+        || cited!("it sent {} to a client", case.quoted(answer)),
+        |end| cited!("it answered {}", case.quoted(end)),
     )
 }

@@ -11,6 +11,7 @@ use sim_runtime::verdict::Category;
 use super::{Case, Diagnosis, Label, Passage, TELLING};
 use crate::fs::FileId;
 use crate::holds::HOLD_THREADS;
+use crate::story::cited::{Cited, cited};
 use crate::story::entries::TimelineEntry;
 use crate::story::files::{ChangeKind, FileChange};
 use crate::story::race::Race;
@@ -63,8 +64,8 @@ impl Case<'_> {
 }
 
 pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
-    let observation = lost_update(case, diagnosis).or_else(|| count(case));
-    diagnosis.observations.extend(observation);
+    let observation = lost_update(case, diagnosis).or_else(|| count(case).map(Cited::from));
+    diagnosis.observe_all(observation);
 }
 
 /// Whether a change discards all that a path had.
@@ -72,7 +73,7 @@ fn replaces(change: &FileChange) -> bool {
     matches!(change.kind, ChangeKind::Rename { .. } | ChangeKind::Resize { len: 0 })
 }
 
-fn lost_update(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<String> {
+fn lost_update(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<Cited> {
     let (changes, details) = (&case.entries.files.changes, &case.tape.contents.disks);
     // Only an acknowledged request connects an update with the failure.
     let acknowledged = case.requests.iter().filter(|request| request.is_success);
@@ -104,10 +105,12 @@ fn lost_update(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<String> {
         };
         diagnosis.choose(*lost, TELLING);
         diagnosis.choose(*later, TELLING);
-        Some(format!(
-            "Two threads of {} updated {} at once. Thread {winner} {began} before thread {loser} replaced it (#{lost}), and replaced it again (#{later}) without reading the update.",
+        Some(cited!(
+            "Two threads of {} updated {} at once. Thread {winner} {began} before thread {loser} replaced it{}, and replaced it again{} without reading the update.",
             case.who(*lost),
-            update.path,
+            &update.path,
+            Cited::record(*lost),
+            Cited::record(*later),
         ))
     })
 }

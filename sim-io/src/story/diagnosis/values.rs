@@ -8,6 +8,7 @@ use sim_ordered::{OrderedMap, OrderedSet};
 use super::requests::{Request, value_of};
 use super::{Case, Diagnosis, HELPFUL, IF_ROOM, NEEDED, TELLING, calls};
 use crate::records::Ended;
+use crate::story::cited::{Cited, cited};
 use crate::story::frames;
 use crate::story::search::is_telling;
 use crate::story::traffic::Message;
@@ -33,7 +34,7 @@ pub(super) fn tell(case: &Case<'_>, has_workers: bool, diagnosis: &mut Diagnosis
             .collect();
         show_calls(case, &places, diagnosis);
         let observation = last_holder(case, request, &places, diagnosis);
-        diagnosis.observations.extend(observation);
+        diagnosis.observe_all(observation);
     }
     if has_workers {
         return;
@@ -48,7 +49,7 @@ pub(super) fn tell(case: &Case<'_>, has_workers: bool, diagnosis: &mut Diagnosis
         })
         .collect();
     let Some(first) = carrying.first() else {
-        return diagnosis.observations.extend(never_sent(case, request, &messages));
+        return diagnosis.observe_all(never_sent(case, request, &messages));
     };
     if frames::as_text(messages[*first].bytes).is_some()
         && !diagnosis.captions.contains_key(&messages[*first].at)
@@ -78,7 +79,7 @@ fn last_holder(
     request: &Request,
     places: &[usize],
     diagnosis: &mut Diagnosis,
-) -> Option<String> {
+) -> Option<Cited> {
     let place = *places.last()?;
     let last = &case.traffic[place];
     let worker = case.workers().find(|worker| [last.from, last.to].contains(worker))?;
@@ -94,26 +95,27 @@ fn last_holder(
         .for_each(|(at, _)| diagnosis.choose(at, TELLING));
     let name = case.entries.name(worker);
     let fate = match (last.arrival, stop) {
-        (None, _) => "It did not arrive".to_owned(),
+        (None, _) => Cited::from("It did not arrive"),
         (_, Some(stop)) => {
             diagnosis.choose(stop, NEEDED);
-            format!("{name} went down at {}, before it sent anything else", case.when(stop))
+            cited!("{name} went down at {}, before it sent anything else", case.when(stop))
         }
         (_, None) => {
             later.take(NEXT_CALLS).for_each(|next| calls::show(case, next, HELPFUL, diagnosis));
             if last.from == worker {
-                format!("It reached {}", case.entries.name(last.to))
+                format!("It reached {}", case.entries.name(last.to)).into()
             } else {
-                format!("It reached the host of {name}")
+                format!("It reached the host of {name}").into()
             }
         }
     };
-    Some(format!(
-        "The last message in which {} can be read is {}, from {} to {}. {fate}.",
-        request.value,
+    Some(cited!(
+        "The last message in which {} can be read is {}, from {} to {}. {}.",
+        &request.value,
         calls::quoted(last),
         case.entries.name(last.from),
-        case.entries.name(last.to)
+        case.entries.name(last.to),
+        fate
     ))
 }
 
@@ -131,13 +133,15 @@ fn choose_neighbours(messages: &[&Message<'_>], place: usize, diagnosis: &mut Di
     }
 }
 
-fn passed_on(case: &Case<'_>, request: &Request, carrying: &[&Message<'_>]) -> String {
+fn passed_on(case: &Case<'_>, request: &Request, carrying: &[&Message<'_>]) -> Cited {
     let way = |message: &&Message<'_>| {
         let (from, to) = (case.entries.name(message.from), case.entries.name(message.to));
-        let fate = if message.arrival.is_some() { "" } else { ", which did not arrive" };
-        format!("{from}→{to} (#{}{fate})", message.at)
+        match message.arrival {
+            Some(_) => cited!("{from}→{to}{}", Cited::record(message.at)),
+            None => cited!("{from}→{to} ({}, which did not arrive)", Cited::number(message.at)),
+        }
     };
-    let ways: Vec<String> = carrying.iter().take(MOST_MESSAGES).map(way).collect();
+    let ways: Vec<Cited> = carrying.iter().take(MOST_MESSAGES).map(way).collect();
     let more = if carrying.len() > MOST_MESSAGES { ", .." } else { "" };
     let answered = request.answer.map_or(request.root, |answer| answer.sent);
     let is_early = carrying.iter().all(|message| message.arrival.is_none_or(|arrival| arrival > answered));
@@ -146,10 +150,10 @@ fn passed_on(case: &Case<'_>, request: &Request, carrying: &[&Message<'_>]) -> S
     } else {
         String::new()
     };
-    format!("Servers passed {} on: {}{more}.{early}", request.value, ways.join(", "))
+    cited!("Servers passed {} on: {}{more}.{early}", &request.value, Cited::join(ways, ", "))
 }
 
-fn never_sent(case: &Case<'_>, request: &Request, messages: &[&Message<'_>]) -> Option<String> {
+fn never_sent(case: &Case<'_>, request: &Request, messages: &[&Message<'_>]) -> Option<Cited> {
     let value = request.value.as_bytes();
     // In binary data, a digit can stand beside it by chance.
     let may_have_it =
@@ -164,11 +168,11 @@ fn never_sent(case: &Case<'_>, request: &Request, messages: &[&Message<'_>]) -> 
         .take(MOST_SAMPLES);
     let (message, sample) =
         samples.find_map(|sample| messages.iter().find(|message| message.has(&sample)).zip(Some(sample)))?;
-    Some(format!(
-        "{} acknowledged {} (#{}), but no message between servers contains it as text, although they contain other values, such as {sample} (#{}). It may have been sent in another form.",
+    Some(cited!(
+        "{} acknowledged {}{}, but no message between servers contains it as text, although they contain other values, such as {sample}{}. It may have been sent in another form.",
         case.entries.name(request.answer?.server),
-        request.value,
-        request.root,
-        message.at
+        &request.value,
+        Cited::record(request.root),
+        Cited::record(message.at)
     ))
 }

@@ -13,9 +13,9 @@ use sim_runtime::words::counted;
 use super::operations::{end_of, function};
 use super::requests::{Request, value_of};
 use super::{Case, Diagnosis, HELPFUL, NEEDED, TELLING, calls};
+use crate::story::cited::{Cited, cited};
 use crate::story::connections::CLIENT;
 use crate::story::description::without_middle;
-use crate::story::devices::millis;
 use crate::story::evidence::named_nodes;
 use crate::story::operations::{Completion, completion};
 use crate::story::search::is_telling;
@@ -92,10 +92,10 @@ fn tell_of(case: &Case<'_>, promise: &Request, worker: NodeId, diagnosis: &mut D
     let name = case.entries.name(worker);
     if all[last].at < end_of(case, last_write) && delivery(last_write).is_none() {
         let got = sample.map(|(write, _)| {
-            format!(
-                " It had got {} in the answer to such a request (#{}).",
+            cited!(
+                " It had got {} in the answer to such a request{}.",
                 value_of(write, case.tape),
-                all[fetch].at
+                Cited::record(all[fetch].at)
             )
         });
         calls::show(case, last, NEEDED, diagnosis);
@@ -103,10 +103,10 @@ fn tell_of(case: &Case<'_>, promise: &Request, worker: NodeId, diagnosis: &mut D
         show_last_calls(case, &since, diagnosis);
         let next = since.first().map_or(case.end, |next| all[*next].at);
         calls::show_faults(case, all[last].at..=next, diagnosis);
-        diagnosis.observe(format!(
+        diagnosis.observe(cited!(
             "{name} sent {} at {}, and no request of that kind in the {} until the failure.{} Since then, it has sent {}.",
             calls::quoted(&all[last]),
-            millis(case.entries[all[last].at].time_ns),
+            Cited::moment(case.entries[all[last].at].time_ns),
             case.between(all[last].at, case.end - 1),
             got.unwrap_or_default(),
             kinds(case, &since),
@@ -133,12 +133,15 @@ fn tell_of(case: &Case<'_>, promise: &Request, worker: NodeId, diagnosis: &mut D
         String::new()
     };
     let next = next.map(|next| {
-        format!(" Its first such request after the acknowledgement of {value} is #{}.", all[next].at)
+        cited!(
+            " Its first such request after the acknowledgement of {value} is {}.",
+            Cited::number(all[next].at)
+        )
     });
-    diagnosis.observe(format!(
+    diagnosis.observe(cited!(
         "{name} got {other} in the answer to {}, but no message to it contains {value} in that form.{order}{}",
         calls::quoted(&all[fetch]),
-        next.unwrap_or_default()
+        next.unwrap_or_default(),
     ));
     Some(suspect)
 }

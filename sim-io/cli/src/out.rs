@@ -159,11 +159,10 @@ fn wrapped(text: &str, columns: usize) -> String {
 fn wrapped_line(line: &str, columns: usize) -> String {
     let content = line.trim_start();
     let is_command = ["reproduce: ", "logs: ", "explain: "].iter().any(|start| content.starts_with(start));
-    // Within quotes, a backslash would be part of the argument.
-    let has_quotes = is_command && line.contains('\'');
-    // After a line break, a shell would take a server's text in such a command for the name of a program.
-    let has_request = line.contains("curl ") && line.contains("'http://");
-    if line.chars().count() <= columns || has_quotes || has_request {
+    // A quoted word may be an argument with a server's text. A break within it would change the text, and after a break before it, a
+    // shell would take the text for the name of a program.
+    let has_quoted_word = line.contains(" '") || (is_command && line.contains('\''));
+    if line.chars().count() <= columns || has_quoted_word {
         return line.to_owned();
     }
     let (room, line_break) = if is_command { (columns.saturating_sub(2), " \\\n") } else { (columns, "\n") };
@@ -266,5 +265,13 @@ mod tests {
         assert_eq!(wrapped("  reproduce: program replay 1", 22), "  reproduce: program \\\n      replay 1");
         let quoted = "reproduce: program replay 'a file.json'";
         assert_eq!(wrapped(quoted, 20), quoted);
+    }
+
+    #[test]
+    fn a_line_with_a_quoted_word_stays_whole() {
+        for line in ["note: at 1 s: curl 'http://web/' --data-raw 'a b'", "try psql -c 'TABLE users'"] {
+            assert_eq!(wrapped(line, 12), line);
+        }
+        assert_eq!(wrapped("the client's curl", 12), "the client's\n    curl");
     }
 }

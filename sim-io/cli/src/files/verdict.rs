@@ -140,7 +140,7 @@ impl Outcome {
     /// The result of the campaign, with its reasons.
     pub(crate) fn conclusion(&self, idle_allowed_per_million: u32) -> Conclusion {
         let evidence = Evidence {
-            has_failure: !self.failure_counts().is_empty(),
+            has_failure: self.failed() > 0 || self.corpus.as_ref().is_some_and(|corpus| corpus.failed() > 0),
             idle_allowed_per_million,
             unfinished: self.unfinished_work(),
             ..Evidence::of_counts(&self.verdicts, &self.coverage, &self.checks)

@@ -1,12 +1,19 @@
 //! The headings of failures in reports. Properties and shapes are keys, which users' `known` patterns match, so they stay as they are.
 
 use sim_io::Category;
-use sim_runtime::verdict::Failure;
+use sim_runtime::verdict::{Failure, PANIC};
 
 use crate::load::http::{pairs, progress};
+use crate::services::dead_calls;
 
 /// The properties whose shapes are plain sentences.
 const NAMED_BY_SHAPE: [&str; 3] = ["stored data", pairs::PROPERTY, progress::PROPERTY];
+
+/// The properties of all other crashes are sentences, such as "a server cannot restart".
+const CRASHES_WITHOUT_TITLE: [&str; 3] = [PANIC, "start", "exit"];
+
+/// The shape of a crash whose property is the name of a workload.
+const MALFORMED: &str = "malformed";
 
 /// By property.
 const PROPERTIES: [(&str, &str); 10] = [
@@ -39,19 +46,19 @@ const ANOMALIES: [(&str, &str); 12] = [
 ];
 
 pub(super) fn of(failure: &Failure) -> Option<String> {
-    let Failure { category, property, shape, evidence, .. } = failure;
+    let Failure { category, property, shape, .. } = failure;
     let look_up = |table: &[(&str, &str)], key: &str| {
         table.iter().find(|(other, _)| *other == key).map(|(_, title)| (*title).to_owned())
     };
-    let anomaly = evidence.split_once(": ").map(|(name, _)| name).filter(|name| shape.starts_with(name));
+    let anomaly = shape.strip_suffix(dead_calls::SHAPE).unwrap_or(shape);
 
     match category {
         Category::Invariant if NAMED_BY_SHAPE.contains(&property.as_str()) => Some(shape.clone()),
         Category::Invariant | Category::Linearizability | Category::Stuck => {
-            look_up(&PROPERTIES, property).or_else(|| look_up(&ANOMALIES, anomaly?))
+            look_up(&PROPERTIES, property).or_else(|| look_up(&ANOMALIES, anomaly))
         }
-        // Such a property is a sentence: "a server cannot restart".
-        Category::Crash if property.contains(' ') => Some(property.clone()),
+        Category::Crash if CRASHES_WITHOUT_TITLE.contains(&property.as_str()) || shape == MALFORMED => None,
+        Category::Crash => Some(property.clone()),
         _ => None,
     }
 }

@@ -70,13 +70,12 @@ pub(super) async fn run(context: &Context, http: &Http, plan: &mut Plan) -> Resu
     for (server, _) in minor {
         plan.leave_out(format!("{APPLICATION}{}", server.name(cluster)), "it answers only with errors (5xx)");
     }
-    plan.failing = grave.first().map(|(server, call)| {
-        let sentence =
-            format!("{} answers only with errors (5xx), even without faults", server.name(cluster));
-        let details =
-            Details::new(sentence).notes([call.note()]).notes(context.services.last_lines(server.node));
-        details.advice([ONLY_ERRORS.to_owned()]).to_string()
-    });
+    if let Some((server, call)) = grave.first() {
+        plan.failing =
+            Some(format!("{} answers only with errors (5xx), even without faults", server.name(cluster)));
+        plan.failing_notes = vec![call.note()];
+        plan.failing_notes.extend(context.services.last_lines(server.node));
+    }
     let broken = Vec::from_iter(failing.iter().map(|(server, _)| (*server).clone()));
     keep_pages_of_all_replicas(cluster, &broken, plan);
     Ok(())

@@ -242,8 +242,11 @@ impl<'a> Client<'a> {
     fn report_pilot_run(&self) {
         let plan = &self.context.cluster.plan;
         plan.defects.iter().for_each(history::report_defect);
-        if let Some(evidence) = &plan.failing {
-            Handle::current().fail(Category::Idle, scope::REQUESTS, "only errors", evidence.clone());
+        if let Some(sentence) = &plan.failing {
+            let details = Details::new(sentence.clone())
+                .notes(plan.failing_notes.clone())
+                .advice([exploration::ONLY_ERRORS.to_owned()]);
+            Handle::current().fail_with(Category::Idle, scope::REQUESTS, "only errors", details);
         }
     }
 }

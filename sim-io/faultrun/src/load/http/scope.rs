@@ -90,9 +90,8 @@ pub(crate) fn declare(context: &Context, world: &Handle) {
     for defect in &plan.defects {
         world.check(&name_of_data(&defect.collection)).scope("it breaks a rule even without faults");
     }
-    if let Some(evidence) = &plan.failing {
-        let why =
-            Why::with_help(evidence.lines().next().unwrap_or_default(), super::exploration::ONLY_ERRORS);
+    if let Some(sentence) = &plan.failing {
+        let why = Why::with_help(sentence.as_str(), super::exploration::ONLY_ERRORS);
         world.check(REQUESTS).undecided(Reason::NothingToJudge, why);
     }
 

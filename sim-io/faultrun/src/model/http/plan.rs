@@ -31,6 +31,9 @@ pub(crate) struct Plan {
     pub(crate) defects: Vec<Defect>,
     /// Says which application answers only with errors. No run of it is a pass.
     pub(crate) failing: Option<String>,
+    /// A request that shows this, and the last output of that application.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) failing_notes: Vec<String>,
 }
 
 impl Plan {

@@ -192,9 +192,8 @@ fn doubt_about_report(failure: &Failure) -> &'static str {
 fn show_servers_of_stuck_run(reported: &Reported, found: &mut Findings) {
     let Some(place) = found.failures.iter().position(is_over_time) else { return };
     found.amend(place, |mut details| {
-        // The list begins with the main task of the run.
-        let (why, _) = details.sentence.split_once("; main of ").unwrap_or((&details.sentence, ""));
-        details.sentence = [vec![why.to_owned()], servers::lines(reported)].concat().join("\n");
+        let lines = details.why_stuck.iter().cloned().chain(servers::lines(reported));
+        details.sentence = Vec::from_iter(lines).join("\n");
         details.abridged = None;
         details
     });

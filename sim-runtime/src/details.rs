@@ -9,8 +9,9 @@ use crate::verdict::{Category, NOTE};
 use crate::words::without_numbers;
 use crate::{Handle, NodeId};
 
-/// Stands in the shape of an exit whose cause was not printed. Such a kind may have any number of causes.
-pub const UNKNOWN_CAUSE: &str = "cause unknown";
+/// Stands in the shape of an exit whose cause was not printed. Such a kind may have any number of causes. The words of a cause
+/// have no comma, so no program can print this into a shape.
+pub const UNKNOWN_CAUSE: &str = ", cause unknown";
 
 /// Why a program has ended, in its own words.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -45,6 +46,8 @@ pub struct Details {
     pub former_kinds: Vec<(Category, String, String)>,
     /// For the story of a stuck run: the sentence without the main task, which always waits.
     pub abridged: Option<String>,
+    /// The reason for which an invariant has called the run stuck. The sentence adds the waiting tasks to it.
+    pub why_stuck: Option<String>,
     /// Whether its run has made the first start of a cluster, which most runs have behind them. Reports list such failures apart.
     #[doc(hidden)]
     pub is_of_first_start: bool,
@@ -90,6 +93,12 @@ impl Details {
         self
     }
 
+    /// The texts with which the evidence ends.
+    pub(crate) fn displayed_notes(&self) -> impl DoubleEndedIterator<Item = String> {
+        let notes = self.notes.iter().chain(&self.advice).map(|note| format!("{NOTE}{note}"));
+        notes.chain(self.stacks.iter().map(|stack| as_note(stack)))
+    }
+
     /// The sentence with the exit.
     pub fn headline(&self) -> String {
         match &self.exit {
@@ -103,8 +112,7 @@ impl fmt::Display for Details {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.headline())?;
         self.output.iter().try_for_each(|output| write!(f, "; it printed:\n{output}"))?;
-        self.notes.iter().chain(&self.advice).try_for_each(|note| write!(f, "{NOTE}{note}"))?;
-        self.stacks.iter().try_for_each(|stack| f.write_str(&as_note(stack)))
+        self.displayed_notes().try_for_each(|note| f.write_str(&note))
     }
 }
 

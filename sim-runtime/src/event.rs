@@ -126,7 +126,9 @@ impl Event {
     pub fn mask(&mut self, secrets: &crate::secrets::Secrets) {
         for (_, value) in &mut self.fields {
             if let Value::Text(text) = value {
-                secrets.mask(text);
+                if let std::borrow::Cow::Owned(masked) = secrets.masked_output(text) {
+                    *text = masked;
+                }
             }
         }
     }

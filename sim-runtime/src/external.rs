@@ -10,7 +10,7 @@ use crate::context;
 use crate::device::DeviceApi;
 use crate::handle::Handle;
 use crate::node::{NodeId, Owner};
-use crate::verdict::{Category, NEEDS_PROCESS};
+use crate::verdict::{Category, ENDS_ITS_PROCESS, NEEDS_PROCESS};
 use crate::waiting_loops::{self, WaitingLoop};
 
 /// The current task runs an external program, until this is dropped.
@@ -79,20 +79,35 @@ impl Drop for ExternalProgram {
     }
 }
 
+/// The usual shape of a run that the real machine has ended.
+const NODE_PROCESS: &str = "node process";
+
 /// Ends the run with the verdict `undecided`, because of the real machine. The rest would not follow from the seed.
 #[doc(hidden)]
 pub fn end_run_undecided(property: &str, evidence: String) {
     let world = Handle::current();
-    world.fail(Category::Undecided, property, "node process", evidence);
+    world.fail(Category::Undecided, property, NODE_PROCESS, evidence);
     world.core.end();
 }
 
 /// Ends the run as `undecided`, because the current node is a task node and does `what`.
 pub fn needs_process(what: &str) {
+    end_task_node(NODE_PROCESS, what);
+}
+
+/// The same for a node that tries to end its process.
+#[doc(hidden)]
+pub fn needs_process_to_end(what: &str) {
+    end_task_node(ENDS_ITS_PROCESS, what);
+}
+
+fn end_task_node(shape: &str, what: &str) {
     const HELP: &str =
         "use `on_tokio` in place of `on_tokio_task`, or run an `async fn` test without `SIM_TOKIO=task`";
-    let node = Handle::current().owner().node;
-    end_run_undecided(NEEDS_PROCESS, format!("{node} {what}\n  help: {HELP}"));
+    let world = Handle::current();
+    let evidence = format!("{} {what}\n  help: {HELP}", world.owner().node);
+    world.fail(Category::Undecided, NEEDS_PROCESS, shape, evidence);
+    world.core.end();
 }
 
 /// Tells the watchdog that the run on this thread goes on, although the executor takes no step.

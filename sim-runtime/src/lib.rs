@@ -63,6 +63,7 @@
 //! | [`verdict`] | verdicts and failures |
 //! | `check` | what a run has judged, and what it could not judge |
 //! | `details` | a failure in parts |
+//! | `notes` | the places of the notes and stacks in its evidence |
 //! | `counter` | what the counters of a run mean, and their sections in reports |
 //! | `stacks` | the stacks of processes that crashed, as notes of a report |
 //! | `tally` | the counters of a run while it goes on |
@@ -131,6 +132,8 @@ pub mod verdict;
 pub mod check;
 #[doc(hidden)]
 pub mod details;
+#[doc(hidden)]
+pub mod notes;
 #[doc(hidden)]
 pub mod counter;
 #[doc(hidden)]

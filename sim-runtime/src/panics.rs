@@ -14,7 +14,7 @@ use crate::handle::Handle;
 use crate::process_exit::{self, CurrentCode};
 use crate::rng::hash_bytes;
 use crate::trace::TaskPanicked;
-use crate::verdict::{Category, PANIC, without_notes};
+use crate::verdict::{Category, PANIC};
 use crate::words::{panic_message, without_numbers};
 
 /// A part of tokio's message when its timers, sockets or tasks are used in a task of ours.
@@ -184,7 +184,7 @@ impl Handle {
         let fatal = survived.iter().rposition(|panic| panic.message == message).map(|at| survived.remove(at));
         // A main future often fails only because a task has.
         if let Some(Panic { place, message: cause }) = survived.last() {
-            message += &format!("\n  note: the panic before it was at {place}: {cause}");
+            message += &crate::notes::embed(&format!("the panic before it was at {place}: {cause}"));
         }
 
         self.report_panic(fatal.as_ref().map_or("an unknown place", |panic| &panic.place), &message);
@@ -194,7 +194,8 @@ impl Handle {
     fn report_panic(&self, place: &str, message: &str) -> String {
         let core = &self.core;
         let text = format!("{}: panicked at {place}: {message}", CurrentCode(core));
-        self.emit(TaskPanicked { digest: hash_bytes(0, without_notes(&text).as_bytes()) });
+        let without_notes = core.embedded_notes.borrow().before_first(&text);
+        self.emit(TaskPanicked { digest: hash_bytes(0, without_notes.as_bytes()) });
         let shape = format!("{place}: {}", without_numbers(message));
         self.fail(Category::Crash, PANIC, &shape, text.clone());
         if core.options.panic_ends_run {

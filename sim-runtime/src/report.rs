@@ -53,6 +53,8 @@ impl World {
             host_calls: core.ambient.uses(),
         };
         report.findings.checks = self.concluded_checks(&report);
+        report.findings.embedded_notes = core.embedded_notes.borrow().clone();
+        report.findings.masking.secrets = core.secrets.borrow().clone();
         crate::stacks::attach(&mut report);
         report
     }

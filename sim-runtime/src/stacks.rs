@@ -12,10 +12,8 @@
 use crate::Handle;
 use crate::counter::Counter;
 use crate::details::Details;
-use crate::verdict::{Failure, RunReport};
+use crate::verdict::{NOTE, RunReport};
 
-/// The beginning of a stack in evidence.
-const MARK: &str = "\n  note: stack of ";
 /// A failure shows so many different stacks, the latest ones.
 const SHOWN: usize = 3;
 
@@ -36,20 +34,7 @@ impl Handle {
 
 /// Such a text as a note, for the end of evidence.
 pub fn as_note(text: &str) -> String {
-    format!("{MARK}{}", text.replace('\n', "\n    "))
-}
-
-/// `evidence` without its stacks.
-pub fn without_stacks(evidence: &str) -> &str {
-    evidence.split_once(MARK).map_or(evidence, |(before, _)| before)
-}
-
-impl Failure {
-    /// The same without the stacks in its evidence.
-    #[doc(hidden)]
-    pub fn without_stacks(&self) -> Self {
-        Self { evidence: without_stacks(&self.evidence).to_owned(), ..self.clone() }
-    }
+    format!("{NOTE}stack of {}", text.replace('\n', "\n    "))
 }
 
 /// Moves the stacks that were noted to the failure that gives the verdict, or to the counters.

@@ -161,6 +161,6 @@ impl Handle {
         // A line can be older than the knowledge of a secret in it.
         let secrets = self.core.secrets.borrow();
         let lines = self.core.status.last_lines.borrow();
-        lines.get(&node).into_iter().flatten().map(|line| secrets.masked(line).into_owned()).collect()
+        lines.get(&node).into_iter().flatten().map(|line| secrets.masked_output(line).into_owned()).collect()
     }
 }

@@ -150,7 +150,7 @@ pub const UNFIT_MACHINE: &str = "node processes cannot start";
 #[doc(hidden)]
 pub const NEEDS_PROCESS: &str = "a task node needs a process";
 
-/// What such a node does that calls `abort` or `_exit`.
+/// Its shape if the node calls `abort` or `_exit`.
 #[doc(hidden)]
 pub const ENDS_ITS_PROCESS: &str = "ends its process";
 
@@ -160,10 +160,6 @@ pub const PANIC: &str = "panic";
 
 /// The shape of a failure that is a broken premise.
 const BROKEN_PREMISE: &str = "a premise is broken";
-
-pub(crate) fn without_notes(evidence: &str) -> &str {
-    evidence.split_once(NOTE).map_or(evidence, |(before, _)| before)
-}
 
 impl Failure {
     /// Whether the real machine has ended the run, at a moment that does not follow from the seed.
@@ -220,7 +216,10 @@ pub struct Findings {
     /// By fingerprint of the failure, where its check has measured it.
     harms: OrderedMap<u64, u64>,
     /// Of the failures that were reported in parts.
-    details: Vec<(Failure, Details)>,
+    pub(crate) details: Vec<(Failure, Details)>,
+    /// Empty until the report is made.
+    pub(crate) embedded_notes: crate::notes::EmbeddedNotes,
+    pub(crate) masking: crate::secrets::Masking,
     /// Fingerprints of the failures that the program has marked as known.
     known: Vec<u64>,
     /// Empty until the report is made.
@@ -296,9 +295,11 @@ impl Findings {
         let was = |(category, property, shape): &(Category, String, String)| {
             fingerprint(*category, property, shape) == stored
         };
-        self.failures
-            .iter()
-            .find(|it| it.fingerprint() == stored || self.details(it).former_kinds.iter().any(was))
+        self.failures.iter().find(|it| {
+            it.fingerprint() == stored
+                || self.details(it).former_kinds.iter().any(was)
+                || self.formerly_masked(it).iter().any(|former| former.fingerprint() == stored)
+        })
     }
 
     /// Changes the parts of the failure at `index`, and renders its evidence from them.

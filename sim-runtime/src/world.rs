@@ -30,6 +30,7 @@ pub use crate::handle::Handle;
 use crate::invariant::Invariant;
 use crate::monitor::RunMonitor;
 use crate::node::{Node, Owner};
+use crate::notes::EmbeddedNotes;
 use crate::observer::{RunContext, RunObserver, tell};
 pub use crate::options::Options;
 use crate::probe::Windows;
@@ -115,6 +116,9 @@ pub(crate) struct Core {
     pub(crate) windows: RefCell<Windows>,
     pub(crate) counters: RefCell<Tally>,
     pub(crate) secrets: RefCell<Secrets>,
+    /// Those of the secrets that no server has issued.
+    pub(crate) given_secrets: RefCell<Secrets>,
+    pub(crate) embedded_notes: RefCell<EmbeddedNotes>,
     pub(crate) refused: RefCell<RefusedCalls>,
     pub(crate) status: Status,
     pub(crate) holds: Holds,
@@ -224,6 +228,8 @@ impl World {
             windows: RefCell::default(),
             counters: RefCell::default(),
             secrets: RefCell::default(),
+            given_secrets: RefCell::default(),
+            embedded_notes: RefCell::default(),
             refused: RefCell::default(),
             status: Status::default(),
             holds: Holds::default(),

@@ -6,6 +6,7 @@ use std::fmt;
 use std::path::PathBuf;
 
 use sim_runtime::details::{Cause, Details, UNKNOWN_CAUSE};
+use sim_runtime::notes::embed;
 use sim_runtime::verdict::NOTE;
 
 use crate::cause::{self, Line};
@@ -17,6 +18,10 @@ use crate::frozen;
 pub struct Explanation {
     /// Its status, signal or error: `exit status 2`.
     pub summary: String,
+    /// The error of `exec`, if it has not started.
+    pub start_error: Option<String>,
+    /// The signal of which it has died.
+    pub signal: Option<i32>,
     /// The last lines of its standard error, unless they are among the notes.
     pub printed: Option<String>,
     /// Further output and refused calls.
@@ -65,7 +70,7 @@ impl Explanation {
         let exit = self.summary.lines().next().unwrap_or_default();
         match &self.cause {
             Some(cause) => format!("{} ({exit})", cause.words),
-            None => format!("{exit}, {UNKNOWN_CAUSE}"),
+            None => format!("{exit}{UNKNOWN_CAUSE}"),
         }
     }
 
@@ -88,7 +93,7 @@ impl Explanation {
     /// The lines after the summary, each after a line break.
     pub fn details(&self) -> String {
         let printed = self.printed.as_ref().map(|lines| format!("\n{lines}")).unwrap_or_default();
-        Details::new(printed).notes(self.to_details(String::new()).notes).to_string()
+        self.to_details(String::new()).notes.iter().fold(printed, |text, note| text + &embed(note))
     }
 }
 
@@ -96,7 +101,10 @@ impl fmt::Display for Explanation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut details = self.to_details(self.summary.clone());
         details.exit = None;
-        details.fmt(f)
+        let notes = std::mem::take(&mut details.notes);
+
+        details.fmt(f)?;
+        notes.iter().try_for_each(|note| f.write_str(&embed(note)))
     }
 }
 

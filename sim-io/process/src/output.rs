@@ -2,12 +2,14 @@
 //!
 //! Invariant: its memory is bounded, however much the program prints.
 
+use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::ffi::c_int;
 use std::io::BufRead;
 use std::mem;
 use std::rc::Rc;
 
+use sim_ordered::OrderedMap;
 use sim_runtime::Handle;
 use sim_runtime::words::shortened;
 
@@ -44,6 +46,8 @@ pub(crate) struct Output {
     /// The beginning of a line, for each stream.
     unfinished: [Vec<u8>; 2],
     recent: [VecDeque<Line>; 2],
+    /// By number, the recent lines that have masks, with the issued tokens left in. Never shown.
+    with_tokens: OrderedMap<u64, String>,
     line_count: u64,
     is_in_backtrace: bool,
     pub(crate) limit_bytes: Option<u64>,
@@ -77,7 +81,12 @@ impl Output {
 
         // A server can print a token before the run knows it as a secret.
         let secrets = sim_runtime::secrets::current();
-        self.recent.iter_mut().flatten().for_each(|line| secrets.mask(&mut line.text));
+        for line in self.recent.iter_mut().flatten() {
+            if let Cow::Owned(masked) = secrets.masked_output(&line.text) {
+                let before = mem::replace(&mut line.text, masked);
+                self.with_tokens.entry(line.number).or_insert(before);
+            }
+        }
     }
 
     /// Counts an event with `len` bytes of text. Returns false if it exceeds the limit, which is reported once.
@@ -102,6 +111,15 @@ impl Output {
         self.recent.iter().flatten()
     }
 
+    /// The same lines with the tokens that servers have issued. `None` if they have none.
+    pub(crate) fn lines_with_tokens(&self) -> Option<Vec<Line>> {
+        let restored = |line: &Line| Line {
+            text: self.with_tokens.get(&line.number).unwrap_or(&line.text).clone(),
+            ..*line
+        };
+        (!self.with_tokens.is_empty()).then(|| self.lines().map(restored).collect())
+    }
+
     fn is_over_limit(&self) -> bool {
         self.used_bytes > self.limit_bytes.unwrap_or(DEFAULT_LIMIT_BYTES)
     }
@@ -109,18 +127,26 @@ impl Output {
     fn end_line(&mut self, stream: Stream) {
         let bytes = mem::take(&mut self.unfinished[stream as usize]);
         let line = String::from_utf8_lossy(bytes.trim_ascii_end());
-        let line = without_real_thread_id(&line).map_or(line, Into::into);
-        let line = &*sim_runtime::secrets::current().masked(&line);
+        let printed = without_real_thread_id(&line).map_or(line, Into::into);
+        let line = &*sim_runtime::secrets::current().masked_output(&printed);
         if line.is_empty() || stream == Stream::Stderr && self.is_of_backtrace(line) {
             return;
         }
         let recent = &mut self.recent[stream as usize];
-        if recent.len() == RECENT_LINES {
-            recent.pop_front();
+        if recent.len() == RECENT_LINES
+            && let Some(oldest) = recent.pop_front()
+        {
+            self.with_tokens.remove(&oldest.number);
         }
         self.line_count += 1;
+
+        let most_chars = if line.starts_with('{') { RECENT_JSON_CHARS } else { RECENT_LINE_CHARS };
+        if line != printed {
+            let with_tokens = sim_runtime::secrets::given().masked_output(&printed);
+            self.with_tokens.insert(self.line_count, shortened(&with_tokens, most_chars));
+        }
         recent.push_back(Line {
-            text: shortened(line, if line.starts_with('{') { RECENT_JSON_CHARS } else { RECENT_LINE_CHARS }),
+            text: shortened(line, most_chars),
             time_ns: Handle::try_current().map_or(0, |world| world.now_ns()),
             number: self.line_count,
             is_stderr: stream == Stream::Stderr,

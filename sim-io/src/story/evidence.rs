@@ -8,7 +8,7 @@ use sim_ordered::CompactSort;
 use sim_runtime::NodeId;
 use sim_runtime::details::Details;
 use sim_runtime::event::{Event, Value};
-use sim_runtime::verdict::{Category, Failure};
+use sim_runtime::verdict::{Category, Failure, Findings};
 
 use super::description::without_middle;
 use super::entries::TimelineEntries;
@@ -21,8 +21,9 @@ const MOST_QUOTED: usize = 8;
 const LONGEST_QUOTED: usize = 290;
 
 /// The property and the evidence of a failure, as one sentence or as lines.
-pub(super) fn sentences(failure: &Failure, details: &Details, entries: &TimelineEntries) -> Vec<String> {
-    let evidence = failure.without_stacks().evidence;
+pub(super) fn sentences(failure: &Failure, found: &Findings, entries: &TimelineEntries) -> Vec<String> {
+    let details = found.details(failure);
+    let evidence = found.without_stacks(failure).evidence;
     let in_one_line = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let is_simulators = failure.category == Category::Crash || failure.category.is_about_progress();
     let text = if is_simulators { with_names(&evidence, entries) } else { evidence };

@@ -57,7 +57,7 @@ impl Proof {
         let (details, unknown) = (&found.details(failure), Compared::default());
         if details.overlap_from_ns.is_some() {
             // The events before such a failure belong to later requests.
-            let sentences = evidence::sentences(failure, details, entries);
+            let sentences = evidence::sentences(failure, found, entries);
             return Self { sentences, noticed: Some(noticed), ..Self::default() };
         }
         let mut roots =
@@ -70,7 +70,7 @@ impl Proof {
         if roots.is_empty() {
             roots.extend(last_deed(failure, &named_nodes(details, entries), entries, tape, noticed));
         }
-        let mut sentences = evidence::sentences(failure, details, entries);
+        let mut sentences = evidence::sentences(failure, found, entries);
         let label = |root: &u64| entries[*root].description.known_label();
         let named =
             roots.iter().filter(|root| !matches!(label(root), Some(Label::Operation | Label::LogLine)));
@@ -99,7 +99,7 @@ impl Proof {
         let end = self.noticed.unwrap_or(entries.len());
         let records: Vec<u64> = named.copied().filter(|record| *record < end).take(MOST_COMPARED).collect();
 
-        let mut sentences = evidence::sentences(origin, &found.details(origin), entries);
+        let mut sentences = evidence::sentences(origin, found, entries);
         sentences.extend(records.iter().map(|record| cited(*record, entries)));
         sentences.push("This leads to:".to_owned());
         self.sentences.splice(0..0, sentences);

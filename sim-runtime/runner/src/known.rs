@@ -7,10 +7,13 @@
 //! Invariants: patterns change no run and no digest; all counts are counters of the coverage, so those of shards add up.
 //! Not here: known causes of nondeterminism (`determinism`).
 
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
 use sim_ordered::OrderedSet;
 use sim_runtime::check::accepted_by;
 use sim_runtime::details::UNKNOWN_CAUSE;
 use sim_runtime::device::Coverage;
+use sim_runtime::rng::{hash_bytes, mix};
 use sim_runtime::verdict::{Category, Failure, Findings, RunReport};
 use sim_runtime::words::{counted, escaped, without_numbers};
 
@@ -25,7 +28,12 @@ pub(crate) const HARNESS_PANIC: &str = "panic in the harness";
 
 /// The patterns of one program.
 #[derive(Clone, Default, Debug)]
-pub struct KnownFailures(Vec<String>);
+pub struct KnownFailures {
+    patterns: Vec<String>,
+    /// The [`pair_key`] of each pattern and failure for which [`text_matches`] is wrong. Only the findings of a run know its stacks
+    /// and secrets, but summaries and users ask about a bare [`Failure`], which cannot gain a field.
+    exceptions: Arc<Mutex<OrderedSet<u64>>>,
+}
 
 impl KnownFailures {
     /// Adds a pattern.
@@ -38,20 +46,20 @@ impl KnownFailures {
                 "expected a part of the failure's message, since an empty text matches every failure",
             );
         }
-        if !self.0.iter().any(|known| known == pattern) {
-            self.0.push(pattern.to_owned());
+        if !self.patterns.iter().any(|known| known == pattern) {
+            self.patterns.push(pattern.to_owned());
         }
         Ok(())
     }
 
     /// The patterns, in the order in which they were added.
     pub fn patterns(&self) -> &[String] {
-        &self.0
+        &self.patterns
     }
 
     /// The patterns without those that accept an undecided check.
     pub fn of_failures(&self) -> impl Iterator<Item = &String> {
-        self.0.iter().filter(|pattern| accepted_by(pattern).is_none())
+        self.patterns.iter().filter(|pattern| accepted_by(pattern).is_none())
     }
 
     /// Whether a pattern matches `failure`.
@@ -61,25 +69,44 @@ impl KnownFailures {
 
     /// The first pattern that does.
     pub fn matching(&self, failure: &Failure) -> Option<&str> {
-        self.of_failures().map(String::as_str).find(|pattern| matches(pattern, failure))
+        self.of_failures().map(String::as_str).find(|pattern| self.matches(pattern, failure))
+    }
+
+    /// Whether one of the patterns matches `failure`, which is from a [marked](Self::mark) run.
+    pub fn matches(&self, pattern: &str, failure: &Failure) -> bool {
+        text_matches(pattern, failure) != self.exceptions().contains(&pair_key(pattern, failure))
+    }
+
+    fn exceptions(&self) -> MutexGuard<'_, OrderedSet<u64>> {
+        self.exceptions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Marks and counts the known failures of a run. `is_complete` says whether it has reached its last checks.
     pub fn mark(&self, report: &mut RunReport, is_complete: bool) {
-        if self.0.is_empty() {
+        if self.patterns.is_empty() {
             return;
         }
         let RunReport { findings, coverage, .. } = report;
         self.note_former_kinds(findings);
-        findings.accept_checks(&self.0);
+        findings.accept_checks(&self.patterns);
         if findings.is_accepted() {
             coverage.add(&accepted_counter(findings.category()), 1);
         }
+
+        let mut known = Vec::new();
         for pattern in self.of_failures() {
-            let has_matched = findings.failures.iter().any(|failure| matches(pattern, failure));
-            coverage.add(&format!("{MATCHED}{pattern}"), has_matched.into());
+            let known_before = known.len();
+            for failure in &findings.failures {
+                let is_match = matches_in_run(pattern, failure, findings);
+                if is_match != text_matches(pattern, failure) {
+                    self.exceptions().insert(pair_key(pattern, failure));
+                }
+                known.extend(is_match.then(|| failure.fingerprint()));
+            }
+            coverage.add(&format!("{MATCHED}{pattern}"), (known.len() > known_before).into());
         }
-        findings.mark_known(&|failure| self.contains(failure));
+        findings.mark_known(&|failure| known.contains(&failure.fingerprint()));
+
         let is_inconclusive = findings.failures.iter().any(|failure| !failure.category.is_failure());
         if findings.are_all_known() && (!is_complete || is_inconclusive) {
             coverage.add(CUT_SHORT, 1);
@@ -92,7 +119,11 @@ impl KnownFailures {
         for index in 0..findings.failures.len() {
             for (category, property, shape) in findings.details(&findings.failures[index]).former_kinds {
                 let (kind, failure) = (format!("{category}: {property}: {shape}"), &findings.failures[index]);
-                if self.0.iter().any(|pattern| kind.contains(pattern) && !matches(pattern, failure)) {
+                if self
+                    .patterns
+                    .iter()
+                    .any(|pattern| kind.contains(pattern) && !matches_in_run(pattern, failure, findings))
+                {
                     findings.amend(index, |it| it.notes([format!("earlier releases called this `{kind}`")]));
                 }
             }
@@ -100,10 +131,25 @@ impl KnownFailures {
     }
 }
 
+fn pair_key(pattern: &str, failure: &Failure) -> u64 {
+    let key = mix(mix(failure.fingerprint(), failure.time_ns), failure.record);
+    hash_bytes(hash_bytes(key, failure.evidence.as_bytes()), pattern.as_bytes())
+}
+
+/// Whether `failure` contains `pattern` outside its stacks, as this release masks it or as an earlier one did.
+fn matches_in_run(pattern: &str, failure: &Failure, findings: &Findings) -> bool {
+    let failure = findings.without_stacks(failure);
+    let masked = findings.secrets().masked(pattern);
+    // A mask alone would match every failure that has any secret.
+    let has_words = masked.contains(char::is_alphanumeric);
+
+    let mut forms = findings.formerly_masked(&failure).into_iter().chain([failure]);
+    forms.any(|form| text_matches(pattern, &form) || (has_words && text_matches(&masked, &form)))
+}
+
 /// Whether `failure` contains `pattern`, in its line of a report or in the name of its kind.
-pub fn matches(pattern: &str, failure: &Failure) -> bool {
+fn text_matches(pattern: &str, failure: &Failure) -> bool {
     let Failure { category, property, evidence, .. } = failure;
-    let evidence = sim_runtime::stacks::without_stacks(evidence);
     kind_of(failure).is_some_and(|kind| {
         format!("{category}: {kind}").contains(pattern)
             || format!("{category}: {property}: {evidence}").contains(pattern)
@@ -198,9 +244,9 @@ mod tests {
     fn a_pattern_is_a_part_of_the_reported_line_or_of_the_kind() {
         let lost = failure(Category::Invariant, "lost");
         for pattern in ["set", "set: lost", "17 is gone", "invariant: set: value"] {
-            assert!(matches(pattern, &lost), "{pattern}");
+            assert!(text_matches(pattern, &lost), "{pattern}");
         }
-        assert!(!matches("set: duplicated", &lost) && !matches("Set", &lost));
+        assert!(!text_matches("set: duplicated", &lost) && !text_matches("Set", &lost));
         assert_eq!(pattern_of(&failure(Category::Crash, "")).as_deref(), Some("set: value is gone"));
         assert!(KnownFailures::default().add(" ").is_err());
     }
@@ -208,9 +254,9 @@ mod tests {
     #[test]
     fn doubts_about_a_run_cannot_be_known() {
         for category in [Category::Hung, Category::Nondeterministic, Category::Undecided, Category::Idle] {
-            assert!(!matches("set", &failure(category, "lost")), "{category}");
+            assert!(!text_matches("set", &failure(category, "lost")), "{category}");
         }
-        assert!(!matches(
+        assert!(!text_matches(
             "panic",
             &Failure { property: HARNESS_PANIC.to_owned(), ..failure(Category::Crash, "") }
         ));

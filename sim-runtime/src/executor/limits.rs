@@ -67,6 +67,7 @@ impl World {
     fn end_as_stuck(&self, property: &str, why: &str) {
         let core = &self.handle.core;
         let WaitingList { all, abridged } = waiting_list(core);
+        let why_stuck = (!why.is_empty()).then(|| why.to_owned());
         let why = if why.is_empty() { String::new() } else { format!("{why}; ") };
         let mut devices = String::new();
         for device in self.handle.devices() {
@@ -77,6 +78,7 @@ impl World {
             }
         }
         let mut details = Details::new(format!("{why}{all}{devices}"));
+        details.why_stuck = why_stuck;
         details.abridged = Some(format!("{why}{abridged}{devices}"));
         self.handle.fail_with(Category::Stuck, property, &kind_of_stuck(core), details);
         core.end();

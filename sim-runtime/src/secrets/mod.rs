@@ -7,6 +7,8 @@
 //! Invariant: programs always get the real bytes.
 
 mod escapes;
+mod names;
+mod former;
 
 use std::borrow::Cow;
 use std::fmt;
@@ -14,6 +16,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use crate::handle::Handle;
+pub(crate) use former::Masking;
 
 /// A shorter text occurs everywhere by chance, and is not masked.
 const MIN_BYTES: usize = 4;
@@ -44,12 +47,14 @@ impl Secrets {
 
     /// `text` with `***` in place of each secret.
     pub fn masked<'a>(&self, text: &'a str) -> Cow<'a, str> {
-        let (mut masked, mut done) = (String::new(), 0);
-        for place in self.places(text.as_bytes(), false) {
-            masked.extend([&text[done..place.start], "***"]);
-            done = place.end;
-        }
-        if done == 0 { text.into() } else { (masked + &text[done..]).into() }
+        with_masks(text, self.places(text.as_bytes(), false))
+    }
+
+    /// The same for the output of a program, in which the names of files and packages stay readable.
+    pub fn masked_output<'a>(&self, text: &'a str) -> Cow<'a, str> {
+        let mut places = self.places(text.as_bytes(), false);
+        places.retain(|place| !names::is_in_name(text, place));
+        with_masks(text, places)
     }
 
     /// Puts `***` in place of each secret in `text`.
@@ -147,6 +152,16 @@ impl Secrets {
     }
 }
 
+fn with_masks(text: &str, places: Vec<Range<usize>>) -> Cow<'_, str> {
+    let mut masked = String::new();
+    let mut done = 0;
+    for place in places {
+        masked.extend([&text[done..place.start], "***"]);
+        done = place.end;
+    }
+    if done == 0 { text.into() } else { (masked + &text[done..]).into() }
+}
+
 /// Whether `secret` is only a part of another word or number here.
 fn is_coincidence(before: &[u8], secret: &[u8], after: &[u8]) -> bool {
     let is_plain = secret.iter().all(u8::is_ascii_alphabetic) || secret.iter().all(u8::is_ascii_digit);
@@ -164,6 +179,13 @@ impl Handle {
     /// Masks `secrets` in the results of this run from now on, as well as the earlier ones.
     #[doc(hidden)]
     pub fn mask(&self, secrets: &Secrets) {
+        self.core.given_secrets.borrow_mut().extend(secrets);
+        self.mask_issued(secrets);
+    }
+
+    /// The same for tokens that a server has issued during the run.
+    #[doc(hidden)]
+    pub fn mask_issued(&self, secrets: &Secrets) {
         self.core.secrets.borrow_mut().extend(secrets);
     }
 }
@@ -171,6 +193,11 @@ impl Handle {
 /// The secrets of the current run. There are none outside a run.
 pub fn current() -> Secrets {
     Handle::try_current().map(|world| world.core.secrets.borrow().clone()).unwrap_or_default()
+}
+
+/// The same without the tokens that servers have issued.
+pub fn given() -> Secrets {
+    Handle::try_current().map(|world| world.core.given_secrets.borrow().clone()).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -228,11 +228,11 @@ fn report_known(known: &KnownFailures, explored: &Explored<CoreConfig, Plan>, ou
         explored.findings.iter().filter(|finding| holds(finding)).map(|finding| finding.times).sum()
     };
     for pattern in known.of_failures() {
-        let matched = runs(&|finding| known::matches(pattern, &finding.failure));
+        let matched = runs(&|finding| known.matches(pattern, &finding.failure));
         if matched > 0 || explored.stopped != explore::Stopped::Finding {
             say!(out, "{}", known::count_line(pattern, matched));
         }
-        let kinds = explored.findings.iter().filter(|finding| known::matches(pattern, &finding.failure));
+        let kinds = explored.findings.iter().filter(|finding| known.matches(pattern, &finding.failure));
         known::several_kinds(pattern, kinds.map(|it| it.failure.fingerprint()))
             .inspect(|line| say!(out, "{line}"));
     }

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use sim_runtime::rng::hash_bytes;
 use sim_runtime::verdict::Category;
 
+use super::frozen::NoteStarts;
 use crate::seed_or_file::is_json;
 use crate::status::Error;
 
@@ -23,6 +24,9 @@ pub struct FailedFile {
     pub property: String,
     /// The evidence.
     pub evidence: String,
+    /// Where its notes begin.
+    #[serde(default, skip_serializing_if = "NoteStarts::is_implied")]
+    pub(crate) note_starts: NoteStarts,
     /// The command that reproduces it.
     pub reproduce: String,
     /// The pattern that marks the failure as known.

@@ -14,6 +14,8 @@ use serde::{Deserialize, Serialize};
 use sim_io::story::Outline;
 use sim_runtime::verdict::{Category, Failure, Findings};
 
+use super::frozen::{self, NoteStarts};
+
 /// A run that was not a pass.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -30,6 +32,9 @@ pub struct Failed {
     pub fingerprint: String,
     /// The evidence.
     pub evidence: String,
+    /// Where its notes begin.
+    #[serde(default, skip_serializing_if = "NoteStarts::is_implied")]
+    pub(crate) note_starts: NoteStarts,
     /// The other failures of the run, a line each.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub also: Vec<String>,
@@ -61,13 +66,10 @@ pub struct Failed {
     pub(crate) shrunk: Option<ShrunkRun>,
 }
 
-/// Releases up to 29202fd did not store `first_start`. They ended a note of the evidence with these words.
-const FORMER_MARK_OF_FIRST_START: &str = "; to leave that out, set `first_start: saved` in `x-faultrun`";
-
 impl Failed {
     /// Adds what the result of an earlier release says only in words.
     pub(crate) fn migrate(&mut self) {
-        self.is_of_first_start |= self.evidence.contains(FORMER_MARK_OF_FIRST_START);
+        self.is_of_first_start |= frozen::tells_of_first_start(&self.evidence);
     }
 
     /// The evidence, after that of the rule that was broken first.
@@ -198,6 +200,14 @@ impl Role {
     }
 }
 
+/// The places of the notes in the evidence of a run's verdict.
+pub(crate) fn note_starts(findings: &Findings) -> NoteStarts {
+    findings
+        .first()
+        .map(|first| NoteStarts::new(&first.evidence, findings.note_starts(first)))
+        .unwrap_or_default()
+}
+
 /// What else went wrong in a run: a lack of progress beside a wrong answer is often the better clue. Further violations of
 /// safety mostly follow from the first, so they are left out. Races between requests do not, so all of them are listed.
 pub(crate) fn further_failures(findings: &Findings) -> Vec<String> {
@@ -241,7 +251,7 @@ mod tests {
     #[test]
     fn a_failure_of_a_first_start_comes_last_also_in_the_result_of_an_earlier_release() {
         let mut runs = [run(1, "", "A"), run(2, "", "B")];
-        runs[0].evidence = format!("db was killed during its first start{FORMER_MARK_OF_FIRST_START}");
+        runs[0].evidence = format!("db was killed during its first start{}", frozen::MARK_OF_FIRST_START);
         assert_eq!(seeds(&runs), [[1], [2]]);
 
         runs.iter_mut().for_each(Failed::migrate);

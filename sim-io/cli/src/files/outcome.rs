@@ -219,6 +219,7 @@ impl Outcome {
             properties: run.properties.clone(),
             fingerprint: hex(run.first.fingerprint()),
             evidence: run.first.evidence.clone(),
+            note_starts: Default::default(),
             also: Vec::new(),
             reproduce: reproduce(run.seed, flags),
             known: scenario.known().matching(&run.first).map(str::to_owned),

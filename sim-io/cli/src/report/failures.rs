@@ -11,7 +11,7 @@
 //! ```
 
 use sim_runner::known;
-use sim_runtime::verdict::{Category, NOTE};
+use sim_runtime::verdict::Category;
 
 use super::kinds::{self, KindOfFailure};
 use crate::files::outcome::Outcome;
@@ -48,9 +48,9 @@ fn print_failure(kind: &KindOfFailure<'_>, out: &mut Out) {
     let run = &kind.first;
     out.labelled("FAIL", Colour::Red, &format!("  {}: {}", runs_in_words(kind), escaped(&kind.title)));
 
-    // Some evidence begins with the words of its title.
-    let evidence = run.evidence.strip_prefix(&format!("{}; ", kind.title)).unwrap_or(&run.evidence);
-    let (sentence, notes) = parts_of(evidence);
+    let (sentence, notes) = run.sentence_and_notes();
+    // The title is not printed twice.
+    let sentence = sentence.strip_prefix(&format!("{}; ", kind.title)).unwrap_or(sentence);
     if !sentence.is_empty() {
         say!(out, "  {}", escaped_lines(sentence));
     }
@@ -76,17 +76,11 @@ fn print_briefly(kind: &KindOfFailure<'_>, out: &mut Out) {
         Category::Idle => "IDLE",
         _ => "UNDECIDED",
     };
-    let (sentence, notes) = parts_of(&kind.first.evidence);
+    let (sentence, notes) = kind.first.sentence_and_notes();
     let text = format!("  {}: {}: {}", runs_in_words(kind), escaped(kind.property), escaped_lines(sentence));
     out.labelled(label, Colour::Yellow, &text);
     print_notes(&notes, out);
     kind.first.command("reproduce").iter().for_each(|command| say!(out, "  reproduce: {command}"));
-}
-
-/// The sentence of some evidence with the program's output, and its notes.
-fn parts_of(evidence: &str) -> (&str, Vec<&str>) {
-    let mut parts = evidence.split(NOTE);
-    (parts.next().unwrap_or_default(), parts.collect())
 }
 
 fn print_notes(notes: &[&str], out: &mut Out) {

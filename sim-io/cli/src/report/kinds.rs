@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use sim_io::story::Outline;
-use sim_runtime::verdict::Category;
+use sim_runtime::verdict::{Category, NOTE};
 use sim_runtime::words::seconds;
 
 use crate::files::corpus::FailedFile;
+use crate::files::frozen;
 use crate::files::outcome::{Failed, Outcome, ShrunkRun};
 use crate::invocation::command_line;
 use crate::numbers::{counted, grouped};
@@ -52,6 +53,8 @@ pub(super) struct Run<'a> {
     /// `seed 7`, or a file.
     pub(super) name: String,
     pub(super) evidence: String,
+    /// The offsets of its notes. Empty for a shrunk run, whose evidence is shown whole.
+    note_starts: Vec<usize>,
     /// Its other failures.
     pub(super) also: &'a [String],
     outline: Option<&'a Outline>,
@@ -76,6 +79,24 @@ impl<'a> KindOfFailure<'a> {
 impl Run<'_> {
     pub(super) fn command(&self, purpose: &str) -> Option<&str> {
         self.commands.iter().find(|(other, _)| *other == purpose).map(|(_, line)| line.as_str())
+    }
+
+    /// The sentence of its evidence with the program's output, and the notes.
+    pub(super) fn sentence_and_notes(&self) -> (&str, Vec<&str>) {
+        let mut sentence = self.evidence.as_str();
+        let mut notes = Vec::new();
+        for start in self.note_starts.iter().rev() {
+            // Long evidence has lost its last notes.
+            if let Some((before, rest)) = sentence.split_at_checked(*start)
+                && let Some(note) = rest.get(NOTE.len()..)
+            {
+                sentence = before;
+                notes.push(note);
+            }
+        }
+
+        notes.reverse();
+        (sentence, notes)
     }
 
     /// The evidence with the other failures.
@@ -125,7 +146,10 @@ fn of_file<'a>(outcome: &'a Outcome, failed: &'a FailedFile) -> KindOfFailure<'a
         frequency: "a timeline of the corpus".to_owned(),
         seeds: String::new(),
         other_outcomes: None,
-        first: run_of_file(outcome, file, evidence),
+        first: Run {
+            note_starts: failed.note_starts.within(evidence),
+            ..run_of_file(outcome, file, evidence)
+        },
         shrunk: None,
         smallest: None,
     }
@@ -205,11 +229,8 @@ fn run_of_file<'a>(outcome: &'a Outcome, file: &Path, evidence: &str) -> Run<'a>
 }
 
 fn whole_run<'a>(outcome: &'a Outcome, failed: &'a Failed) -> Run<'a> {
-    // The stored command has the flags of the campaign, with their quotes.
     let seed = failed.seed;
-    let line = |command: &str| {
-        failed.reproduce.replacen(&format!(" replay {seed}"), &format!(" {command} {seed}"), 1)
-    };
+    let line = |command: &str| frozen::with_subcommand(&failed.reproduce, seed, command);
     let explain = match failed.verdict {
         Category::Hung => None,
         Category::Nondeterministic => Some(line("replay") + " --trace"),
@@ -217,9 +238,14 @@ fn whole_run<'a>(outcome: &'a Outcome, failed: &'a Failed) -> Run<'a> {
         _ => Some(line("replay") + " --trace"),
     };
 
+    let evidence = failed.evidence_from_origin();
+    let origin_bytes = evidence.len() - failed.evidence.len();
+    let note_starts = failed.note_starts.within(&failed.evidence);
+
     Run {
         name: format!("seed {seed}"),
-        evidence: shortened(&failed.evidence_from_origin()),
+        evidence: shortened(&evidence),
+        note_starts: note_starts.iter().map(|start| start.saturating_add(origin_bytes)).collect(),
         also: &failed.also,
         outline: failed.outline.as_ref(),
         commands: commands(outcome, explain, &line),

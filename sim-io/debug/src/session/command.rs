@@ -124,11 +124,9 @@ fn run_in(
     }))
 }
 
-/// The summary is the `Debug` form of the error of `exec`.
 fn why_not_started(error: &ProcessError) -> String {
-    let summary = error.explanation().summary;
-    let code = summary.rsplit_once("(os error ").and_then(|(_, rest)| rest.split_once(')')?.0.parse().ok());
-    code.map_or(summary, |code| io::Error::from_raw_os_error(code).to_string())
+    let explanation = error.explanation();
+    explanation.start_error.unwrap_or(explanation.summary)
 }
 
 /// Virtual time stands still meanwhile.

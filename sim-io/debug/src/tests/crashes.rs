@@ -57,10 +57,11 @@ fn the_stack_has_what_the_program_has_and_the_run_is_the_same() {
     ];
     let results = expected.map(|(change, parts)| {
         run(program.folder.path(), change);
-        let report = simulation(&program, "segv").run_seed(1);
+        let simulation = simulation(&program, "segv").known_failure("append");
+        let report = simulation.run_seed(1);
         expect_in_order(&failure(&report).evidence, C, parts);
-        assert!(!sim_runner::known::matches("append", failure(&report)));
-        (report.digest(), failure(&report).fingerprint(), failure(&report).without_stacks())
+        assert!(!simulation.is_known_failure(failure(&report)));
+        (report.digest(), failure(&report).fingerprint(), report.findings.without_stacks(failure(&report)))
     });
     assert!(results.iter().all(|result| *result == results[0]), "{results:#?}");
 }

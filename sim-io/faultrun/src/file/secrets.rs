@@ -254,6 +254,30 @@ mod tests {
     }
 
     #[test]
+    fn a_password_that_is_a_word_leaves_only_names_readable() {
+        let masked = |password: &str, text: &str| {
+            secrets_of(&[("A_PASS".to_owned(), password.to_owned())].into()).masked_output(text).into_owned()
+        };
+        for name in [
+            "unleash-server: at getToken (/unleash/node_modules/unleash-server/lib/unleash.js:7:1)",
+            "at file:///app/node_modules/@unleash/core/a.mjs:3",
+            "cannot open '/var/lib/unleash'",
+        ] {
+            assert_eq!(masked("unleash", name), name);
+        }
+        for credential in [
+            "pg://me:unleash@db/x redis://unleash@db /a.js?p=unleash&b -punleash is unleash.",
+            "/hook/unleash/send https://a.test/unleash/a.js me/unleash@db.rs p=unleash-prod",
+            "\"GET /unleash/a.js HTTP/1.1\"",
+            "wrong password: unleash-prod",
+            "/etc/a.conf:unleash /var/keys/unleash",
+        ] {
+            assert_eq!(masked("unleash", credential), credential.replace("unleash", "***"));
+        }
+        assert_eq!(masked("unleash7", "/usr/unleash7/a.js"), "/usr/***/a.js");
+    }
+
+    #[test]
     fn an_encoded_secret_is_masked_wherever_it_is_cut() {
         let secrets = secrets_of(&[("A_PASS".to_owned(), "a!bc d&e".to_owned())].into());
         let text = b"p=a%21bc+d%26e";

@@ -170,8 +170,10 @@ impl Context {
     /// The other side of [`Context::let_load_learn`].
     pub(super) async fn learn(&self, attempts: impl Future<Output = Result<(), Details>>) {
         self.state.until(|state| state.study.change(|lessons| lessons.has_begun)).await;
-        let error =
-            attempts.await.err().map(|details| self.cluster.masked.masked(&details.to_string()).into_owned());
+        let error = attempts
+            .await
+            .err()
+            .map(|details| self.cluster.masked.masked_output(&details.to_string()).into_owned());
         self.study().change(|lessons| (lessons.error, lessons.has_ended) = (error, true));
     }
 

@@ -22,6 +22,7 @@ mod containers;
 mod fixes;
 mod write_steps;
 mod flaky;
+mod imitations;
 mod known;
 mod layers;
 mod logs;

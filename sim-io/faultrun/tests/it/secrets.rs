@@ -127,3 +127,66 @@ x-faultrun:
     let leaks = grep.output().unwrap();
     assert_eq!(leaks.status.code(), Some(1), "{leaks:?}");
 }
+
+#[test]
+fn a_password_in_a_path_stays_readable_and_patterns_of_both_forms_match() {
+    let replay = |pattern: &str, part: &str| {
+        let cluster = "
+services:
+  app: {command: sh /cluster/app.sh, environment: [DB_PASSWORD=unleash]}
+x-faultrun: {faults: none, client: sleep 9, known: ['PATTERN']}";
+        let script = "sleep 5; echo error: /app/unleash-server/main.js rejects $DB_PASSWORD; exit 1";
+        let project = Project::new(&cluster.replace("PATTERN", pattern)).with("app.sh", script);
+        project.run("replay 1").expect(1, &["/app/unleash-server/main.js rejects ***", part]);
+    };
+
+    let of_89ce7dbb = "a server exited: app: error app server main js rejects (exit status 1)";
+    replay("/app/unleash-client/main.js", of_89ce7dbb);
+    for pattern in [of_89ce7dbb, "/app/***-server/main.js", "/app/unleash-server/main.js", "/app/unleash-"] {
+        replay(pattern, "marked as known");
+    }
+}
+
+#[needs(python3)]
+#[test]
+fn patterns_that_quote_an_issued_token_still_match() {
+    let cluster = "
+services:
+  web: {command: python3 -IS /cluster/app.py}
+x-faultrun:
+  faults: [kill]
+  duration: 3s
+  settle: 1s
+  known: ['PATTERN']
+  http:
+    login: {post: /login, form: {user: ann}, token: $.token}
+    pages: [/]";
+    let server = r#"
+import os, socket, sys
+TOKEN = "ticket_Zq9000111222"
+if os.path.exists("running"):
+    sys.exit(f"error: session {TOKEN} is stale")
+open("running", "w").close()
+listener = socket.create_server(("", 8000))
+while True:
+    with listener.accept()[0] as peer:
+        try:
+            peer.recv(9999)
+            peer.sendall(b'HTTP/1.0 200 OK\r\n\r\n{"token": "%s"}' % TOKEN.encode())
+        except OSError:
+            pass
+"#;
+    let mut project = Project::new(cluster).with("app.py", server);
+    let of_89ce7dbb = "a server cannot restart: web: error session ticket is stale (exit status 1)";
+
+    for (pattern, is_known) in
+        [(of_89ce7dbb, true), ("session ticket_Zq9000111222 is", true), ("session ticket is missing", false)]
+    {
+        project = project.with("cluster.yaml", &cluster.replace("PATTERN", pattern));
+        let ended = project.run("campaign --seeds 1");
+        assert!(ended.stdout.contains("session *** is stale"), "{ended:?}");
+        assert_eq!(ended.stdout.contains("KNOWN  seed 1"), is_known, "{pattern}: {ended:?}");
+        assert_eq!(ended.status != 1, is_known, "{pattern}: {ended:?}");
+        assert!(!format!("{ended:?}").replace(pattern, "").contains("Zq9"), "{ended:?}");
+    }
+}

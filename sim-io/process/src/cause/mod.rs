@@ -102,7 +102,8 @@ fn choose(messages: &[Message<'_>]) -> Vec<usize> {
 fn joined<'a>(messages: impl Iterator<Item = &'a Message<'a>>) -> Cause {
     let (mut lines, mut kinds) = (Vec::new(), Vec::new());
     for message in messages {
-        let kind = words::without_values(&message.text).join(" ");
+        // A kind has no paths, so a password that is only a name in one would stand alone there.
+        let kind = words::without_values(&sim_runtime::secrets::given().masked(&message.text)).join(" ");
         if !kinds.contains(&kind) {
             lines.push(message.text.as_str());
             kinds.push(kind);

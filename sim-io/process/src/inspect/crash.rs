@@ -38,7 +38,7 @@ pub(crate) fn note_crash(process: &Rc<Process>) {
 
 /// The stack of a thread that is stopped or in a call, as a note for the end of evidence.
 pub(crate) fn stack_note(thread: &Rc<Thread>) -> Option<String> {
-    Some(sim_runtime::stacks::as_note(&describe(thread, "", &frames(thread, None)?)))
+    Some(sim_runtime::notes::embed_stack(&describe(thread, "", &frames(thread, None)?)))
 }
 
 /// Adds the stacks of all threads of `node` to the failure that follows. Its program must not have been dropped.

@@ -4,14 +4,16 @@
 
 use sim_io::story::output::{Severity, severity};
 use sim_ordered::OrderedSet;
-use sim_runtime::verdict::NOTE;
+use sim_runtime::details::Cause;
+use sim_runtime::notes::embed;
+use sim_runtime::secrets;
 use sim_runtime::{Handle, NodeId};
 
 use super::hidden_files::hidden_files;
 use super::{Ended, Launch, Machine, Thread};
 use crate::abi::Signal;
 use crate::explanation::Explanation;
-use crate::output::Stream;
+use crate::output::{Output, Stream};
 use crate::{cause, frozen};
 
 /// How many of the last lines of a stream are shown, and how many earlier ones that report an error.
@@ -22,17 +24,23 @@ const SHOWN_THREADS: usize = 8;
 
 /// The error of a program that has ended; `None` if it has succeeded.
 pub(crate) fn error_of(ended: &Ended, machine: &Machine, launch: &Launch) -> Option<Explanation> {
-    let mut error = Explanation::new(match ended {
-        Ended::Returned(None) | Ended::Exited(0) => return None,
-        Ended::Returned(Some(error)) => error.clone(),
+    let summary = match ended {
+        Ended::Returned(error) => error.clone()?,
         Ended::Exited(status) => format!("exit status {status}"),
         Ended::Killed(signal) => format!("signal {signal} ({})", Signal(*signal)),
-    });
+    };
     let output = launch.output.borrow();
+    // For a server, status 0 is a failure too.
+    note_cause_with_tokens(ended, &summary, &output);
+    if matches!(ended, Ended::Exited(0)) {
+        return None;
+    }
+
+    let mut error = Explanation::new(summary);
     for (stream, name) in [(Stream::Stderr, "stderr"), (Stream::Stdout, "stdout")] {
         let recent = output.recent(stream);
         let recent: Vec<&str> = recent.iter().map(String::as_str).collect();
-        error.formerly_quoted += &frozen::quoted(&recent);
+        error.formerly_quoted += &secrets::current().masked(&frozen::quoted(&recent));
         let (earlier, last) = recent.split_at(recent.len().saturating_sub(LAST_LINES));
         if stream == Stream::Stderr && !last.is_empty() && !matches!(ended, Ended::Returned(_)) {
             error.printed = Some(last.join("\n"));
@@ -42,11 +50,11 @@ pub(crate) fn error_of(ended: &Ended, machine: &Machine, launch: &Launch) -> Opt
         error.notes.extend(quoted(&format!("earlier on {name}"), &gravest(earlier)));
     }
     let world = Handle::current();
-    error.cause = match ended {
-        Ended::Returned(_) => None,
-        Ended::Exited(status) => cause::read(output.lines(), *status, world.now_ns()),
-        Ended::Killed(signal) => cause::read(output.lines(), 128 + signal, world.now_ns()),
-    };
+    error.cause = cause_of(ended, output.lines());
+    error.start_error = launch.start_error.take();
+    if let Ended::Killed(signal) = ended {
+        error.signal = Some(*signal);
+    }
     error.hidden_files = hidden_files(machine, &error.to_string());
     error.notes.extend(refused_calls(world.owner().node));
     error.notes.extend(launch.shell_limit_note.take());
@@ -56,6 +64,29 @@ pub(crate) fn error_of(ended: &Ended, machine: &Machine, launch: &Launch) -> Opt
     Some(error)
 }
 
+fn cause_of<'a>(ended: &Ended, lines: impl Iterator<Item = &'a cause::Line>) -> Option<Cause> {
+    let status = match ended {
+        Ended::Returned(_) => return None,
+        Ended::Exited(status) => *status,
+        Ended::Killed(signal) => 128 + signal,
+    };
+    cause::read(lines, status, Handle::current().now_ns())
+}
+
+/// Tells the run how the releases that showed issued tokens have named this exit.
+fn note_cause_with_tokens(ended: &Ended, summary: &str, output: &Output) {
+    let Some(with_tokens) = output.lines_with_tokens() else { return };
+    let world = Handle::current();
+    let now = cause_of(ended, output.lines());
+    let former = cause_of(ended, with_tokens.iter());
+
+    if let (Some(now), Some(former)) = (&now, &former) {
+        world.note_with_tokens(now.line.clone(), former.line.clone());
+    }
+    let kind = |cause| Explanation { cause, ..Explanation::new(summary.to_owned()) }.kind();
+    world.note_with_tokens(kind(now), kind(former));
+}
+
 /// Notes on what the simulation has denied the current node, for a failure with this `text`.
 pub(crate) fn notes(machine: &Machine, text: &str) -> String {
     denied(Handle::current().owner().node, machine, text)
@@ -63,7 +94,7 @@ pub(crate) fn notes(machine: &Machine, text: &str) -> String {
 
 fn denied(node: NodeId, machine: &Machine, text: &str) -> String {
     let hidden = hidden_files(machine, text).map(|files| files.to_string());
-    refused_calls(node).iter().chain(&hidden).flat_map(|note| [NOTE, note]).collect()
+    refused_calls(node).iter().chain(&hidden).map(|note| embed(note)).collect()
 }
 
 /// For a run that is stuck: the calls in which the threads of a node wait, and what the node was denied.

@@ -25,6 +25,10 @@ pub(crate) struct Launch {
     /// Those of its first thread, at the start.
     pub(crate) credentials: Rc<Credentials>,
     pub(crate) role: Role,
+    /// The program of a command. Such a node returns only if `exec` fails.
+    pub(crate) executable: Option<String>,
+    /// The error of that `exec`.
+    pub(crate) start_error: RefCell<Option<String>>,
     /// In place of SIGTERM.
     pub(crate) stop_signal: Option<Signal>,
     pub(crate) timing: Timing,

@@ -97,12 +97,11 @@ pub fn exec(command: &mut Command) -> Process {
                 copy.env(name, value);
             }
         }
-        let error = copy.exec();
-        let program = copy.get_program().to_string_lossy();
-        Err(CannotStart(format!("cannot start {program}: {error}")))
+        Err(CannotStart(copy.exec().to_string()))
     });
     node.settings.default_variables = default_variables;
     node.settings.environment = environment;
+    node.settings.executable = Some(command.get_program().to_string_lossy().into_owned());
     node.settings.files.program = Some(Program::of(command));
     node
 }
@@ -123,6 +122,7 @@ type DefaultVariables = Rc<RefCell<Vec<(&'static str, String)>>>;
 pub(crate) struct Settings {
     default_variables: DefaultVariables,
     environment: Vec<(OsString, OsString)>,
+    executable: Option<String>,
     files: FileSettings,
     user: UserSettings,
     role: Role,
@@ -502,6 +502,7 @@ fn start(main: Main, settings: Settings) -> Result<Running, ProcessError> {
     let machine = Machine::current();
     let mut launch = Launch {
         role: if machine.container.command().is_some() { Role::Ordinary } else { settings.role },
+        executable: settings.executable,
         stop_signal: settings.stop_signal,
         changes_take_time: settings.changes_take_time,
         timing: settings.timing.draw(),

@@ -31,7 +31,12 @@ pub(crate) fn receive(ctx: &Context, message: HostCall) -> Result<()> {
         }
         HostCall::Returned => {
             let error = ctx.memory.bytes(address, len.min(MAX_COPY_BYTES))?;
-            let error = (!error.is_empty()).then(|| String::from_utf8_lossy(&error).into_owned());
+            let mut error = (!error.is_empty()).then(|| String::from_utf8_lossy(&error).into_owned());
+            let launch = &ctx.process.launch;
+            if let Some(program) = &launch.executable {
+                launch.start_error.replace(error.clone());
+                error = error.map(|why| format!("cannot start {program}: {why}"));
+            }
             ctx.process.end(Ended::Returned(error));
         }
         HostCall::Busy | HostCall::Stack | HostCall::Reading => {}

@@ -106,6 +106,7 @@ impl TaskThread {
         let Some(row) = table::row(number) else { return Ok(error(refuse(call.name()).0)) };
         let handler = match (support::of(row, arguments), row.handler) {
             (Support::NeedsProcess(what), _) => self.refuse(what),
+            (Support::EndsProcess, _) => self.refuse_exit(None),
             (Support::Simulated, Some(handler)) => handler,
             _ => self.refuse(&format!("makes the system call `{}`", call.name())),
         };

@@ -2,7 +2,6 @@
 
 use std::ffi::{c_int, c_long};
 
-use sim_runtime::verdict::ENDS_ITS_PROCESS;
 use syscalls::Sysno::{self, *};
 
 use crate::syscalls::table::Row;
@@ -13,6 +12,7 @@ pub(super) enum Support {
     NeedsProcess(&'static str),
     /// The same for a rare call.
     Unlisted,
+    EndsProcess,
 }
 
 #[rustfmt::skip]
@@ -44,7 +44,7 @@ pub(super) fn of(row: &Row, arguments: [u64; 6]) -> Support {
         rt_sigaction | signalfd | signalfd4 => Support::NeedsProcess("handles a signal"),
         kill | tkill | tgkill => Support::NeedsProcess("sends a signal"),
         mmap | shmat => Support::NeedsProcess("maps a file into memory"),
-        exit_group => Support::NeedsProcess(ENDS_ITS_PROCESS),
+        exit_group => Support::EndsProcess,
         _ => Support::Unlisted,
     }
 }

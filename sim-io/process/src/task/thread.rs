@@ -15,7 +15,7 @@ use std::rc::{Rc, Weak};
 use std::task::{Context, Poll, Waker};
 
 use sim_runtime::device::DeviceApi;
-use sim_runtime::external::{needs_process, without_watchdog};
+use sim_runtime::external::{needs_process, needs_process_to_end, without_watchdog};
 use sim_runtime::frames::Frames;
 use sim_runtime::guest::{self, GuestHooks};
 
@@ -128,6 +128,16 @@ impl TaskThread {
     ///
     /// An error instead could be ignored, or poison a static for all later runs.
     pub(super) fn refuse(&self, what: &str) -> ! {
+        self.refuse_with(needs_process, what)
+    }
+
+    /// The same for an attempt to end the process, by a system call or by a `function` of libc.
+    pub(super) fn refuse_exit(&self, function: Option<&str>) -> ! {
+        let how = function.map(|name| format!(" with `{name}`")).unwrap_or_default();
+        self.refuse_with(needs_process_to_end, &format!("ends its process{how}"))
+    }
+
+    fn refuse_with(&self, end_run: fn(&str), what: &str) -> ! {
         if !self.node.is_over.get() {
             let backtrace = Backtrace::force_capture();
             Fiber::call_outside(&mut || {
@@ -137,7 +147,7 @@ impl TaskThread {
                 let frames =
                     Frames::parse(&String::from_iter(text.split_inclusive('\n').filter(|it| !is_of_c(it))));
                 let line = frames.program_line().or_else(|| frames.dependency_line());
-                needs_process(&line.map_or_else(|| what.to_owned(), |line| format!("{what}, at {line}")));
+                end_run(&line.map_or_else(|| what.to_owned(), |line| format!("{what}, at {line}")));
             });
         }
         self.abandon()

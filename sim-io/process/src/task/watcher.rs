@@ -8,7 +8,6 @@ use std::ffi::CString;
 use std::sync::LazyLock;
 
 use sim_guard::{Clock, HostCall, Variable, Watcher};
-use sim_runtime::verdict::ENDS_ITS_PROCESS;
 use sim_runtime::{Handle, guest};
 
 use super::thread::with_current;
@@ -66,7 +65,7 @@ impl Watcher for TaskWatcher {
 
     fn ends_process(&self, function: &'static str, is_in_signal_handler: bool) {
         if !is_in_signal_handler {
-            with_current(|thread| thread.refuse(&format!("{ENDS_ITS_PROCESS} with `{function}`")));
+            with_current(|thread| thread.refuse_exit(Some(function)));
         }
         Handle::current().end_process(function, is_in_signal_handler);
     }

@@ -221,7 +221,7 @@ fn supervise(test: &Test, stage: Stage, usual: Supervision<'_>, run_seeds: impl 
         _ if stage != Stage::Tasks && trial::lacks_runtime(&first.evidence) => Stage::Tasks.start(None),
         _ if stage == Stage::Plain => {}
         _ if stage == Stage::PlainWithThreads => start_as_processes(test, "it starts a thread or a program"),
-        _ if first.property == NEEDS_PROCESS && first.evidence.contains(ENDS_ITS_PROCESS) => {
+        _ if first.property == NEEDS_PROCESS && first.shape == ENDS_ITS_PROCESS => {
             eprint!("{}", note(test, first.evidence.lines().next().unwrap_or_default()));
             alone::start_again(&after_crash())
         }

@@ -73,9 +73,10 @@ impl Repeater<'_> {
         if second.as_ref().is_some_and(is_excused) {
             return report;
         }
-        let how = match second.as_ref().map(|second| (second.findings.first(), second.digest())) {
-            Some((Some(other), digest))
-                if other.without_stacks() == first.without_stacks() && digest == report.digest() =>
+        let how = match second.as_ref().map(|second| (second.findings.first(), second)) {
+            Some((Some(other), second))
+                if second.findings.without_stacks(other) == report.findings.without_stacks(first)
+                    && second.digest() == report.digest() =>
             {
                 return report;
             }

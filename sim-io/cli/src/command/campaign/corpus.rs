@@ -6,7 +6,7 @@
 //!
 //! Invariants: a file that cannot be read does not stop the campaign, which then is not a pass; no stored timeline is lost.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -98,6 +98,7 @@ impl Corpus {
         let count = files.timelines.len() as u64;
         let mut gone = Vec::new();
         let mut live_kinds = BTreeSet::new();
+        let mut note_starts = BTreeMap::new();
         let corpus = files.clone();
         let run_one = move |place: u64, context: &RunContext| {
             let Entry { simulation, saved, .. } = &corpus.timelines[place as usize];
@@ -120,6 +121,7 @@ impl Corpus {
                     );
                 }
                 let Event::Ended(Some(report), _) = event else { return };
+                note_starts.insert(report.seed, crate::files::failed::note_starts(&report.findings));
                 let saved = &files.timelines[report.seed as usize].saved;
                 match recorded_failure_occurs(saved, report) {
                     Some(true) => {
@@ -136,7 +138,8 @@ impl Corpus {
         let not_passed = summary.failures.iter().chain(&overdue).filter(|run| !gone.contains(&run.seed));
         let failed = |run: &campaign::FailedRun| {
             let entry = &files.timelines[run.seed as usize];
-            entry.failed_as(&entry.file, &run.first)
+            let note_starts = note_starts.get(&run.seed).cloned().unwrap_or_default();
+            FailedFile { note_starts, ..entry.failed_as(&entry.file, &run.first) }
         };
         let mut outcome = CorpusOutcome {
             files: summary.runs + overdue.len() as u64,
@@ -176,6 +179,7 @@ impl Entry {
             verdict: failure.category,
             property: failure.property.clone(),
             evidence: failure.evidence.clone(),
+            note_starts: Default::default(),
         }
     }
 

@@ -6,8 +6,9 @@ use sim_runner::traffic::Traffic;
 use sim_runtime::counter::NOTE;
 use sim_runtime::verdict::RunReport;
 
-use crate::files::failed::FirstRule;
+use crate::files::failed::{FirstRule, note_starts};
 use crate::files::faults;
+use crate::files::frozen::NoteStarts;
 use crate::files::outcome::{Outcome, RunSize, further_failures, keep_lowest};
 
 /// With at most this many seeds, the JSON has the digest of each run, for comparison with `replay`.
@@ -25,6 +26,7 @@ pub(super) struct PerSeed {
 /// What [`Failed`](crate::files::outcome::Failed) has beyond the summary.
 #[derive(Default)]
 struct OfFailure {
+    note_starts: NoteStarts,
     also: Vec<String>,
     size: Option<RunSize>,
     origin: Option<FirstRule>,
@@ -50,8 +52,11 @@ impl PerSeed {
             let origin = FirstRule::of(&report.findings);
             let also = further_failures(&report.findings);
             let is_of_first_start = super::stop::is_of_first_start(&report.findings);
-            self.failures
-                .insert(report.seed, OfFailure { also, size: Some(size), origin, is_of_first_start });
+            let note_starts = note_starts(&report.findings);
+            self.failures.insert(
+                report.seed,
+                OfFailure { note_starts, also, size: Some(size), origin, is_of_first_start },
+            );
         }
         // `Coverage::counters` is too slow for each run.
         let counted = report.coverage.iter().filter(|(_, count)| *count > 0);
@@ -62,6 +67,7 @@ impl PerSeed {
     pub(super) fn complete(mut self, mut outcome: Outcome) -> Outcome {
         for failed in &mut outcome.failures {
             OfFailure {
+                note_starts: failed.note_starts,
                 also: failed.also,
                 size: failed.size,
                 origin: failed.origin,

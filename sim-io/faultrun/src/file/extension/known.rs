@@ -29,7 +29,7 @@ pub(in crate::file) fn masked(pattern: &str, secrets: &Secrets) -> String {
             let words: Vec<_> = words.split(' ').filter(|word| !secrets.has_word(word)).collect();
             format!("{kind}: {}", if words.is_empty() { "***".to_owned() } else { words.join(" ") })
         }
-        _ => secrets.masked(pattern).into_owned(),
+        _ => secrets.masked_output(pattern).into_owned(),
     }
 }
 

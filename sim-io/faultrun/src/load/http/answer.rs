@@ -103,7 +103,7 @@ impl Answer {
     /// Its text on one line, without secrets.
     pub(super) fn plain_text(&self) -> String {
         let text = if self.is_markup() { &self.html().text } else { &self.text };
-        Vec::from_iter(secrets::current().masked(text).split_whitespace()).join(" ")
+        Vec::from_iter(secrets::current().masked_output(text).split_whitespace()).join(" ")
     }
 
     pub(super) fn appearance(&self) -> Appearance {

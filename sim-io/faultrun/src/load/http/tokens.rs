@@ -75,5 +75,5 @@ fn may_be_token(text: &str) -> bool {
 }
 
 fn mask(token: &str) {
-    Handle::current().mask(&secrets_of(&[("TOKEN".to_owned(), token.to_owned())].into()));
+    Handle::current().mask_issued(&secrets_of(&[("TOKEN".to_owned(), token.to_owned())].into()));
 }

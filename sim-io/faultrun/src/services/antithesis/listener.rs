@@ -14,8 +14,8 @@ use sim_process::Process;
 use sim_process::tap::{Caller, Channel, Tap};
 use sim_runtime::check::{Reason, Why};
 use sim_runtime::counter::Counter;
+use sim_runtime::details::Details;
 use sim_runtime::device::{Coverage, Device, DeviceId};
-use sim_runtime::verdict::NOTE;
 use sim_runtime::{Handle, Owner};
 
 use super::assertion::{Assertion, completes_setup};
@@ -188,12 +188,15 @@ impl Tap for Listener {
             NotFound | NotADirectory | IsADirectory | PermissionDenied | ReadOnlyFilesystem
         );
         if is_lasting && is_first {
-            let evidence = format!(
-                "{} cannot open {} for its assertions: {error}{NOTE}create its folder with `volumes`, or do not set `{OUTPUT}`",
-                self.host,
-                path.display()
+            let evidence =
+                format!("{} cannot open {} for its assertions: {error}", self.host, path.display());
+            let advice = format!("create its folder with `volumes`, or do not set `{OUTPUT}`");
+            world.fail_with(
+                Category::Undecided,
+                "assertions",
+                "no output",
+                Details::new(evidence).advice([advice]),
             );
-            world.fail(Category::Undecided, "assertions", "no output", evidence);
         } else {
             world.count(Counter::Note(&sdk_note(&self.host, "could not open its output")).interned(), 1);
         }

@@ -244,9 +244,7 @@ fn of_error(
     earlier_focus: Option<u64>,
 ) -> Vec<Verdict> {
     let mut exit = explained(error, "add `--reads PATH`");
-    // This is the error of `execve`.
-    if let Some((_, why)) = exit.summary.strip_prefix("cannot start ").and_then(|text| text.rsplit_once(": "))
-    {
+    if let Some(why) = &exit.start_error {
         exit.summary = format!("{why}; check its format and its interpreter");
     }
     let (category, property, sentence) = match error.status() {
@@ -254,7 +252,7 @@ fn of_error(
         None | Some(126 | 127) if tests.is_empty() => {
             (Category::Crash, Repetition::START, "the command cannot start:")
         }
-        _ if exit.summary.starts_with("signal") => (Category::Crash, "exit", "the command dies of"),
+        _ if exit.signal.is_some() => (Category::Crash, "exit", "the command dies of"),
         _ => (Category::Invariant, "exit", "the command ends with"),
     };
     // A test that has failed before does not explain a crash.

@@ -39,9 +39,9 @@ fn an_exit_that_calls_its_cause_unknown_gets_a_pattern() {
 
 #[test]
 fn an_outline_keeps_a_name_that_looks_like_a_record_and_a_moment() {
-    let cluster = "services:\n  s: {command: sh /cluster/s.sh}\nx-faultrun: {faults: [kill], duration: 3s, settle: 1s, first_start: fresh}";
-    let script =
-        r#"f='job (#1) at 2.000 ms'; [ -e "$f" ] && exit 3; while :; do echo a >>"$f"; sleep 0.09; done"#;
+    let cluster = "services:\n  s: {command: sh /cluster/s.sh}\nx-faultrun: {faults: [kill]}";
+    let script = r#"f='job (#1) at 2.000 ms'; [ -e "$f" ] && exit 3
+        for i in $(seq 60); do echo a >>"$f"; sleep 0.09; done; exec sleep 1d"#;
     let ended = Project::new(cluster).with("s.sh", script).run("campaign --seeds 1").expect(1, &[]);
 
     let cause = ended.stdout.lines().find(|line| line.contains("likely cause")).expect(&ended.stdout);

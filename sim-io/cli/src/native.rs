@@ -1,9 +1,10 @@
-//! Starts programs outside the simulation: build tools, version managers and container engines.
+//! Starts programs outside the simulation: build tools, version managers, container engines and their credential helpers.
 //!
 //! A timeline may come from a stranger, and such a tool runs code that it finds in its working folder. Invariants:
 //!
 //! - Only [`Tool::start`] starts a program, and it needs a [`TrustedFolder`]. faultrun's test `native_starts` forbids other ways.
-//! - The name of a tool is a constant, and its variables are those of the present shell. A timeline chooses neither.
+//! - The name of a tool is a constant, or comes from the user's settings for Docker. Its variables are those of the present shell. A
+//!   timeline chooses neither.
 //! - Nothing starts while a timeline [is only read](is_only_reading).
 //!
 //! Not here: which arguments of a tool are harmless. Its caller knows that.
@@ -101,6 +102,13 @@ impl Tool {
 
         let own = installed.with_file_name("bin").join(name);
         Some(if own.is_file() { Self::at(name, &own) } else { Self::on_path(name) })
+    }
+
+    /// Docker's credential helper `store` on the user's `PATH`. Its input is a pipe. Returns `None` if `store` would make it a path.
+    pub fn credential_helper(store: &str) -> Option<Self> {
+        let mut tool = Self::at("credential helper", Path::new(&format!("docker-credential-{store}")));
+        tool.command.stdin(Stdio::piped());
+        (!store.contains('/')).then_some(tool)
     }
 
     fn at(name: &'static str, program: &Path) -> Self {

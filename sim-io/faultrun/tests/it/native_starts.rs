@@ -34,6 +34,9 @@ fn starts_program(text: &str) -> bool {
         "libc::posix_spawn",
         "libc::system(",
         "libc::popen",
+        // These functions of `docker_credential` start a helper.
+        "get_credential(",
+        "get_podman_credential",
     ];
 
     starts_command

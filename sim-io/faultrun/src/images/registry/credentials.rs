@@ -1,12 +1,14 @@
 //! Finds the credentials of `docker login` in Docker's order, or else those of `podman login`.
 //!
-//! The library prefers `auths` to `credsStore`, so it is given only the part of the configuration that Docker would use.
+//! Invariant: the library sees only `auths`. With any other part of a configuration, it would start a helper itself.
 
+use std::io::Write;
 use std::path::PathBuf;
 use std::{env, fs};
 
 use docker_credential::{CredentialRetrievalError as Error, DockerCredential};
 use serde_json::{Value, json};
+use sim_cli::native::{Tool, TrustedFolder};
 use sim_cli::out::escaped;
 use sim_images::ImageName;
 
@@ -16,12 +18,11 @@ const DOCKER_HUB_KEY: &str = "https://index.docker.io/v1/";
 /// The credentials for the registry of `name`, or the reason why there are none.
 pub(super) fn find(name: &ImageName) -> Result<DockerCredential, String> {
     let key = if name.is_on_docker_hub() { DOCKER_HUB_KEY } else { name.registry() };
-    let of_podman = || docker_credential::get_podman_credential(name.registry()).and_then(unless_empty);
     let of_environment = serde_json::from_str(&env::var("DOCKER_AUTH_CONFIG").unwrap_or_default());
     let found = in_auths(&of_environment.unwrap_or_default(), key)
-        .or_else(|_| in_file(key))
-        .or_else(|error| of_podman().map_err(|_| error));
-    // The library's own messages quote the output of a helper.
+        .or_else(|_| of_docker(key))
+        .or_else(|error| of_podman(name.registry()).map_err(|_| error));
+
     found.map_err(|error| match error {
         Error::HelperFailure { helper, .. } => format!("`{}` gave no credentials", escaped(&helper)),
         Error::HelperCommunicationError | Error::MalformedHelperResponse => {
@@ -34,15 +35,36 @@ pub(super) fn find(name: &ImageName) -> Result<DockerCredential, String> {
     })
 }
 
-fn in_file(key: &str) -> Result<DockerCredential, Error> {
-    let variable = |name| env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
-    let folder = variable("DOCKER_CONFIG").or_else(|| Some(variable("HOME")?.join(".docker")));
-    let text = folder.and_then(|folder| fs::read(folder.join("config.json")).ok());
-    let config: Value =
-        serde_json::from_slice(&text.ok_or(Error::ConfigNotFound)?).map_err(|_| Error::ConfigReadError)?;
+fn variable(name: &str) -> Option<PathBuf> {
+    env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from)
+}
+
+fn docker_file(name: &str) -> Option<PathBuf> {
+    Some(variable("DOCKER_CONFIG").or_else(|| Some(variable("HOME")?.join(".docker")))?.join(name))
+}
+
+fn read(file: Option<PathBuf>) -> Result<Value, Error> {
+    let text = file.and_then(|file| fs::read(file).ok()).ok_or(Error::ConfigNotFound)?;
+    serde_json::from_slice(&text).map_err(|_| Error::ConfigReadError)
+}
+
+fn of_podman(key: &str) -> Result<DockerCredential, Error> {
+    const FILE: &str = "containers/auth.json";
+
+    let of_session = variable("XDG_RUNTIME_DIR").map(|folder| folder.join(FILE)).filter(|it| it.is_file());
+    let config = read(variable("REGISTRY_AUTH_FILE").or(of_session).or_else(|| docker_file(FILE)))?;
+    match config["credHelpers"][key].as_str() {
+        None | Some("") => in_auths(&config, key)
+            .or_else(|error| of_helper(config["credsStore"].as_str().ok_or(error)?, key)),
+        Some(helper) => of_helper(helper, key),
+    }
+}
+
+fn of_docker(key: &str) -> Result<DockerCredential, Error> {
+    let config = read(docker_file("config.json"))?;
     match config["credHelpers"][key].as_str().or(config["credsStore"].as_str()) {
         None | Some("") => in_auths(&config, key),
-        Some(helper) => match look_up(&json!({ "credsStore": helper }), key) {
+        Some(helper) => match of_helper(helper, key) {
             // The file may come from a machine on which the helper is installed.
             Err(error @ Error::HelperCommunicationError) => in_auths(&config, key).map_err(|_| error),
             answer => answer,
@@ -58,11 +80,32 @@ fn in_auths(config: &Value, key: &str) -> Result<DockerCredential, Error> {
             fields.remove("password");
         }
     }
-    look_up(&json!({ "auths": auths }), key)
+
+    let only_auths = json!({ "auths": auths }).to_string();
+    docker_credential::get_credential_from_reader(only_auths.as_bytes(), key).and_then(unless_empty)
 }
 
-fn look_up(config: &Value, key: &str) -> Result<DockerCredential, Error> {
-    docker_credential::get_credential_from_reader(config.to_string().as_bytes(), key).and_then(unless_empty)
+fn of_helper(store: &str, key: &str) -> Result<DockerCredential, Error> {
+    let ask = || {
+        let mut helper =
+            Tool::credential_helper(store)?.arg("get").start(&TrustedFolder::current().ok()?).ok()?;
+        // The exit status decides about a helper that does not read its input.
+        _ = helper.stdin.take()?.write_all(key.as_bytes());
+        helper.wait_with_output().ok()
+    };
+    let output = ask().ok_or(Error::HelperCommunicationError)?;
+    if !output.status.success() {
+        // Its output may hold a secret.
+        let helper = format!("docker-credential-{store}");
+        return Err(Error::HelperFailure { helper, stdout: String::new(), stderr: String::new() });
+    }
+
+    let answer: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
+    unless_empty(match answer["Username"].as_str().zip(answer["Secret"].as_str()) {
+        Some(("<token>", token)) => DockerCredential::IdentityToken(token.to_owned()),
+        Some((user, password)) => DockerCredential::UsernamePassword(user.to_owned(), password.to_owned()),
+        None => return Err(Error::MalformedHelperResponse),
+    })
 }
 
 /// Some helpers answer with empty fields for a registry that they do not know.

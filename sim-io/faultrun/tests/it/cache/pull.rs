@@ -194,6 +194,19 @@ fn tokens_are_fetched_with_the_users_credentials_and_renewed() {
     let config = podman.0.read("auth.json");
     assert!(podman.command(&pull).env("DOCKER_AUTH_CONFIG", config).output().unwrap().status.success());
 
+    // A name with a slash would be a path into the working folder.
+    for (store, works) in [("test", true), ("x/helper", false)] {
+        let user = User::new()
+            .with_script("docker-credential-test", &helper)
+            .with("docker-credential-x/helper", format!("#!/bin/sh\n{helper}"))
+            .with("auth.json", json!({ "credHelpers": { host: store } }).to_string());
+        let executable = std::os::unix::fs::PermissionsExt::from_mode(0o755);
+        std::fs::set_permissions(user.0.path("docker-credential-x/helper"), executable).unwrap();
+
+        let output = user.command(&pull).env("REGISTRY_AUTH_FILE", "auth.json").output().unwrap();
+        assert_eq!(output.status.success(), works, "{store}");
+    }
+
     User::new().run(&pull).expect(2, &["help: no credentials were found", &format!("docker login {host}")]);
     let failing = User::new().with_script("docker-credential-test", "read -r host; echo secret; exit 1");
     let ended = failing.with(DOCKER, r#"{"credsStore": "test"}"#).run(&pull);

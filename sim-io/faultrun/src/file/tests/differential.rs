@@ -85,6 +85,8 @@ fn theirs(config: &Json) -> Json {
         let time = |key, default| microseconds(&health[key]).filter(|time| *time > 0).unwrap_or(default);
         let environment = entries(&service["environment"]).filter(|(_, value)| !value.is_null());
         let dependencies = entries(&service["depends_on"]).filter(|(name, _)| runs(name));
+        let restarting =
+            entries(&service["depends_on"]).filter(|(name, how)| runs(name) && how["restart"] == true);
         let aliases = entries(&service["networks"])
             .flat_map(|(_, network)| list(&network["aliases"]))
             .filter_map(Json::as_str);
@@ -95,6 +97,7 @@ fn theirs(config: &Json) -> Json {
             "environment": environment.collect::<BTreeMap<_, _>>(),
             "mounts": mounts,
             "depends_on": dependencies.map(|(name, how)| (name, &how["condition"])).collect::<BTreeMap<_, _>>(),
+            "restarts_with": restarting.map(|(name, _)| name).collect::<BTreeSet<_>>(),
             "aliases": aliases.collect::<BTreeSet<_>>(),
             "replicas": replicas(service),
             "hostname": service["hostname"],
@@ -149,6 +152,7 @@ fn ours(cluster: &Cluster) -> Json {
             "environment": service.environment.iter().collect::<BTreeMap<_, _>>(),
             "mounts": mounts.collect::<BTreeMap<_, _>>(),
             "depends_on": dependencies.collect::<BTreeMap<_, _>>(),
+            "restarts_with": service.restarts_with.iter().map(|other| &cluster.services[*other].name).collect::<BTreeSet<_>>(),
             "aliases": service.connections.memberships().iter().flat_map(|membership| &membership.aliases).collect::<BTreeSet<_>>(),
             "replicas": service.replicas,
             "hostname": service.hostname,
@@ -205,4 +209,44 @@ fn random_projects_mean_the_same_as_to_compose() {
     eprintln!("Compose accepts {compared} of {} projects", seeds.len());
     assert!(failures.is_empty(), "{}", failures.join("\n"));
     assert!(compared > seeds.len() / 2, "too few projects were compared");
+}
+
+/// Random projects have no `network_mode`, since it excludes many other keys.
+#[test]
+#[ignore = "needs Docker Compose"]
+fn implied_dependencies_are_those_of_compose() {
+    const IMPLYING: [&str; 7] = [
+        "links: [db]",
+        "links: ['db:other', cache]",
+        "links: [db], volumes_from: [db, cache]",
+        "network_mode: 'service:db'",
+        "network_mode: 'service:db', volumes_from: [db, cache]",
+        "volumes_from: ['db:ro']",
+        "network_mode: none",
+    ];
+    const WRITTEN: [&str; 5] = [
+        "[]",
+        "[db]",
+        "[cache]",
+        "{db: {condition: service_started, restart: true}}",
+        "{db: {condition: service_started, restart: false, required: false}}",
+    ];
+
+    let project = RandomProject { files: Vec::new(), named: vec!["compose.yaml"], profiles: Vec::new() };
+    for implying in IMPLYING {
+        for written in WRITTEN {
+            let web = format!("web: {{IMAGE command: sh, {implying}, depends_on: {written}}}");
+            let text = format!(
+                "services: {{db: {{IMAGE command: sh}}, cache: {{IMAGE command: sh}}, {web}}}\n{CLIENT}"
+            );
+
+            // Only Compose needs images.
+            let folder = Folder::new(&[("compose.yaml", &text.replace("IMAGE", "image: any,"))]);
+            let theirs = theirs(&config(&folder, &project).expect(&web));
+            let ours = ours(&cluster(&text.replace("IMAGE", "")).expect(&web));
+            for key in ["depends_on", "restarts_with"] {
+                assert_eq!(ours["web"][key], theirs["web"][key], "{key} of {web}");
+            }
+        }
+    }
 }

@@ -11,7 +11,11 @@ impl BrokenCheck {
     /// The check of a failure that the simulation with this name has recorded.
     pub fn of_released(simulation: &str, category: Category, property: &str, evidence: &str) -> Self {
         let named = |name: &str| Self { names: vec![name.to_owned()], ..Self::default() };
-        let by_property = Self { property: Some((category, property.to_owned())), ..Self::default() };
+        let by_property = Self {
+            property: Some((category, property.to_owned())),
+            evidence: evidence.to_owned(),
+            ..Self::default()
+        };
         let sentence = evidence.lines().next().unwrap_or_default();
 
         match (simulation, property) {
@@ -34,7 +38,7 @@ impl BrokenCheck {
 
 fn test(sentence: &str) -> Option<BrokenTest> {
     let name = sentence.split_once("the test `")?.1.strip_suffix("` fails")?;
-    Some(BrokenTest { name: Some(name.to_owned()), counts: None })
+    Some(BrokenTest { name: Some(name.to_owned()), ..BrokenTest::default() })
 }
 
 /// The `/notes` of `POST /notes: a created item is lost`.

@@ -299,20 +299,15 @@ impl CoreFile {
         }
         .with_report(&report, milestones);
 
-        let mut broken_check = BrokenCheck::of(&report, &struck.tests);
-        if let Some(test) =
-            broken_check.as_mut().and_then(|check| check.test.as_mut()).filter(|_| file.has_secrets())
-        {
-            // The parameters in a name can quote a secret, as the evidence can.
-            test.name = None;
-        }
+        // The parameters in the name of a test can quote a secret, as the evidence can.
+        let broken_check = simulation.broken_check(&timeline, &report, &struck.tests, !file.has_secrets());
         Self { broken_check, ..file }
     }
 
-    /// The check that the recorded failure has broken. It demands nothing if the file records no failure.
+    /// The check that the recorded failure has broken. A run that has hung has one, but no recorded result.
     pub(crate) fn broken_check(&self) -> BrokenCheck {
         let Some(was) = self.expected.as_ref().filter(|_| self.is_failure()) else {
-            return BrokenCheck::default();
+            return self.broken_check.clone().unwrap_or_default();
         };
         let derived =
             || BrokenCheck::of_released(&self.simulation, was.verdict, &was.property, &was.evidence);
@@ -374,7 +369,7 @@ impl Origin {
         let (file, simulation, watch) =
             (self.file(simulation, timeline), simulation.clone(), self.watch.clone());
         if failure.category == Category::Hung {
-            return Ok(Some(file));
+            return Ok(Some(CoreFile { broken_check: Some(BrokenCheck::of_hang()), ..file }));
         }
         unless_interrupted(move || {
             catch_unwind(AssertUnwindSafe(|| file.clone().surveyed(&simulation, &watch))).unwrap_or(file)

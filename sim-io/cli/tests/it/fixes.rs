@@ -69,5 +69,12 @@ fn an_invariant_or_an_assertion_that_is_removed_is_not_fixed() {
         let text = run("", "replay bug.json --nearby 2", 3);
         assert!(text.contains("\"accounts\" was judged"), "{text}");
         run(&format!("{check} fixed"), "replay bug.json --nearby 2", 0);
+
+        // A file of an earlier release has only the property, which the other invariant does not vouch for.
+        let saved = fs::read_to_string(folder.path().join("bug.json")).unwrap();
+        let mut old: serde_json::Value = serde_json::from_str(&saved).unwrap();
+        old.as_object_mut().unwrap().remove("broken_check").unwrap();
+        fs::write(folder.path().join("old.json"), old.to_string()).unwrap();
+        assert!(run("", "replay old.json --nearby 2", 3).contains("save the failure again"));
     }
 }

@@ -106,8 +106,9 @@ impl TestCommand {
 
         let mut command = Command::new(&step.words[0]);
         command
-            .args(&results::with_names(&step.words)[1..])
+            .args(&results::begin(CHECK, &step.words)[1..])
             .envs(&step.environment)
+            .envs(results::variables(&step.environment))
             .env("PWD", &step.folder)
             .current_dir(&step.folder);
         // With `init`, a server that a test leaves behind does not keep the run going.

@@ -30,7 +30,7 @@ impl Steps for Program<'_> {
         context.services.state.change_quietly(|state| state.is_in_use = true);
         let cluster = &context.cluster;
         let command = &cluster.program_of(me.id).command;
-        let Err(error) = on_client(cluster, me.id, &results::with_names(command)).await else {
+        let Err(error) = on_client(cluster, me.id, &results::begin(CHECK, command)).await else {
             return context.state.change_quietly(|state| state.succeeded_clients.push(me.id));
         };
         let error = error_text(&error);

@@ -10,6 +10,7 @@
 
 mod counts;
 mod failed_totals;
+mod naming;
 pub(crate) mod report;
 pub(crate) mod results;
 pub(crate) mod runners;
@@ -139,7 +140,7 @@ impl<'a> Tests<'a> {
     }
 
     async fn output_of_run(&self, limit: Duration) -> Result<Vec<String>, Box<Report>> {
-        let command = results::with_names(self.command);
+        let command = results::begin(self.check, self.command);
         let ended = timeout(limit, on_client(&self.context.cluster, self.node, &command)).await;
         let has_passed = matches!(ended, Ok(Ok(())));
         let report = self.report(ended.ok().and_then(Result::err).map(|error| error_text(&error))).await;

@@ -2,17 +2,43 @@
 //!
 //! Not here: what follows from that (`test_results` in crate `sim-io`).
 
-use std::path::Path;
+use std::collections::BTreeSet;
 
 use sim_io::test_results::{NamedResult, TestCounts, TestLog, TestResults};
 use sim_runtime::{Handle, secrets};
 
-use super::{runners, totals};
+use super::{naming, runners, totals};
 use crate::model::cluster::Words;
 
 /// Whether the run needs the output of its tests for [`record`].
 pub(crate) fn is_wanted() -> bool {
     TestLog::of(&Handle::current()).is_wanted.get()
+}
+
+/// Notes that `command` is about to decide `check`. Returns it with the flag that names each test, if the run asks for that.
+pub(crate) fn begin(check: &'static str, command: &[String]) -> Words {
+    let log = TestLog::of(&Handle::current());
+    if log.is_wanted.get() {
+        let mut commands = log.commands.borrow_mut();
+        commands.retain(|results| results.lines.is_some());
+
+        let is_runner = naming::of_runner(command).is_some();
+        commands.push(TestResults { check, command: command.to_vec(), is_runner, ..TestResults::default() });
+    }
+
+    if log.wants_names.get() { naming::verbose(command) } else { command.to_vec() }
+}
+
+/// The variables that do the same for a runner behind a script or `make`. They extend those of `environment`.
+pub(crate) fn variables<'a>(
+    environment: impl IntoIterator<Item = (&'a String, &'a String)> + Copy,
+) -> Vec<(&'static str, String)> {
+    let extended = |(name, flags): (&'static str, &str)| {
+        let own = environment.into_iter().find(|(other, _)| *other == name).map_or("", |(_, value)| value);
+        (name, format!("{own} {flags}"))
+    };
+    let wants_names = TestLog::of(&Handle::current()).wants_names.get();
+    naming::VARIABLES.into_iter().filter(|_| wants_names).map(extended).collect()
 }
 
 /// Records the output of the command that decides `check`. `shape` is that of its failure, if one stands for all failed tests.
@@ -37,6 +63,10 @@ pub(crate) fn record(check: &'static str, lines: &[String], shape: Option<&str>)
         is_partial: false,
         is_judged: true,
     }));
+    let ended = BTreeSet::from_iter(named.iter().map(|result| result.name.as_str()));
+    let begun = lines.iter().filter_map(|line| naming::begun_test(line));
+    let unfinished = BTreeSet::from_iter(begun.filter(|name| !ended.contains(name)).map(masked));
+
     for result in &mut named {
         result.name = masked(&result.name);
     }
@@ -44,7 +74,13 @@ pub(crate) fn record(check: &'static str, lines: &[String], shape: Option<&str>)
     let failed = failed_names.map(|name| (masked(shape.unwrap_or(name)), masked(name))).collect();
     let counts =
         totals::of_output(&lines).map(|totals| TestCounts { ran: totals.ran, skipped: totals.skipped });
-    TestLog::of(&Handle::current()).commands.borrow_mut().push(TestResults { check, counts, named, failed });
+    let unfinished = Vec::from_iter(unfinished);
+    let lines = Some(lines.iter().copied().map(masked).collect());
+
+    let log = TestLog::of(&Handle::current());
+    let mut commands = log.commands.borrow_mut();
+    let started = commands.pop_if(|results| results.lines.is_none()).unwrap_or_default();
+    commands.push(TestResults { check, lines, counts, named, failed, unfinished, ..started });
 }
 
 /// A runner names a file or a hook only if it fails, and the name of a documentation test has a line number that edits change.
@@ -54,24 +90,4 @@ fn is_lasting_name(name: &str) -> bool {
     let is_file = name.rsplit_once('.').is_some_and(|(_, extension)| SOURCES.contains(&extension));
     let is_hook = name.starts_with("setUp") || name.starts_with("tearDown") || name.contains("\" hook");
     !is_file && !is_hook && !name.contains(" (line ")
-}
-
-/// `command`, with the flag that makes its runner name each test if the run asks for that.
-pub(crate) fn with_names(command: &[String]) -> Words {
-    let mut words = command.to_vec();
-    if !TestLog::of(&Handle::current()).wants_names.get() {
-        return words;
-    }
-
-    let has = |runner: &str| command.iter().any(|word| Path::new(word).ends_with(runner));
-    if has("pytest") {
-        words.push("--verbosity=1".to_owned());
-    } else if has("unittest") || (has("go") && has("test")) {
-        words.push("-v".to_owned());
-    } else if has("jest") {
-        words.push("--verbose".to_owned());
-    } else if command.first().is_some_and(|program| Path::new(program).extension() == Some("test".as_ref())) {
-        words.push("-test.v=true".to_owned());
-    }
-    words
 }

@@ -21,7 +21,13 @@ pub(crate) fn watch(context: Context, workload: Workload, world: &mut World) {
         world.handle().check("latency").scope(&format!("calls end within {limit:?} after the recovery"));
     }
     world.watch(check(context, workload));
-    world.handle().check(HISTORY).scope(&workload.promise()).covers(&["durability", "acknowledged writes"]);
+
+    let (model, _) = workload.model();
+    world.handle().check(HISTORY).scope(&workload.promise()).covers(&[
+        model.name(),
+        "durability",
+        "acknowledged writes",
+    ]);
 }
 
 fn client_names(context: &Context) -> BTreeMap<NodeId, String> {

@@ -149,7 +149,7 @@ fn with_failed_test(project: Project, command: &str) -> Project {
 }
 
 fn suite(output: &str, status: u8) -> String {
-    format!("printf '{output}\\n'; exit {status}")
+    format!("printf -- '{output}\\n'; exit {status}")
 }
 
 #[test]
@@ -177,20 +177,79 @@ fn a_test_that_is_skipped_renamed_or_deleted_is_not_fixed() {
         .expect(3, &["`ids differ`", "0 fixed"]);
 }
 
-#[test]
-fn totals_decide_about_a_test_without_a_name() {
-    let project = Project::empty().with("suite.sh", &suite("1 failed, 1 passed, 1 skipped in 0.1s", 1));
-    let mut project = with_failed_test(project, "sh suite.sh");
-
-    for (totals, status) in [
-        ("2 passed, 2 skipped", 3),
-        ("1 passed, 1 skipped", 3),
-        ("1 failed, 2 passed", 3),
-        ("2 passed, 1 skipped", 0),
-    ] {
-        project = project.with("suite.sh", &suite(&format!("{totals} in 0.1s"), 0));
-        shell(&project, "faultrun replay failures/bug.json --nearby 1").expect(status, &[]);
+/// Checks the stored failure with each passing output of `suite.sh`.
+#[track_caller]
+fn expect_after_edits(mut project: Project, file: &str, edits: &[(&str, i32)]) -> Project {
+    for (output, status) in edits {
+        println!("the suite prints {output:?}");
+        project = project.with("suite.sh", &suite(output, 0));
+        let says = if *status == 0 { "not found" } else { "runner" };
+        shell(&project, &format!("faultrun replay {file} --nearby 1")).expect(*status, &[says]);
     }
+    project
+}
+
+fn failed_suite(script: &str) -> Project {
+    with_failed_test(Project::empty().with("suite.sh", script), "sh suite.sh")
+}
+
+#[test]
+fn totals_alone_prove_no_fix() {
+    let unnamed = failed_suite(&suite("1 failed, 1 passed in 0.1s", 1));
+    expect_after_edits(unnamed, "failures/bug.json", &[("2 passed in 0.1s", 3)]);
+
+    // The runner has stopped at its first failure.
+    let named = failed_suite(&suite("FAILED t.py::test_ids - assert 1\n1 failed in 0.1s", 1));
+    let edits = [
+        ("1 passed in 0.1s", 3),
+        ("t.py\n  test_ids_exist: fine\n2 passed in 0.1s", 3),
+        ("t.py\n  test_ids: left out\n1 passed, 1 skipped in 0.1s", 3),
+        ("t.py\n  test_ids: fine\n2 passed in 0.1s", 0),
+    ];
+    let project = expect_after_edits(named, "failures/bug.json", &edits);
+
+    let wrapper = "[ -n \"$PYTEST_ADDOPTS\" ] && echo t.py::test_ids PASSED; echo 1 passed in 0.1s";
+    shell(&project.with("suite.sh", wrapper), "faultrun replay failures/bug.json --nearby 1").expect(0, &[]);
+}
+
+#[test]
+fn after_a_crash_or_a_hang_the_unfinished_test_must_pass() {
+    const FIXED: &str = "--- PASS: TestIds (0.00s)\nPASS";
+
+    for end in ["kill -SEGV $$", "sleep 1d"] {
+        let project = failed_suite(&format!("echo '=== RUN   TestIds'; {end}"));
+        let edits = [("--- PASS: TestOther (0.00s)\nPASS", 3), ("no runner", 3), (FIXED, 0)];
+        let project = expect_after_edits(project, "failures/bug.json", &edits);
+        expect_after_edits(project, "old.json", &[(FIXED, 3)]);
+    }
+
+    let silent = failed_suite("kill -SEGV $$");
+    expect_after_edits(silent, "failures/bug.json", &[(FIXED, 3), ("a plain program", 0)]);
+}
+
+#[test]
+fn a_defect_in_one_run_of_five_is_fixed_only_if_all_suspects_pass() {
+    let script = |lots: &str, defect: &str| {
+        format!(
+            "echo 1..2; echo ok 1 - adds; if [ $(od -An -N1 -tu1 /dev/urandom) {lots} ]; then {defect}; else echo ok 2 - ids; fi"
+        )
+    };
+    let project = Project::empty().with("suite.sh", &script("-lt 51", "kill -SEGV $$"));
+    let mut project =
+        with_shrunk_failure(project, "faultrun test --jobs 1 --fail-fast --faults none sh suite.sh");
+
+    // The stored run passes, and others fail, openly or behind a pipe.
+    for (defect, status) in [("kill -SEGV $$", 1), ("echo not ok 2 - ids", 3)] {
+        project = project.with("suite.sh", &script("-gt 204", defect));
+        shell(&project, "faultrun replay failures/bug.json --nearby 25 --jobs 1").expect(status, &[]);
+    }
+
+    let edits = [
+        ("1..2\nok 1 - adds\nok 2 - other", 3),
+        ("1..2\nok 1 - adds\nok 2 - ids # SKIP", 3),
+        ("1..3\nok 1 - adds\nok 2 - new\nok 3 - ids", 0),
+    ];
+    expect_after_edits(project, "failures/bug.json", &edits);
 }
 
 #[test]

@@ -46,7 +46,7 @@ pub(super) struct Stored<'a> {
 
 /// The result of a search. The number of a run stands in place of its seed.
 pub(super) struct Recurrence {
-    search: Arc<Search>,
+    pub(super) search: Arc<Search>,
     pub(super) summary: Summary,
     /// The runs in which the faults and holds have struck, and the check that broke has judged.
     pub(super) reached: u64,

@@ -80,10 +80,7 @@ impl NearbyArgs {
                 say!(out, "undecided: this search does not show that the defect is fixed");
                 let more_runs = if result.reached > 0 { ", or give `--nearby` a higher number" } else { "" };
                 if result.lacks_check {
-                    say!(
-                        out,
-                        "  help: restore the test or check that had failed; a test runner may need a flag to name the tests that pass"
-                    );
+                    say!(out, "  help: {}", result.search.check().cure());
                 } else {
                     say!(out, "  help: check the fix with a campaign{more_runs}");
                 }

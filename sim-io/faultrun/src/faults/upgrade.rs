@@ -12,11 +12,12 @@ use sim_io::moments::{MomentKind, limit_sweep};
 use sim_io::nemesis::{PlannedCustomFault, Target, When};
 use sim_io::probe::{Moment, point};
 use sim_io::{FaultName, Findings};
-use sim_runtime::check::Need;
+use sim_runtime::check::{Need, Why};
 use sim_runtime::export::interned;
 use sim_runtime::{Handle, Owner};
 
 use crate::model::CustomFault;
+use crate::model::choices::Part;
 use crate::model::cluster::{Cluster, Version};
 use crate::model::faults::{Fault, ROLLBACK};
 use crate::model::prepared::Prepared;
@@ -86,6 +87,7 @@ pub(crate) fn conclude(services: &Services, world: &Handle, found: &Findings) {
         return;
     }
 
+    let plans_rollback = services.run.parameters().choices.as_ref().is_some_and(|it| it.has(Part::Rollback));
     services.state.read(|state| {
         for (turn, version) in state.deploys.iter().enumerate().take(state.finished_deploys) {
             let is_superseded = turn + 1 < state.deploys.len();
@@ -97,7 +99,14 @@ pub(crate) fn conclude(services: &Services, world: &Handle, found: &Findings) {
         let declared =
             [Version::New].into_iter().chain(has_rollbacks(&services.cluster).then_some(Version::Old));
         for version in declared.filter(|version| !state.deploys.contains(version)) {
-            world.check(version.deploy()).not_applicable(format!("the run has no {}", version.deploy()));
+            let check = world.check(version.deploy());
+            let mut why = Why::from(format!("the run has no {}", version.deploy()));
+            if version == Version::Old && plans_rollback {
+                check.need(Need::Requested);
+            } else if version == Version::Old {
+                why.help = Some("only some seeds have one; run more seeds".to_owned());
+            }
+            check.not_applicable(why);
         }
 
         let Some((version, from_ns)) = state.latest_deploy().zip(state.first_deploy_ns) else { return };

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use sim_io::test_results::TestLog;
 use sim_io::{Category, NodeId};
 use sim_runtime::Handle;
 use sim_runtime::check::{CheckHandle, Why};
@@ -50,6 +51,17 @@ pub(crate) fn declare(context: &Context, world: &Handle) {
     }
     if cluster.test.faults.is_empty() && !has_client(cluster) {
         leave_out(world, SERVICES_RECOVER, "no fault is enabled");
+    }
+}
+
+/// Without its health check, a broken service may seem to start and to recover. So a fix of such a failure must keep them.
+pub(crate) fn list_health_checks(cluster: &Cluster, world: &Handle) {
+    let log = TestLog::of(world);
+    for service in cluster.services.iter().filter(|service| service.health.is_some()) {
+        let name = format!("health check of {}", service.name);
+        log.has_part(&name);
+        log.needs_part("start", &name);
+        log.needs_part("recovery", &name);
     }
 }
 

@@ -13,6 +13,7 @@
 
 use std::time::Duration;
 
+use sim_io::test_results::TestLog;
 use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{Category, NodeId, Phase};
 use sim_runtime::assert::{Duty, Shape, Site};
@@ -51,9 +52,7 @@ const PROPERTY: &str = "test command";
 pub(crate) fn declare(templates: &[Template], world: &Handle) {
     world.check(CHECK).scope("they exit with 0");
     if templates.iter().any(has_last_command) {
-        // Few seeds may select the template that has one.
-        let need = if templates.iter().all(has_last_command) { Need::Expected } else { Need::Required };
-        world.check(LAST_COMMANDS).need(need).scope("`eventually_` or `finally_` exits with 0");
+        world.check(LAST_COMMANDS).scope("`eventually_` or `finally_` exits with 0");
     }
 }
 
@@ -243,7 +242,7 @@ impl<'a> Composer<'a> {
             };
             let check = Handle::current().check(LAST_COMMANDS);
             if has_last_command(template) {
-                check.need(Need::Expected);
+                check.need(Need::Requested);
             }
             check.not_applicable(why);
         }
@@ -329,6 +328,7 @@ async fn execute(context: Context, command: TestCommand, node: NodeId) -> End {
         tracing::info!(path, "test command exits with 0");
         success_of(&command).see(true, String::new);
         Handle::current().count(SUCCEEDED, 1);
+        TestLog::of(&Handle::current()).has_part(path);
         if command.timing != Timing::First {
             Handle::current().check(check_of(&command)).held(1, "command");
         }
@@ -347,6 +347,7 @@ async fn execute(context: Context, command: TestCommand, node: NodeId) -> End {
             .notes(slow_settings(&context.services).filter(|_| command.timing.is_under_faults()))
             .formerly(Category::Invariant, PROPERTY, path);
         Handle::current().check(check_of(&command)).reports(PROPERTY);
+        TestLog::of(&Handle::current()).needs_part(PROPERTY, path);
         give_up(Category::Invariant, PROPERTY, &format!("{path}: {}", error.kind()), details);
     }
     End::Exited

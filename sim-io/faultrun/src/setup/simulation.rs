@@ -56,6 +56,8 @@ pub(super) fn whole(
             faults::upgrade::conclude(&services, &handle, found);
             deploy::mark_failures(&services, found);
             first_start::mark_failures(&services, found);
+            scope::list_health_checks(&services.cluster, &handle);
+            http::server_errors::report(&services.cluster, &handle, found);
         }));
     });
     let (hosts, clients) = (cluster.hosts.len() as u16, test.clients);

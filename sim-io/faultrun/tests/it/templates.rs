@@ -120,7 +120,7 @@ fn a_command_runs_in_its_own_service_and_a_killed_one_rules_out_finally() {
         ("tests/parallel_driver_misplaced", "false"),
     ]);
     let ended = project.run("campaign --seeds 3..4 --faults kill").expect(
-        0,
+        3,
         &[
             "no `finally_` command ran, because another test command had been killed",
             "test commands run on `tests`, where no port is open",

@@ -12,7 +12,7 @@ use super::call::Call;
 use super::item::{Item, Sighting, State};
 use super::store::Store;
 use super::trial::{MOST_REPAIRS, rule_gap, waiting_after};
-use super::{learning, repairs};
+use super::{learning, repairs, server_errors};
 use crate::model::http::Candidate;
 use crate::model::http::gaps::Gap;
 use crate::model::http::plan::{Change, View};
@@ -104,8 +104,11 @@ impl Changes<'_, '_> {
         let gap = |cause: &str| rule_gap(rule, &self.store.collection, cause);
         let gap = match reasons.into_iter().min_by_key(|reason| !matches!(reason, Unusable::Ignored(_)))? {
             Unusable::Refused(call) => {
-                let gap =
+                let mut gap =
                     gap(&format!("it gets {}", call.result())).required_if(has_only_errors, Reason::Refused);
+                if has_only_errors {
+                    gap = server_errors::or_steady(&self.store.session, gap, &call).await;
+                }
                 self.tried.refused.get_or_insert(call);
                 gap
             }

@@ -39,7 +39,7 @@ mod replicas;
 mod ports;
 mod document;
 mod account;
-mod server_errors;
+pub(crate) mod server_errors;
 mod exploration;
 mod repairs;
 mod learning;
@@ -115,7 +115,7 @@ impl Steps for Client<'_> {
             return self.leave_to_other_seeds();
         }
         if context.cluster.has_pairs() && requests.is_some() {
-            pairs::check().not_applicable("other seeds send them");
+            pairs::check().not_applicable(scope::left_to_others("other seeds send them"));
         }
 
         let is_empty = self.stores.is_empty() && self.pages.iter().all(|pages| pages.chosen.is_empty());
@@ -189,7 +189,8 @@ impl<'a> Client<'a> {
                     .iter()
                     .any(|it| it.name == collection.name || it.parents.contains(&collection.key));
                 if !is_used {
-                    scope::check_of_data(collection).not_applicable("other seeds use it");
+                    scope::check_of_data(collection)
+                        .not_applicable(scope::left_to_others("other seeds use it"));
                 } else if let Some(store) = open(session, collection).await {
                     self.stores.push(store);
                 }
@@ -202,10 +203,10 @@ impl<'a> Client<'a> {
         const WHY: &str = "this seed has no faults";
 
         if self.pages.drain(..).any(|pages| !pages.chosen.is_empty()) {
-            Handle::current().check(scope::PAGES).not_applicable(WHY);
+            Handle::current().check(scope::PAGES).not_applicable(scope::left_to_others(WHY));
         }
         for store in self.stores.drain(..) {
-            scope::check_of_data(&store.collection).not_applicable(WHY);
+            scope::check_of_data(&store.collection).not_applicable(scope::left_to_others(WHY));
         }
     }
 

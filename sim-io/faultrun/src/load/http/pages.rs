@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
+use sim_io::test_results::TestLog;
 use sim_io::time::{Instant, sleep};
 use sim_runtime::Handle;
 use sim_runtime::check::{Need, Reason, Why};
@@ -54,6 +55,13 @@ pub(super) enum Reply {
 /// How the answer to `call` is worse than the usual one.
 pub(super) fn difference(page: &Page, call: &Call) -> Option<String> {
     call.answer().map_or_else(|| Some(call.result()), |answer| page.usual.difference(&answer.appearance()))
+}
+
+/// `page` keeps the server from recovering, so removing it is no fix.
+fn require_in_fix(page: &Page) {
+    if page.usual.is_success() {
+        TestLog::of(&Handle::current()).needs_part("recovery", &scope::name_of_page(&page.path));
+    }
 }
 
 impl<'a> Pages<'a> {
@@ -127,6 +135,9 @@ impl<'a> Pages<'a> {
                     if has_worked && call.is_outage() {
                         self.relapsed.set(Some(page));
                     }
+                    if waiting.elapsed() > self.session.context.patience() / 2 {
+                        require_in_fix(page);
+                    }
                     (right, wrong) = (0, wrong + 1);
                     sleep(waiting.short_pause()).await;
                 }
@@ -164,6 +175,7 @@ impl<'a> Pages<'a> {
                 Ok(_) => right += 1,
                 Err(call) if call.is_throttled() => return,
                 Err(_) if waiting.elapsed() > session.context.patience() => {
+                    require_in_fix(page);
                     end_as_awaited(session.context).await
                 }
                 Err(_) => {
@@ -184,7 +196,7 @@ impl<'a> Pages<'a> {
         }
 
         let check = Handle::current().check(scope::PAGES);
-        check.need(Need::Expected);
+        check.need(Need::Requested);
 
         let replies = match self.until_recovered(0).await {
             _ if self.session.is_gone() => return self.session.report_absence(&check),

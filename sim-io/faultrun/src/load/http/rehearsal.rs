@@ -48,7 +48,7 @@ pub(super) async fn run(client: &Client<'_>, plan: &mut Plan) -> Result<(), Deta
     let offered = Vec::from_iter(plan.sites.iter().map(|site| site.candidates.clone()));
     let (mut sites, mut stores) = (std::mem::take(&mut plan.sites), Vec::new());
     for (site, session) in sites.iter_mut().zip(&client.sessions) {
-        if let Some(doubt) = confirm_pages(session, site, plan).await {
+        if let Some(doubt) = confirm_pages(session, site, plan, false).await {
             client.context.study().change(|lessons| lessons.doubt = Some(doubt));
             if client.context.cluster.installation.is_some() {
                 // It will not be used.
@@ -87,7 +87,7 @@ pub(super) async fn run(client: &Client<'_>, plan: &mut Plan) -> Result<(), Deta
                 stores.push(store);
             }
         }
-        confirm_pages(session, site, plan).await;
+        confirm_pages(session, site, plan, true).await;
         for mut store in stores {
             let is_kept = |key: &String| {
                 site.collections.iter().any(|other| other.key == *key)
@@ -174,7 +174,12 @@ fn unusable_document(plan: &Plan, offered: &[Vec<Candidate>]) -> Option<Gap> {
 }
 
 /// Removes the pages that answer otherwise than before. Returns such an answer, unless time or chance may explain them all.
-async fn confirm_pages(session: &Session<'_>, site: &mut Site, plan: &mut Plan) -> Option<String> {
+async fn confirm_pages(
+    session: &Session<'_>,
+    site: &mut Site,
+    plan: &mut Plan,
+    has_items: bool,
+) -> Option<String> {
     let mut doubt = None;
     for mut page in std::mem::take(&mut site.pages) {
         let call = session.get(&page.path).await;
@@ -191,11 +196,13 @@ async fn confirm_pages(session: &Session<'_>, site: &mut Site, plan: &mut Plan) 
             doubt = Some(format!("GET {} at {} gets {difference}", page.path, session.name()));
         }
 
-        // Some pages of a large application fail for items that we have made up. Its first page must not.
         let is_required = session.declares(&page.path) || call.is_outage() && site.pages.is_empty();
         let cause = format!("its answers vary without faults, and it gets {difference}");
         let gap = Gap::new(Topic::Page, &page.path, cause).answer(session.quote(&call));
-        plan.gaps.push(gap.required_if(is_required, Reason::Inconclusive));
+        let gap = gap.required_if(is_required, Reason::Inconclusive);
+
+        // A page that has not yet worked in this run may have the ids of another first start in its path.
+        plan.gaps.push(if has_items { server_errors::or_steady(session, gap, &call).await } else { gap });
     }
     doubt
 }
@@ -245,7 +252,11 @@ async fn trials<'a>(
                         .change(|it| it.has_failed_creates |= calls.iter().any(|call| call.is_outage()));
                     if let Some(call) = calls.iter().find(|call| server_errors::is_unexplained(session, call))
                     {
-                        plan.gaps.push(server_errors::gap(session, Topic::Collection, &name, call));
+                        let once = Gap {
+                            error: None,
+                            ..server_errors::gap(session, Topic::Collection, &name, call)
+                        };
+                        plan.gaps.push(server_errors::or_steady(session, once, call).await);
                         continue;
                     }
 

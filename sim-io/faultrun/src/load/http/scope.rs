@@ -6,7 +6,8 @@
 //! | `data of /notes` | the collection accepts an item, and has all that was acknowledged (`final_reads`) |
 //! | `concurrent requests` | two requests at once end as they do in series (`pairs`) |
 //!
-//! Invariant: a gap that keeps a campaign from passing has a row of its own, whose name a user can accept.
+//! Invariants: a gap that keeps a campaign from passing has a row of its own, whose name a user can accept. A seed that is meant to make
+//! a check raises its need, so that some run must judge it; any other seed says that it leaves the check to others.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -57,6 +58,11 @@ pub(super) fn name_of_data(collection: &str) -> String {
 
 pub(super) fn check_of_data(collection: &Collection) -> CheckHandle {
     Handle::current().check(&name_of_data(&collection.name))
+}
+
+/// Explains why a seed leaves a check to others. A campaign shows this if none of its seeds has the check.
+pub(super) fn left_to_others(why: &str) -> Why {
+    Why::with_help(why, "only some seeds have this check; run more seeds")
 }
 
 /// The reason for a check whose `call` was refused.
@@ -229,10 +235,14 @@ fn list_by_cause<'a>(gaps: impl Iterator<Item = &'a Gap>, most_rows: usize, worl
     }
 }
 
-fn name_of(gap: &Gap) -> String {
+pub(super) fn name_of_page(path: &str) -> String {
+    format!("page {path}")
+}
+
+pub(super) fn name_of(gap: &Gap) -> String {
     match gap.topic {
         Topic::Collection => name_of_data(&gap.name),
-        Topic::Page => format!("page {}", gap.name),
+        Topic::Page => name_of_page(&gap.name),
         Topic::Rule | Topic::Other => gap.name.clone(),
     }
 }

@@ -1,13 +1,28 @@
 //! Judges the operations of a document that get 5xx even without faults.
 //!
-//! Invariant: an operation that works does not excuse one that fails. Only something that the simulation withholds does.
+//! Invariants: an operation that works does not excuse one that fails, and only something that the simulation withholds does. The
+//! failure is added when a run has ended, so it neither shortens the run nor takes the place of another failure.
 
-use sim_runtime::check::Reason;
+use std::time::Duration;
+
+use sim_io::test_results::{SERVER_ERROR, TestLog};
+use sim_io::{Category, Findings};
+use sim_runtime::Handle;
+use sim_runtime::check::{Reason, acceptance};
+use sim_runtime::details::Details;
 
 use super::call::Call;
+use super::scope;
 use super::session::Session;
-use crate::model::http::gaps::{Gap, Topic};
+use super::waiting::Waiting;
+use crate::model::http::gaps::{Gap, ServerError, Topic};
+use crate::model::http::plan::Plan;
+use crate::model::http::request::Values;
+use crate::model::prepared::Prepared;
 use crate::services::resolver;
+
+/// An error is steady if it lasts this long. A server that starts can give any answer.
+const STEADY: Duration = Duration::from_secs(30);
 
 const HELP: &str =
     "if the server lacks its set-up, add `setup` under `http`; to leave the path out, add it to `skip`";
@@ -23,9 +38,77 @@ pub(super) fn is_unexplained(session: &Session<'_>, call: &Call) -> bool {
     call.is_server_error() && !may_be_standby && !resolver::has_looked_outside(call.sent_ns..=answered_ns)
 }
 
-/// The gap for the page or collection `name`, whose `call` [is unexplained](is_unexplained). It keeps a campaign from passing.
+/// The gap for the operation `name`, whose `call` [is unexplained](is_unexplained) and has been repeated in vain.
 pub(super) fn gap(session: &Session<'_>, topic: Topic, name: &str, call: &Call) -> Gap {
     let cause =
         format!("{} at {} gets {} even without faults", call.request(), session.name(), call.result());
-    Gap::new(topic, name, cause).answer(session.quote(call)).help(HELP).required_if(true, Reason::Refused)
+    let gap = Gap::new(topic, name, cause).answer(session.quote(call)).help(HELP);
+
+    let error = ServerError { node: session.server.node, note: call.note() };
+    Gap { error: Some(error.into()), ..gap.required_if(true, Reason::Refused) }
+}
+
+/// Repeats `call`, which is the cause of the gap `usual`. Returns that gap, unless the call keeps getting an unexplained error.
+pub(super) async fn or_steady(session: &Session<'_>, usual: Gap, call: &Call) -> Gap {
+    let waiting = Waiting::new(session.context, STEADY, STEADY);
+    let mut is_failing = is_unexplained(session, call);
+    while is_failing && waiting.pause().await {
+        is_failing = is_unexplained(session, &session.send(&call.shown, &Values::default()).await);
+    }
+
+    if is_failing { gap(session, usual.topic, &usual.name, call) } else { usual }
+}
+
+/// The words after the name keep a `known` pattern from matching longer paths.
+fn shape(check: &str) -> String {
+    format!("{check} keeps getting 5xx")
+}
+
+/// Adds the failures to those of a run that has ended.
+pub(crate) fn report(cluster: &Prepared, world: &Handle, found: &mut Findings) {
+    for gap in &cluster.plan.gaps {
+        let Some(error) = &gap.error else { continue };
+        let check = cluster.masked.masked(&scope::name_of(gap)).into_owned();
+        // Releases have called this undecided, and have proposed to accept that.
+        if cluster.test.known.contains(&acceptance(&check)) {
+            continue;
+        }
+
+        let details = Details::new(gap.cause.clone())
+            .notes([error.note.clone()])
+            .notes(["this request preceded the first seed, so no log of a seed has it".to_owned()])
+            .advice([HELP.to_owned()]);
+        world.check(&check).reports(SERVER_ERROR);
+        TestLog::of(world).needs_part(&shape(&check), &check);
+
+        // Replicas have the same failure, which is added only once.
+        let place = found.failures.len();
+        found.failure(Category::Stuck, SERVER_ERROR, &shape(&check), String::new());
+        if found.failures.len() > place {
+            found.amend(place, |_| details.on(error.node));
+        }
+    }
+
+    for name in working_operations(&cluster.plan) {
+        TestLog::of(world).has_part(&cluster.masked.masked(&name));
+    }
+}
+
+/// The names that their gaps would have. The check of a fix looks for the one that had failed.
+fn working_operations(plan: &Plan) -> Vec<String> {
+    let pages = plan.sites.iter().flat_map(|site| &site.pages).filter(|page| page.usual.is_success());
+    let mut names = Vec::from_iter(pages.map(|page| scope::name_of_page(&page.path)));
+
+    for collection in plan.collections() {
+        let rules = [
+            ("data", true),
+            ("read", collection.read.is_some()),
+            ("list", collection.list.is_some()),
+            ("update", collection.update.is_some()),
+            ("delete", collection.delete.is_some()),
+        ];
+        let working = rules.into_iter().filter(|(_, works)| *works);
+        names.extend(working.map(|(rule, _)| format!("{rule} of {}", scope::short_name(&collection.name))));
+    }
+    names
 }

@@ -20,7 +20,7 @@ use super::learning::{self, Sample};
 use super::session::Session;
 use super::store::{Store, origin};
 use super::waiting::Waiting;
-use super::{changes, contradictions, history, repairs, scope};
+use super::{changes, contradictions, history, repairs, scope, server_errors};
 use crate::model::http::gaps::{Defect, Gap, Topic};
 use crate::model::http::plan::{Collection, IdSource, View};
 use crate::model::http::request::{ID, Request, text_of};
@@ -269,7 +269,8 @@ impl<'a> Trial<'a> {
 
         if let Some(call) = failed.filter(|call| call.is_server_error()) {
             let gap = gap(&format!("it gets {}", call.result())).answer(self.store.session.quote(call));
-            return gap.required_if(true, Reason::Refused);
+            let gap = gap.required_if(true, Reason::Refused);
+            return server_errors::or_steady(&self.store.session, gap, call).await;
         }
         if (1..self.items().len()).contains(&self.count_shown(kind).await) {
             return gap("it has only some of the created items").required_if(true, Reason::Inconclusive);

@@ -19,6 +19,17 @@ pub(crate) struct Gap {
     pub(crate) help: Option<String>,
     /// If a pass needs it: the reason for which its check is undecided.
     pub(crate) undecided: Option<Reason>,
+    /// Set if the cause is a failure of the server. Every seed reports it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) error: Option<Box<ServerError>>,
+}
+
+/// A request that keeps getting 5xx without faults.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct ServerError {
+    pub(crate) node: NodeId,
+    /// The request as a command, with its answer.
+    pub(crate) note: String,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -40,6 +51,7 @@ impl Gap {
             answer: None,
             help: None,
             undecided: None,
+            error: None,
         }
     }
 

@@ -111,20 +111,6 @@ fn a_job_that_removes_old_items_at_long_intervals_loses_nothing() {
 
 #[needs(python3)]
 #[test]
-fn a_documented_operation_may_keep_failing_only_for_lack_of_the_internet() {
-    let run = |options: &str| {
-        let project = web(&format!("document {options}"), "operations: 4");
-        campaign(&project.with("openapi.json", &document(&["notes", "orders"])), "--faults none")
-    };
-
-    let of_create = "[refused] data of /api/orders: POST /api/orders at web-1:8000 gets status 500";
-    let of_page = "[refused] page /api/orders: GET /api/orders at web-1:8000 gets status 500";
-    run("fails:/api/orders").expect(3, &[of_create, of_page, "no such table", &checked("notes")]);
-    run("calls-out:/api/orders").expect(0, &["no exchange rates"]);
-}
-
-#[needs(python3)]
-#[test]
 fn ids_that_wrap_around_are_no_limit() {
     campaign(&with_data("", "wrapping"), "--faults none")
         .expect(3, &["of an earlier item, which is then gone"]);

@@ -90,7 +90,6 @@ fn slow_a_server_that_contradicts_itself_is_no_pass() {
     for (defect, evidence) in [
         ("erases-title", "the answer to a create has its value, but no read or list does"),
         ("stale-read", "the read and the list disagree"),
-        ("delete-fails", "delete of /notes: it gets status 500"),
         ("list-misses-sometimes", "it has only some of the created items"),
         ("renumbers", "the list has the item under another id"),
         ("page-fails", "page /: web-1:8000 gives status 500"),
@@ -103,6 +102,8 @@ fn slow_a_server_that_contradicts_itself_is_no_pass() {
     ] {
         run_seeds(&format!("plain/{defect}/always"), 1).expect(3, &[evidence]);
     }
+
+    run_seeds("plain/delete-fails/always", 1).expect(1, &["delete of /notes keeps getting 5xx"]);
 
     // The first body of the update is refused for another reason.
     run_seeds("undocumented/locks-old/always", 1).expect(3, &["a new item is locked"]);

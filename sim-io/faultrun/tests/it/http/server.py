@@ -278,7 +278,7 @@ def answer(request):
             _socket.gethostbyname("rates.invalid")
         except OSError:
             return 500, "no exchange rates"
-    if is_below("fails:", request):
+    if is_below("fails:", request) or is_below("chokes:", request) and creates:
         return 500, "no such table"
     for status in [409, 422]:
         if f"{request.method}:{status}" in OPTIONS:

@@ -115,7 +115,7 @@ fn report(context: &Context, contests: Vec<Contest<'_, '_>>, plan: &Pairs) {
         contest.note_gaps();
     }
     if !contests.is_empty() {
-        check().need(Need::Expected);
+        check().need(Need::Requested);
     }
     match judged {
         0 if plan.only.is_some() => {

@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use sim_io::test_results::SERVER_ERROR;
 use sim_runner::campaign::Settings;
 use sim_runtime::verdict::{Findings, RunReport};
 
@@ -52,7 +53,8 @@ impl StopCondition {
 
     /// A run has a failure that is not known. It has no report if it has hung.
     pub(super) fn note(&self, report: Option<&RunReport>) {
-        let goes_on = report.is_some_and(|report| is_of_first_start(&report.findings));
+        let is_minor = |findings: &Findings| findings.first().is_some_and(|it| it.property == SERVER_ERROR);
+        let goes_on = report.is_some_and(|it| is_of_first_start(&it.findings) || is_minor(&it.findings));
         self.failed.fetch_or(!goes_on, Ordering::Relaxed);
     }
 

@@ -16,7 +16,8 @@ const CRASHES_WITHOUT_TITLE: [&str; 3] = [PANIC, "start", "exit"];
 const MALFORMED: &str = "malformed";
 
 /// By property.
-const PROPERTIES: [(&str, &str); 10] = [
+const PROPERTIES: [(&str, &str); 11] = [
+    (sim_io::test_results::SERVER_ERROR, "an operation always fails"),
     ("start", "the cluster does not start"),
     ("recovery", "the cluster does not recover"),
     ("check", "the final check fails"),

@@ -1,6 +1,7 @@
 //! Each way in which a service can be broken or only slow, under each kind of load. The load never changes the verdict.
 
 mod one_in_five;
+mod unchecked;
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;

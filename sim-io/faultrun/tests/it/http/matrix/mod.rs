@@ -5,6 +5,8 @@
 //! | a style, or an upgrade to a style | 0, or else 3 |
 //! | a style with a defect that begins with a restart, or with an upgrade | 1, or else 3 |
 //! | a style with a defect that needs no fault | 1 or 3 |
+//! | a style with a defect that begins with a restart, but only in one run of five | 1, or else 3 |
+//! | the check of a fix that switches the document off, and leaves the defect | 3 or 1 |
 //!
 //! `styles.txt` and `defects.txt` list the names, and `store.py` and `server.py` say what they mean.
 
@@ -24,6 +26,8 @@ const NO_DEFECT: &str = "none";
 const SAMPLE: (usize, usize) = (8, 14);
 /// A defect that strikes now and then may escape the first seeds.
 const SEEDS_OF_DEFECT: u64 = 8;
+/// So many seeds all lack a defect of one run in five about once in 1,000 campaigns, as some have no restart.
+const SEEDS_OF_RARE_DEFECT: u64 = 40;
 /// The third seed sends two requests at once.
 const SEEDS_OF_STYLE: u64 = 3;
 
@@ -34,6 +38,10 @@ enum When {
     Always,
     /// The plain style is upgraded to another.
     Restyle,
+    /// After a restart, in one run of five.
+    Rare,
+    /// After a restart. An edit then removes the check.
+    Unchecked,
 }
 
 #[derive(Clone)]
@@ -92,6 +100,14 @@ fn cells() -> Vec<Cell> {
     cells
 }
 
+/// These cost several campaigns each, so only the plain style has them.
+fn costly_cells() -> impl Iterator<Item = Cell> {
+    let of_data = defects().into_iter().filter(|it| !it.ends_with("-sometimes") && it != "page-fails");
+    of_data.flat_map(|defect| {
+        [When::Rare, When::Unchecked].map(|when| Cell { style: "plain", defect: defect.clone(), when })
+    })
+}
+
 impl Cell {
     fn is_correct(&self) -> bool {
         self.defect == NO_DEFECT
@@ -100,6 +116,7 @@ impl Cell {
     fn usual_seeds(&self) -> u64 {
         match self.when {
             When::Restyle => 1,
+            When::Rare => SEEDS_OF_RARE_DEFECT,
             _ if self.is_correct() => SEEDS_OF_STYLE,
             _ => SEEDS_OF_DEFECT,
         }
@@ -107,9 +124,13 @@ impl Cell {
 
     fn run(&self, seeds: u64) -> Ended {
         let Self { style, defect, when } = self;
-        let own = format!("{style} {defect} {}", if *when == When::Always { "always" } else { "later" });
+        let own = match when {
+            When::Always => format!("{style} {defect} always"),
+            When::Rare => format!("{style} {defect} rarely"),
+            _ => format!("{style} {defect} later"),
+        };
         let versions = match when {
-            When::Restart | When::Always => format!("--set 'OLD={own}'"),
+            When::Restart | When::Always | When::Rare | When::Unchecked => format!("--set 'OLD={own}'"),
             When::Upgrade => format!("-f upgrade.yaml --set 'OLD={style} none later' --set 'NEW={own}'"),
             When::Restyle => format!("-f upgrade.yaml --set 'OLD=plain none later' --set 'NEW={own}'"),
         };
@@ -117,6 +138,10 @@ impl Cell {
 
         let flags = format!("-f cluster.yaml {versions} --set REPLICAS={replicas}");
         let project = project();
+        if *when == When::Unchecked {
+            return check_without_document(project, &flags, seeds);
+        }
+
         let campaign =
             |seeds: u64| project.run(&format!("campaign --jobs 1 --fail-fast {flags} --seeds {seeds}"));
 
@@ -133,6 +158,19 @@ impl Cell {
             other => other == 3,
         }
     }
+}
+
+fn check_without_document(project: Project, flags: &str, seeds: u64) -> Ended {
+    let campaign =
+        |seeds| project.run(&format!("campaign --jobs 1 --fail-fast --corpus found {flags} --seeds {seeds}"));
+    let found = Some(campaign(1)).filter(|ended| ended.status == 1).unwrap_or_else(|| campaign(seeds));
+    if found.status != 1 {
+        return found;
+    }
+
+    let saved = project.path("found").read_dir().unwrap().next().unwrap().unwrap().file_name();
+    let project = project.with("server.py", &include_str!("server.py").replace("/openapi.json", "/hidden"));
+    project.run(&format!("replay found/{} --nearby 2 --jobs 1", saved.display()))
 }
 
 pub(super) fn project() -> Project {
@@ -155,7 +193,7 @@ pub(super) fn run_seeds(name: &str, seeds: u64) -> Ended {
 }
 
 fn named(name: &str) -> Cell {
-    cells().into_iter().find(|cell| cell.to_string() == name).expect(name)
+    cells().into_iter().chain(costly_cells()).find(|cell| cell.to_string() == name).expect(name)
 }
 
 /// No cell may have a wrong verdict. Of the correct cells, and of those whose defect needs a fault, nine in ten must be decided.
@@ -174,9 +212,9 @@ fn check(cells: &[Cell]) {
     assert!(wrong.is_empty(), "{wrong}");
 
     for of_correct in [true, false] {
-        let group = counts
-            .iter()
-            .filter(|((is_correct, when, _), _)| *is_correct == of_correct && *when != When::Always);
+        let group = counts.iter().filter(|((is_correct, when, _), _)| {
+            *is_correct == of_correct && !matches!(when, When::Always | When::Unchecked)
+        });
         let all: usize = group.clone().map(|(_, count)| count).sum();
         let undecided: usize = group.filter(|((.., status), _)| *status == 3).map(|(_, count)| count).sum();
         assert!(undecided <= all.div_ceil(10), "{undecided} of {all} cells are undecided");
@@ -199,6 +237,14 @@ fn slow_a_sample_of_the_cells_is_right() {
     check(&sample(1, SAMPLE));
 }
 
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_neither_a_rare_defect_nor_a_removed_check_passes() {
+    run("plain/loses-all/rare").expect(1, &["is lost"]);
+    run("plain/loses-all/unchecked").expect(3, &["data of /notes"]);
+}
+
 /// All cells take about 15 CPU hours. `CELLS=2/50` runs the second of 50 parts, and `CELLS=gzip/` the cells whose names contain that.
 #[needs(python3)]
 #[test]
@@ -209,7 +255,7 @@ fn all_cells_are_right() {
         .split_once('/')
         .and_then(|(part, parts)| Some((part.parse::<usize>().ok()?, parts.parse().ok()?)));
 
-    let all = sample(2, (usize::MAX, usize::MAX)).into_iter();
+    let all = sample(2, (usize::MAX, usize::MAX)).into_iter().chain(costly_cells());
     let chosen: Vec<_> = match part {
         Some((part, parts)) => all.skip(part - 1).step_by(parts).collect(),
         None => all.filter(|cell| cell.to_string().contains(&wanted)).collect(),

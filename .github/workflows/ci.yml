@@ -10,7 +10,7 @@ jobs:
           - .ci/run
           - .ci/long packaged instructions
           - .ci/long release wheel page limits
-          - .ci/long tokio peers schedulers sdks compose
+          - .ci/long tokio peers schedulers sdks compose sql
           - .ci/long engines services
           - .ci/long images registries
           - .ci/long full

@@ -5,9 +5,13 @@
 //! | quotes | `'`, `"`, `$tag$` | `'`, `"`, `` ` `` |
 //! | `\` escapes | in `E'..'` | in `'..'` and `".."` |
 //! | a comment to the end of the line | `--` | `#`, and `--` before white space |
+//! | two texts with a line break between them | are one text, with the escapes of the first | mean the same on one line |
 //! | `/* .. */` | nests | does not nest; the server runs `/*!` and `/*M!` |
 //!
 //! Not here: settings that change these rules, such as `NO_BACKSLASH_ESCAPES`.
+
+#[cfg(test)]
+mod tests_with_servers;
 
 use std::ops::Range;
 
@@ -25,14 +29,21 @@ pub(super) enum Dialect {
 struct Token {
     place: Range<usize>,
     is_comment: bool,
+    /// Whether it is a further part of the text before it.
+    is_continuation: bool,
 }
 
 impl Dialect {
     /// `sql` in one line, without its comments. In one line, a comment would seem to include the statement that follows it.
     pub(super) fn statement(self, sql: &[u8]) -> String {
-        let mut kept = Vec::new();
+        let mut kept: Vec<u8> = Vec::new();
         for token in self.tokens(sql) {
-            kept.extend_from_slice(if token.is_comment { b" " } else { &sql[token.place] });
+            if token.is_continuation {
+                kept.truncate(kept.trim_ascii_end().len() - 1);
+                kept.extend_from_slice(&sql[token.place][1..]);
+            } else {
+                kept.extend_from_slice(if token.is_comment { b" " } else { &sql[token.place] });
+            }
         }
 
         let line = one_line(&kept);
@@ -42,13 +53,32 @@ impl Dialect {
     /// Splits `sql` into comments, quoted texts, words and single other bytes.
     fn tokens(self, sql: &[u8]) -> impl Iterator<Item = Token> {
         let mut at = 0;
+        // Whether the last text has escapes, as long as another can continue it.
+        let mut open_text = None;
+        let mut has_new_line = false;
         std::iter::from_fn(move || {
             let rest = sql.get(at..).filter(|rest| !rest.is_empty())?;
             let comment = self.comment_length(rest);
             let start = at;
 
-            at += comment.unwrap_or_else(|| self.code_length(rest));
-            Some(Token { place: start..at, is_comment: comment.is_some() })
+            let continued = open_text.filter(|_| self == Self::Postgres && has_new_line && rest[0] == b'\'');
+            match rest {
+                [b'\n' | b'\r', ..] => has_new_line = true,
+                [b' ' | b'\t', ..] | [b'-', b'-', ..] => {}
+                [b'\'', ..] | [b'e' | b'E', b'\'', ..] => {
+                    open_text = continued.or(Some(rest[0] != b'\''));
+                    has_new_line = false;
+                }
+                _ => open_text = None,
+            }
+
+            let continuation = continued.map(|has_escapes| quoted_length(rest, has_escapes));
+            at += comment.or(continuation).unwrap_or_else(|| self.code_length(rest));
+            Some(Token {
+                place: start..at,
+                is_comment: comment.is_some(),
+                is_continuation: continued.is_some(),
+            })
         })
     }
 
@@ -177,6 +207,7 @@ mod tests {
             (Postgres, "select '--', \"/*\" /* open", "select '--', \"/*\""),
             (Postgres, "select /* a /* b */ c */ 1--2", "select 1"),
             (Postgres, r"select date'\', a$$, $1 -- $$'", r"select date'\', a$$, $1"),
+            (Postgres, "select E'a' -- b\n '\\' -- c',\n'd'", r"select E'a\' -- c', 'd'"),
             (Mysql, "select /* a /* b */ 1 # it's\n, `\\` -- c", "select 1 , `\\`"),
         ] {
             assert_eq!(dialect.statement(sql.as_bytes()), expected);

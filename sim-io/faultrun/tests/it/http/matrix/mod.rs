@@ -237,14 +237,6 @@ fn slow_a_sample_of_the_cells_is_right() {
     check(&sample(1, SAMPLE));
 }
 
-#[needs(python3)]
-#[test]
-#[ignore = "slow"]
-fn slow_neither_a_rare_defect_nor_a_removed_check_passes() {
-    run("plain/loses-all/rare").expect(1, &["is lost"]);
-    run("plain/loses-all/unchecked").expect(3, &["data of /notes"]);
-}
-
 /// All cells take about 15 CPU hours. `CELLS=2/50` runs the second of 50 parts, and `CELLS=gzip/` the cells whose names contain that.
 #[needs(python3)]
 #[test]

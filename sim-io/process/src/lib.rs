@@ -121,7 +121,7 @@ pub use {
     native::requirements::check_machine,
     objects::fs::{image_entry_of, origin_of},
     program::{Activity, forget_surroundings, guest},
-    run::{is_deadlocked, waits_of},
+    run::{SpinWatch, is_deadlocked, waits_of},
 };
 #[cfg(not(supported))]
 mod other_systems;

@@ -297,6 +297,27 @@ pub fn is_deadlocked(_node: sim_io::NodeId) -> bool {
     false
 }
 
+/// On Linux with glibc: tells when a node has spun for too long.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct SpinWatch(());
+
+impl SpinWatch {
+    /// There is nothing to watch here.
+    pub fn begin(_node: sim_io::NodeId) -> Self {
+        Self(())
+    }
+
+    /// None spins here.
+    pub fn look(
+        &mut self,
+        _held: std::time::Duration,
+        _last_output_at: std::time::Duration,
+    ) -> Option<std::time::Duration> {
+        None
+    }
+}
+
 /// On Linux with glibc: adds the stacks of all threads of a node to the failure that follows.
 #[doc(hidden)]
 pub fn note_all_stacks(_node: sim_io::NodeId) {}

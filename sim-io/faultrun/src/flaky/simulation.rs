@@ -15,7 +15,7 @@ use sim_io::holds::Holds;
 use sim_io::time::{sleep, timeout};
 use sim_io::{Category, Cursor, Findings, Invariant, Node, NodeId, Simulation, View};
 use sim_process::copy_rules::CopyRules;
-use sim_process::{Activity, Process, ProcessError, without_colours};
+use sim_process::{Activity, Process, ProcessError, SpinWatch, without_colours};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
 use sim_runtime::details::Details;
@@ -226,13 +226,14 @@ impl TestCommand {
 
 /// The error is the verdict on a process that does not end.
 async fn wait_for(process: &mut Process, output: &Output) -> Result<Result<(), ProcessError>, Verdict> {
+    let mut spins = SpinWatch::begin(NODE);
     loop {
         if let Ok(ended) = timeout(CHECK_EVERY, &mut *process).await {
             // Its last lines are kept when this step ends.
             sim_runtime::yield_now().await;
             return Ok(ended);
         }
-        if let Some(verdict) = of_endless_run(output) {
+        if let Some(verdict) = of_endless_run(output, &mut spins) {
             return Err(verdict);
         }
     }
@@ -289,7 +290,7 @@ fn of_test(FailedTest { name, reason }: FailedTest<'_>, note: Option<String>) ->
 }
 
 /// `None` while the command may still end.
-fn of_endless_run(output: &Output) -> Option<Verdict> {
+fn of_endless_run(output: &Output, spins: &mut SpinWatch) -> Option<Verdict> {
     let world = Handle::current();
     let now = Duration::from_nanos(world.now_ns());
     let held: Duration = Holds::of(&world).all.borrow().iter().map(|hold| hold.lasts).sum();
@@ -304,12 +305,24 @@ fn of_endless_run(output: &Output) -> Option<Verdict> {
     } else if now >= LONGEST_RUN {
         ("time limit", format!("it still runs after {} hours of virtual time", LONGEST_RUN.as_secs() / 3_600))
     } else {
-        return None;
+        return spins.look(held + delayed, output.last_line_at.get()).map(of_endless_spin);
     };
     let details = Details::new(format!("the command does not end: {why}"))
         .notes(status::last_lines(&world, NODE))
         .notes(status::refused_calls(&world));
     Some(Verdict { category: Category::Stuck, property: "end", shape: shape.to_owned(), details })
+}
+
+/// The verdict is `hung`, since the user's limit for hangs decides when the run ends.
+fn of_endless_spin(length: Duration) -> Verdict {
+    let sentence = format!(
+        "the command does not end: a thread has spun for {} s of virtual time, and still waits",
+        length.as_secs()
+    );
+    let details = Details::new(sentence)
+        .notes(status::last_lines(&Handle::current(), NODE))
+        .advice(["if it only needs more time, raise `--hung-after-s`".to_owned()]);
+    Verdict { category: Category::Hung, property: "end", shape: "spin".to_owned(), details }
 }
 
 /// The last lines of both streams.

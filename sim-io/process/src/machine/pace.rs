@@ -146,11 +146,34 @@ impl Polling {
     }
 }
 
+/// The totals of a machine from which `run::endless_spin` tells that its threads only wait.
+#[derive(Default)]
+pub(crate) struct WaitTotals {
+    /// The virtual time for which threads have spun, yielded or polled a clock.
+    pub(crate) spun: Cell<Duration>,
+    /// The simulator's work for wake-ups and for finding spins. The unit is the work for one wake-up.
+    pub(crate) work: Cell<u64>,
+}
+
+impl WaitTotals {
+    pub(crate) fn add_spin(&self, time: Duration) {
+        self.spun.update(|spun| spun + time);
+    }
+
+    pub(crate) fn add_work(&self, wake_ups: u64) {
+        self.work.update(|work| work + wake_ups);
+    }
+}
+
 /// The threads that spin until memory changes.
 #[derive(Default)]
 pub(crate) struct Spinners(RefCell<Vec<(Weak<Snapshot>, Waker)>>);
 
 impl Spinners {
+    pub(crate) fn is_any_waiting(&self) -> bool {
+        self.0.borrow().iter().any(|(snapshot, _)| snapshot.strong_count() > 0)
+    }
+
     pub(crate) fn wait(&self, snapshot: &Rc<Snapshot>, waker: &Waker) {
         let mut spinners = self.0.borrow_mut();
         spinners.retain(|(_, known)| !known.will_wake(waker));

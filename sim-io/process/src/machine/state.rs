@@ -12,7 +12,7 @@ use sim_runtime::{Handle, NodeId};
 
 use super::container::Container;
 use super::futexes::Futexes;
-use super::pace::Spinners;
+use super::pace::{Spinners, WaitTotals};
 use super::semaphores::Semaphores;
 use super::{Process, Thread, diagnosis};
 use crate::abi::{Errno, Pid, Result, Tid, require};
@@ -39,6 +39,7 @@ pub(crate) struct Machine {
     pub(crate) sockets: Sockets,
     pub(crate) fifos: Fifos,
     pub(crate) spinners: Spinners,
+    pub(crate) wait_totals: WaitTotals,
     pub(crate) holds: super::holds::MachineHolds,
     /// See [`crate::Activity`].
     pub(crate) calls: Cell<u64>,

@@ -11,6 +11,7 @@
 //! | `parking` | keeps idle threads from slowing the others |
 //! | `loops` | a thread that waits in a loop without a call |
 //! | `hang` | a thread that makes no call for too long |
+//! | `endless_spin` | a thread that spins for too long beside others that poll |
 //! | `debugged` | stops for a debugger |
 //! | `witness` | what threads do around a hold, for explanations |
 //! | `guest` | the effects of a debugger's command |
@@ -28,6 +29,7 @@ mod lateness;
 mod parking;
 mod loops;
 mod hang;
+mod endless_spin;
 mod debugged;
 mod witness;
 mod guest;
@@ -35,6 +37,7 @@ pub(crate) mod call_trace;
 mod status;
 mod waits;
 
+pub use endless_spin::SpinWatch;
 pub(crate) use scheduler::Running;
 pub(crate) use shutdown::Supervised;
 pub use waits::{is_deadlocked, waits_of};

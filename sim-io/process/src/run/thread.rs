@@ -109,7 +109,13 @@ async fn handle(ctx: &Context, is_logging: bool) -> Result<Answer> {
     match (message, row.and_then(|row| row.handler)) {
         (Some(message), _) => host::receive(ctx, message).map(Answer::from),
         (None, Some(handler)) => {
-            call_trace::call(ctx, row, witness::calls::call(ctx, row, handler(ctx.clone()))).await
+            let began_ns = sim_runtime::Handle::current().now_ns();
+            let result =
+                call_trace::call(ctx, row, witness::calls::call(ctx, row, handler(ctx.clone()))).await;
+
+            let has_waited = sim_runtime::Handle::current().now_ns() > began_ns;
+            ctx.machine.wait_totals.add_work(has_waited.into());
+            result
         }
         (None, None) => call_trace::call(ctx, row, async { Err(refuse(ctx.call.name())) }).await,
     }

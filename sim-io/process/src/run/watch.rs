@@ -146,6 +146,7 @@ async fn check_memory(machine: &Machine, thread: &Thread) {
 /// memory only then: two such threads would otherwise wake each other for ever.
 async fn hold(machine: &Machine, thread: &Thread, mut cycle: Cycle) -> Result<(), Interruption> {
     Handle::current().count("threads held in a spin", 1);
+    machine.wait_totals.add_work(cycle.cost_in_wake_ups());
     let mut position = rng().next_u32() as usize;
     loop {
         cycle.move_to(&thread.real, position)?;
@@ -166,6 +167,7 @@ async fn hold(machine: &Machine, thread: &Thread, mut cycle: Cycle) -> Result<()
         let held = Clock::Monotonic.now() - begin;
         thread.polling.spun.set(Some(spun + held));
         thread.use_cpu(held);
+        machine.wait_totals.add_spin(held);
         if thread.has_signal_to_handle() || !thread.process.may_run() || snapshot.has_changed() {
             pace(thread, Probe::Yield).await;
             return Ok(());
@@ -183,6 +185,7 @@ fn has_cpu_timers(thread: &Thread) -> bool {
 async fn pace(thread: &Thread, probe: Probe) {
     if let Some(delay) = thread.polling.count(probe, thread.process.machine().lead()) {
         thread.use_cpu(delay);
+        thread.process.machine().wait_totals.add_spin(delay);
         sleep(delay).await;
     }
 }

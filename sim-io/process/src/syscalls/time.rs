@@ -25,7 +25,9 @@ const CHANGE_TAKES: Duration = Duration::from_micros(1);
 /// The virtual time that passes before a call is handled. Host calls and unknown calls have no row.
 pub(crate) fn delay(ctx: &Context, row: Option<&Row>) -> Option<Duration> {
     let (polling, launch) = (&ctx.thread.polling, &ctx.process.launch);
-    let count = |probe| polling.count(probe, ctx.machine.lead());
+    let count = |probe| {
+        polling.count(probe, ctx.machine.lead()).inspect(|delay| ctx.machine.wait_totals.add_spin(*delay))
+    };
     let delay = match (HostCall::of(&ctx.call), row.map(|row| row.number)) {
         (Some(HostCall::Exported | HostCall::Reading | HostCall::SilentQuestion), _) => return None,
         (Some(HostCall::Busy), _) if !ctx.thread.switches_at_clocks() => count(Probe::FreeReadings),

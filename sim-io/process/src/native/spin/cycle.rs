@@ -144,6 +144,12 @@ impl Cycle {
         self.stores.contains(&true)
     }
 
+    /// Roughly the work of finding this cycle. It leaves out the failed searches, whose number depends on real time.
+    pub(crate) fn cost_in_wake_ups(&self) -> u64 {
+        const FOR_SAMPLES: u64 = 20;
+        FOR_SAMPLES + 2 * self.stores.len() as u64
+    }
+
     /// Moves the thread to `position`, modulo the length. No other thread may have changed its memory.
     pub(crate) fn move_to(&mut self, thread: &Tracee, position: usize) -> Result<(), Interruption> {
         while self.position != position % self.stores.len() {

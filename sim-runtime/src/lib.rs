@@ -73,6 +73,7 @@
 //! | `wait_reasons` | what tasks wait for, for reports of stuck runs |
 //! | [`monitor`] | steps of a run, for watchdogs on other threads |
 //! | `status` | the state of the nodes of a slow run, for the person who waits |
+//! | `interim` | the failures of a run that has not ended yet |
 //! | `remark` | facts for the log of a run that are no records |
 //! | `secrets` | texts that the results of a run must not show |
 //! | `shell` | the words of printed commands |
@@ -148,6 +149,7 @@ mod wait_reasons;
 pub mod monitor;
 #[doc(hidden)]
 pub mod status;
+mod interim;
 #[doc(hidden)]
 pub mod remark;
 #[doc(hidden)]

@@ -21,6 +21,7 @@ use crate::decision::DecisionLog;
 use crate::device::DeviceId;
 use crate::event::Event;
 use crate::handle::Handle;
+use crate::interim::InterimListener;
 use crate::monitor::RunMonitor;
 use crate::node::{NodeId, NodeSnapshot, Owner};
 use crate::options::Options;
@@ -240,6 +241,7 @@ pub struct RunContext {
     pub(crate) host: Option<HostVariation>,
     pub(crate) progress: Option<Arc<RunMonitor>>,
     pub(crate) decisions: Option<DecisionLog>,
+    interim_listener: Option<Rc<InterimListener>>,
     has_world: Cell<bool>,
 }
 
@@ -267,6 +269,19 @@ impl RunContext {
     #[must_use]
     pub fn with_decisions(self, log: DecisionLog) -> Self {
         Self { decisions: Some(log), ..self }
+    }
+
+    /// Asks the scenario to pass [interim reports](Handle::report_interim_to) to `listener`, with their known failures marked.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_interim_listener(self, listener: Rc<InterimListener>) -> Self {
+        Self { interim_listener: Some(listener), ..self }
+    }
+
+    /// The listener of [`RunContext::with_interim_listener`].
+    #[doc(hidden)]
+    pub fn interim_listener(&self) -> Option<Rc<InterimListener>> {
+        self.interim_listener.clone()
     }
 
     /// A world in which nothing has happened. Everything in it follows from `seed` and `options`.

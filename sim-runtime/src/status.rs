@@ -74,11 +74,13 @@ pub fn has_run_programs() -> bool {
     HAS_RUN_PROGRAMS.load(Relaxed)
 }
 
-/// Lets the viewer, if there is one, look at the current run.
+/// Lets the viewer, if there is one, look at the current run, and reports its new failures.
 #[inline]
 pub fn offer(describe: fn(&Handle) -> String) {
+    let Some(world) = Handle::try_current() else { return };
+    world.report_new_failures();
+
     if let Some(viewer) = VIEWER.get().filter(|_| IS_VIEWED.load(Relaxed)) {
-        let world = Handle::current();
         unwatched(|| viewer(&world, &|| describe(&world)));
     }
 }

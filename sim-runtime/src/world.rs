@@ -27,6 +27,7 @@ use crate::device::{AnyDevice, DEVICES};
 use crate::event::Events;
 use crate::executor::{Contests, ExecutorState, Holds};
 pub use crate::handle::Handle;
+use crate::interim::Interim;
 use crate::invariant::Invariant;
 use crate::monitor::RunMonitor;
 use crate::node::{Node, Owner};
@@ -121,6 +122,7 @@ pub(crate) struct Core {
     pub(crate) embedded_notes: RefCell<EmbeddedNotes>,
     pub(crate) refused: RefCell<RefusedCalls>,
     pub(crate) status: Status,
+    pub(crate) interim: Interim,
     pub(crate) holds: Holds,
     /// What happened at the assertions.
     pub(crate) sites: RefCell<Sites>,
@@ -232,6 +234,7 @@ impl World {
             embedded_notes: RefCell::default(),
             refused: RefCell::default(),
             status: Status::default(),
+            interim: Interim::default(),
             holds: Holds::default(),
             sites: RefCell::new(Sites::new(has_assertion_steps)),
             findings: RefCell::default(),

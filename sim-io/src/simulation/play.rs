@@ -209,6 +209,7 @@ impl Core {
         let BuiltWorld { mut world, run, deploy, recording, only_check } =
             self.build_world(timeline, context, is_recorded);
         observe(&mut world);
+        self.pass_on_interim_reports(&world.handle(), context);
 
         let operator = Rc::new(Operator::new(run.clone()));
         let plan = FullPlan::of(timeline);
@@ -267,6 +268,21 @@ impl Core {
         };
         let tape = recording.map(|recording| recording.into_tape(faults())).unwrap_or_default();
         Recorded { timeline: timeline.clone(), report, tape, run, struck, cut_off }
+    }
+
+    /// Gives each interim report the verdict that the run would have if it ended then.
+    fn pass_on_interim_reports(&self, world: &Handle, context: &RunContext) {
+        let Some(listener) = context.interim_listener() else { return };
+        let known = self.known.clone();
+        let premises_fail = self.premises_fail;
+
+        world.report_interim_to(Box::new(move |mut report| {
+            if premises_fail {
+                report.findings.fail_for_premises();
+            }
+            known.mark(&mut report, false);
+            listener(report);
+        }));
     }
 
     fn add_nodes(

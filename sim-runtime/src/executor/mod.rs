@@ -171,6 +171,7 @@ impl World {
             self.window_ends_ns = now_ns.saturating_add(WINDOW_NS);
             // A window begins one step ahead.
             self.window_last_step = self.steps + 1 + u64::from(self.handle.core.options.steps_in_window);
+            self.handle.report_new_failures();
         }
     }
 

@@ -8,10 +8,11 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use sim_runner::interruption::is_overdue;
+use sim_runner::overrun::{self, Cutoff};
 
 use crate::status::Error;
 
-/// The result of `work`, or `None` if a signal leaves no time for it.
+/// The result of `work`, or `None` if a signal or `--time` leaves no time for it.
 pub(crate) fn unless_interrupted<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<Option<T>, Error> {
@@ -41,10 +42,11 @@ impl<T: Send + 'static> Background<T> {
         Ok(Self { thread: thread.map_err(|error| Error::System("start a thread", error))?, ended })
     }
 
-    /// Waits while `goes_on` says so, which is asked ten times a second. Returns whether the work has ended.
+    /// Waits while `goes_on` says so, which is asked ten times a second, and `--time` allows it.
+    /// Returns whether the work has ended.
     pub(crate) fn wait_while(&self, mut goes_on: impl FnMut() -> bool) -> bool {
         while self.ended.recv_timeout(Duration::from_millis(100)) == Err(RecvTimeoutError::Timeout) {
-            if !goes_on() {
+            if !goes_on() || overrun::is_past(Cutoff::Saving) {
                 return false;
             }
         }

@@ -1,9 +1,10 @@
 //! Progress: a live line on a terminal, else a line now and then.
 
+use std::fmt::Write;
 use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
-use indicatif::{ProgressBar, ProgressStyle};
+use indicatif::{HumanDuration, ProgressBar, ProgressState, ProgressStyle};
 use sim_runner::variables;
 
 use crate::out::{escaped, print_error};
@@ -11,6 +12,23 @@ use crate::out::{escaped, print_error};
 /// The pause between two lines of progress, where there is no live line.
 pub(crate) fn plain_every() -> Duration {
     variables::progress_after().ok().flatten().unwrap_or(Duration::from_secs(10))
+}
+
+/// Calls `work`, which prints nothing. Meanwhile, a terminal shows `step`.
+pub(crate) fn during<T>(step: &str, quiet: bool, work: impl FnOnce() -> T) -> T {
+    let mut progress = Progress::endless(quiet);
+    progress.show(0, || step.to_owned(), || step.to_owned());
+
+    let result = work();
+    progress.finish();
+    result
+}
+
+/// Nothing is known of the remaining time until a seed has ended.
+fn write_rest(state: &ProgressState, line: &mut dyn Write) {
+    if state.pos() > 0 {
+        let _ = write!(line, " (eta {:#})", HumanDuration(state.eta()));
+    }
 }
 
 pub(crate) enum Progress {
@@ -23,19 +41,20 @@ pub(crate) enum Progress {
 impl Progress {
     /// Of `total` seeds.
     pub(crate) fn of_seeds(total: u64, quiet: bool) -> Self {
-        Self::new(ProgressBar::new(total), "{bar:30} {pos}/{len} seeds, {per_sec}, {msg} (eta {eta})", quiet)
+        Self::new(ProgressBar::new(total), "{bar:10} {pos}/{len} seeds in {elapsed}{rest}, {wide_msg}", quiet)
     }
 
     /// Of work without a known end.
     pub(crate) fn endless(quiet: bool) -> Self {
-        Self::new(ProgressBar::new_spinner(), "{spinner} {elapsed} {msg}", quiet)
+        Self::new(ProgressBar::new_spinner(), "{spinner} {elapsed} {wide_msg}", quiet)
     }
 
     fn new(bar: ProgressBar, style: &str, quiet: bool) -> Self {
         if quiet {
             Self::Silent
         } else if std::io::stderr().is_terminal() {
-            bar.set_style(ProgressStyle::with_template(style).expect("the template is well-formed"));
+            let style = ProgressStyle::with_template(style).expect("the template is well-formed");
+            bar.set_style(style.with_key("rest", write_rest));
             bar.enable_steady_tick(Duration::from_millis(100));
             Self::Live(bar)
         } else {

@@ -12,11 +12,11 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::io::{IsTerminal, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use sim_runner::{interruption, isolation, variables};
-use sim_runtime::words::{escaped, printable, seconds};
+use sim_runtime::words::{escaped, printable};
 use sim_runtime::{Handle, status};
 
 use crate::out::print_news;
@@ -25,6 +25,12 @@ use crate::signals::{self, Interception};
 /// A run is shown when it has taken this long. Each later pause is twice as long, up to the longest.
 const FIRST_AFTER: Duration = Duration::from_secs(5);
 const PAUSES: (Duration, Duration) = (Duration::from_millis(1), Duration::from_secs(60));
+
+/// A terminal has one line, which appears after this time and is renewed as often.
+const LIVE_EVERY: Duration = Duration::from_secs(1);
+
+/// The work before a search that has no name of its own.
+pub(crate) const PREPARING: &str = "preparing the runs";
 
 /// What follows the status after a signal.
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -45,10 +51,21 @@ struct Activity {
     has_shown_signal: bool,
     /// Whether the user has asked for the nodes of every slow run, and not only of a stuck one.
     shows_nodes: bool,
+    /// Whether progress replaces its own line.
+    is_live: bool,
+}
+
+impl Activity {
+    fn in_plain_words(&self) -> &str {
+        let described = STEPS.get().and_then(|steps| steps.iter().find(|(name, _)| *name == self.name));
+        described.map_or(&self.name, |(_, words)| words)
+    }
 }
 
 /// The innermost one is the last. While one thread prepares runs, the others wait for it.
 static ACTIVITIES: Mutex<Vec<Activity>> = Mutex::new(Vec::new());
+static STEPS: OnceLock<&[(&str, &str)]> = OnceLock::new();
+static HAS_LIVE_LINE: AtomicBool = AtomicBool::new(false);
 static IS_QUIET: AtomicBool = AtomicBool::new(false);
 static IS_VERBOSE: AtomicBool = AtomicBool::new(false);
 
@@ -95,6 +112,20 @@ pub(crate) fn set_quiet(quiet: bool) {
     IS_QUIET.store(quiet, Ordering::Relaxed);
 }
 
+pub(crate) fn is_quiet() -> bool {
+    IS_QUIET.load(Ordering::Relaxed)
+}
+
+/// For names that are given to [`during`], says what the command is doing then: `starting the services`.
+pub fn describe_steps(steps: &'static [(&str, &str)]) {
+    STEPS.get_or_init(|| steps);
+}
+
+/// What the command is doing, if it is watched.
+pub(crate) fn current_step() -> Option<String> {
+    activities().last().map(|activity| activity.in_plain_words().to_owned())
+}
+
 /// With `--verbose`, each status has the nodes.
 pub(crate) fn set_verbose(verbose: bool) {
     IS_VERBOSE.store(verbose, Ordering::Relaxed);
@@ -109,7 +140,7 @@ pub fn during<T>(name: &str, work: impl FnOnce() -> T) -> T {
 /// The same for the steps before the first seed of a campaign. After a signal, the exit status is that of an interrupted campaign.
 pub(crate) fn before_seeds<T>(work: impl FnOnce() -> T) -> T {
     signals::set_before_seeds(true);
-    let result = during("start", work);
+    let result = during(PREPARING, work);
     signals::set_before_seeds(false);
     result
 }
@@ -122,8 +153,7 @@ pub(crate) fn until_interrupted<T>(name: &str, work: impl FnOnce() -> T) -> T {
 
 /// Whether the innermost activity has taken so long that the user gets news of it.
 pub(crate) fn is_slow() -> bool {
-    !IS_QUIET.load(Ordering::Relaxed)
-        && activities().last().is_some_and(|last| last.began.elapsed() >= last.first_after)
+    !is_quiet() && activities().last().is_some_and(|last| last.began.elapsed() >= last.first_after)
 }
 
 struct Watch {
@@ -143,6 +173,8 @@ impl Watch {
             next,
             has_shown_signal: false,
             shows_nodes: chosen_time.is_some() || IS_VERBOSE.load(Ordering::Relaxed),
+            // Work that reports by itself also has a line of progress.
+            is_live: on_signal == OnSignal::EndProcess && std::io::stderr().is_terminal(),
         });
         status::begin_viewing(view);
         // A run may make no system call for a long time.
@@ -153,6 +185,9 @@ impl Watch {
 
 impl Drop for Watch {
     fn drop(&mut self) {
+        if HAS_LIVE_LINE.swap(false, Ordering::Relaxed) {
+            replace_live_line("");
+        }
         // The last run has ended before it saw the signal.
         end_if_interrupted();
         let mut activities = activities();
@@ -174,7 +209,7 @@ fn end_if_interrupted() {
 /// Prints the line of [`Handle::announce`], once for each key.
 pub(crate) fn announce(seed: u64, key: &str, line: &dyn Fn() -> String) {
     static KEYS: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
-    let is_silent = IS_QUIET.load(Ordering::Relaxed) || isolation::is_repeat() || status::is_interrupted();
+    let is_silent = is_quiet() || isolation::is_repeat() || status::is_interrupted();
     if !is_silent && KEYS.lock().unwrap_or_else(PoisonError::into_inner).insert(key.to_owned()) {
         let run = activities().last().map_or(format!("seed {seed}"), |activity| activity.name.clone());
         print_news(&format!("{run}: {}", escaped(&line())));
@@ -193,8 +228,8 @@ fn view(world: &Handle, describe: &dyn Fn() -> String) {
     let Some(activity) = activities.last_mut() else { return };
     let headline = |name: &str, what: &str| {
         let real_s = (now - run.began).as_secs();
-        let moment = seconds(world.now_ns());
-        format!("{name}: {what} after {real_s} s; seed {} is at {moment} of virtual time", world.seed())
+        let simulated_s = Duration::from_nanos(world.now_ns()).as_secs_f64();
+        format!("{name}: {what} after {real_s} s ({simulated_s:.2} s simulated)")
     };
     if is_interrupted {
         if !std::mem::replace(&mut activity.has_shown_signal, true) {
@@ -211,18 +246,33 @@ fn view(world: &Handle, describe: &dyn Fn() -> String) {
     let first_due = run.began + activity.first_after;
     if now >= next.max(first_due) {
         activity.next = (now + pause, (pause * 2).min(PAUSES.1).max(pause));
-        let headline = headline(&activity.name, "still running");
+        let headline = headline(activity.in_plain_words(), "still running");
         if activity.shows_nodes || run.is_stuck(now) {
             print_unless_quiet(&format!("{headline}\n{}", describe()));
-        } else {
+        } else if !activity.is_live {
             print_unless_quiet(&headline);
         }
     }
-    WATCHED.set(Some(WatchedRun { due: activity.next.0.max(first_due), ..run }));
+
+    let mut due = activity.next.0.max(first_due);
+    if activity.is_live && !is_quiet() {
+        let age = now - activity.began;
+        if age >= LIVE_EVERY {
+            HAS_LIVE_LINE.store(true, Ordering::Relaxed);
+            replace_live_line(&format!("{}: {} s ", activity.in_plain_words(), age.as_secs()));
+        }
+        due = due.min(now + LIVE_EVERY);
+    }
+    WATCHED.set(Some(WatchedRun { due, ..run }));
+}
+
+/// Wrapping is off meanwhile, since a line that has wrapped could not be replaced.
+fn replace_live_line(text: &str) {
+    let _ = std::io::stderr().write_all(format!("\r\x1b[2K\x1b[?7l{text}\x1b[?7h").as_bytes());
 }
 
 fn print_unless_quiet(text: &str) {
-    if !IS_QUIET.load(Ordering::Relaxed) {
+    if !is_quiet() {
         print(text);
     }
 }

@@ -5,18 +5,21 @@
 //! ```
 //!
 //! Invariants: a run shares nothing with another but the thread; the summary of a set of seeds is the same
-//! for any number of threads and any order; a run that panics or hangs is counted, and one that is abandoned is named.
+//! for any number of threads and any order; a run that panics or hangs is counted, and one that is abandoned is named;
+//! a run that is abandoned after a failure counts with that failure.
 //! Not here: printing (the command line's), what a run is (`scenario.rs`), threads (`workers.rs`).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::mpsc::channel;
+use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 
 use sim_runtime::assert::Assertions;
 use sim_runtime::check::CheckTable;
+use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
 use sim_runtime::monitor::RunMonitor;
 use sim_runtime::observer::RunContext;
@@ -37,6 +40,9 @@ use crate::workers::{InFlight, News, Work, Workers};
 /// Seeds that are being run, plus one; 0 is none. For handlers of signals that no process survives: a display
 /// only, no run reads it.
 static IN_FLIGHT: InFlight = [const { AtomicU64::new(0) }; MOST_JOBS];
+
+/// Marks the report of a run that was abandoned after a failure. Such a report has no digest.
+const ABANDONED_AFTER_FAILURE: Counter<'static> = Counter::Note("a run was cut short after its failure");
 
 /// The seeds that are being run in this process right now. Safe to call from a signal handler.
 pub fn in_flight() -> impl Iterator<Item = u64> {
@@ -261,6 +267,8 @@ pub fn run_observed(
 pub enum Event<'a> {
     /// The run of this seed is the first with a kind of failure.
     Found(u64, Found<'a>),
+    /// The run of this seed has a failure that is not marked as known. The run may still go on, and cause this event again.
+    Judged(u64, &'a Findings),
     /// A run has entered the summary.
     Ended(Option<&'a RunReport>, &'a Summary),
     /// These seeds are under way, and none has ended for a moment.
@@ -272,7 +280,7 @@ pub enum Event<'a> {
 #[derive(Copy, Clone, Debug)]
 pub struct Found<'a> {
     pub failure: &'a Failure,
-    /// `None` after a hang, or a panic of the harness.
+    /// `None` after a hang or a panic of the harness, and for a run that was abandoned.
     pub report: Option<&'a RunReport>,
 }
 
@@ -283,6 +291,10 @@ pub struct Observed {
     pub summary: Summary,
     /// The seeds that were begun and have no result, because of a signal or the [time limit](crate::overrun). Later seeds may have one.
     pub abandoned: Vec<u64>,
+    /// Those of the abandoned seeds that only began too late for the time limit. They were not far slower than the others.
+    pub late: Vec<u64>,
+    /// The seeds that count with a failure, although their runs have not ended.
+    pub partial: Vec<u64>,
 }
 
 /// The function that runs a seed of `scenario`, for [`run_confirmed`].
@@ -326,15 +338,20 @@ fn run_all(
     settings: &Settings,
     observe: &mut dyn FnMut(Event<'_>),
 ) -> Observed {
-    // The receivers are gone when runs have been abandoned.
-    let ((tell_begun, begun), (tell_failed, unconfirmed)) = (channel(), channel());
-    let seeds = Box::new(seeds.inspect(move |seed| _ = tell_begun.send(*seed)));
+    // The receiver is gone when runs have been abandoned.
+    let (tell, notices) = channel();
+    let tell_begun = tell.clone();
+    let seeds = Box::new(seeds.inspect(move |seed| _ = tell_begun.send(Notice::Begun(*seed))));
     let (failed, confirmations) = (settings.failed.clone(), Confirmations::default());
     let run = move |seed, progress: &Arc<RunMonitor>| {
         let run = |context: &RunContext| run_one(seed, context);
-        let mut report = isolated_with(progress, |context| run(&context));
+        let first_run = |context: RunContext| match failures {
+            Failures::FirstConfirmed => run(&with_interim_notices(context, seed, tell.clone())),
+            Failures::Trusted | Failures::Confirmed => run(&context),
+        };
+        let mut report = isolated_with(progress, first_run);
         while waiting_loops::has_found(&report) {
-            report = isolated_with(progress, |context| run(&context));
+            report = isolated_with(progress, first_run);
         }
         if report.findings.has_new_failure() {
             failed.store(true, Ordering::Relaxed);
@@ -347,7 +364,7 @@ fn run_all(
             return report;
         }
         if report.findings.has_new_failure() && place_of_outside_kill(&report).is_none() {
-            _ = tell_failed.send((seed, report.clone()));
+            _ = tell.send(Notice::Unconfirmed(seed, Box::new(report.clone())));
         }
         let report = Repeater { run: &run, monitor: Some(progress) }.confirm(report);
         if failures == Failures::FirstConfirmed {
@@ -366,15 +383,33 @@ fn run_all(
     let mut workers = Workers::start(settings.jobs, work);
     let mut tally = Tally::new(&settings.distributions, observe);
     while let Some(news) = workers.next() {
-        tally.under_way.extend(begun.try_iter());
-        unconfirmed.try_iter().for_each(|(seed, report)| tally.note_unconfirmed(seed, report));
+        notices.try_iter().for_each(|notice| tally.note(notice));
         tally.take(news);
         if settings.stop.load(Ordering::Relaxed) && interruption::is_overdue() {
             break;
         }
     }
-    tally.under_way.extend(begun.try_iter());
+    notices.try_iter().for_each(|notice| tally.note(notice));
     tally.finish(workers.has_more())
+}
+
+/// What a worker says about a seed before its result.
+enum Notice {
+    Begun(u64),
+    /// The first run has a new failure, and goes on.
+    Interim(u64, Box<RunReport>),
+    /// The first run has ended with a new failure, and the second begins.
+    Unconfirmed(u64, Box<RunReport>),
+}
+
+fn with_interim_notices(context: RunContext, seed: u64, tell: Sender<Notice>) -> RunContext {
+    context.with_interim_listener(Rc::new(move |report: RunReport| {
+        let is_disturbed = report.findings.failures.iter().any(Failure::is_from_machine);
+        if report.findings.has_new_failure() && !is_disturbed && !waiting_loops::has_found(&report) {
+            // The number of a run need not be the seed of its world.
+            _ = tell.send(Notice::Interim(seed, Box::new(RunReport { seed, ..report })));
+        }
+    }))
 }
 
 /// The state of a campaign on the thread that has started it.
@@ -385,6 +420,10 @@ struct Tally<'a> {
     under_way: Vec<u64>,
     /// The seeds that have overrun the time limit.
     overdue: Vec<u64>,
+    late: Vec<u64>,
+    partial: Vec<u64>,
+    /// The latest interim reports of the seeds that are in their first run.
+    interim: BTreeMap<u64, RunReport>,
     /// The first reports of the seeds that are in their second run.
     unconfirmed: BTreeMap<u64, RunReport>,
     /// The fingerprints that the observer has seen.
@@ -393,8 +432,18 @@ struct Tally<'a> {
 
 impl<'a> Tally<'a> {
     fn new(distributions: &'a [&'static str], observe: &'a mut dyn FnMut(Event<'_>)) -> Self {
-        let (summary, under_way, unconfirmed, kinds) = Default::default();
-        Self { summary, distributions, observe, under_way, overdue: Vec::new(), unconfirmed, kinds }
+        Self {
+            summary: Summary::default(),
+            distributions,
+            observe,
+            under_way: Vec::new(),
+            overdue: Vec::new(),
+            late: Vec::new(),
+            partial: Vec::new(),
+            interim: BTreeMap::new(),
+            unconfirmed: BTreeMap::new(),
+            kinds: BTreeSet::new(),
+        }
     }
 
     fn take(&mut self, news: News<RunReport>) {
@@ -409,25 +458,47 @@ impl<'a> Tally<'a> {
             News::Hung(seed, evidence) => {
                 self.add_lost(lost(seed, Category::Hung, "a task never yields", evidence))
             }
-            News::Overdue(seed) => match self.unconfirmed.remove(&seed) {
-                Some(first_report) => self.add(seed, &first_report),
-                None => {
+            News::Overdue { number: seed, is_far_slower } => {
+                if !self.add_unfinished(seed) {
                     self.under_way.retain(|other| *other != seed);
                     self.overdue.push(seed);
+                    self.late.extend((!is_far_slower).then_some(seed));
                 }
-            },
-            News::Quiet => (self.observe)(Event::Waiting(&self.under_way)),
+            }
+            News::Quiet => {
+                // The observer may print, which takes locks.
+                let _no_forks = Running::begin_at_once();
+                (self.observe)(Event::Waiting(&self.under_way));
+            }
         }
     }
 
-    fn note_unconfirmed(&mut self, seed: u64, report: RunReport) {
-        self.note_failure_of(seed, &report);
-        self.unconfirmed.insert(seed, report);
+    fn note(&mut self, notice: Notice) {
+        match notice {
+            Notice::Begun(seed) => self.under_way.push(seed),
+            // The run was given up, and has gone on.
+            Notice::Interim(seed, _) | Notice::Unconfirmed(seed, _) if !self.under_way.contains(&seed) => {}
+            Notice::Interim(seed, report) => {
+                self.note_judged(seed, &report.findings);
+                self.interim.insert(seed, *report);
+            }
+            Notice::Unconfirmed(seed, report) => {
+                self.note_failure_of(seed, &report);
+                self.interim.remove(&seed);
+                self.unconfirmed.insert(seed, *report);
+            }
+        }
+    }
+
+    fn note_judged(&mut self, seed: u64, findings: &Findings) {
+        let _no_forks = Running::begin_at_once();
+        (self.observe)(Event::Judged(seed, findings));
     }
 
     fn note_failure_of(&mut self, seed: u64, report: &RunReport) {
         if let Some(failure) = report.findings.first().filter(|_| report.findings.has_new_failure()) {
             self.note_failure(seed, Found { failure, report: Some(report) });
+            self.note_judged(seed, &report.findings);
         }
     }
 
@@ -445,6 +516,23 @@ impl<'a> Tally<'a> {
         self.end(seed, Some(report));
     }
 
+    /// Adds a seed that nobody waits for any more, if it has failed. Returns whether it has.
+    fn add_unfinished(&mut self, seed: u64) -> bool {
+        if let Some(first_report) = self.unconfirmed.remove(&seed) {
+            self.add(seed, &first_report);
+            return true;
+        }
+        let Some(mut report) = self.interim.remove(&seed) else { return false };
+        report.coverage.add(&ABANDONED_AFTER_FAILURE.stored_name(), 1);
+        self.partial.push(seed);
+
+        // A timeline file must not expect this report of its replay.
+        let failure = report.findings.first().expect("it has a new failure");
+        self.note_failure(seed, Found { failure, report: None });
+        self.add(seed, &report);
+        true
+    }
+
     fn add_lost(&mut self, run: FailedRun) {
         let seed = run.seed;
         self.note_failure(seed, Found { failure: &run.first, report: None });
@@ -454,18 +542,23 @@ impl<'a> Tally<'a> {
 
     fn end(&mut self, seed: u64, report: Option<&RunReport>) {
         self.under_way.retain(|other| *other != seed);
+        self.interim.remove(&seed);
         self.unconfirmed.remove(&seed);
         (self.observe)(Event::Ended(report, &self.summary));
     }
 
-    /// A seed whose second run is abandoned counts with its first.
     fn finish(mut self, has_more_seeds: bool) -> Observed {
-        while let Some((seed, report)) = self.unconfirmed.pop_first() {
-            self.add(seed, &report);
+        for seed in self.under_way.clone() {
+            self.add_unfinished(seed);
         }
         let interrupted = has_more_seeds || !self.under_way.is_empty();
         let abandoned = [self.overdue, self.under_way].concat();
-        Observed { summary: Summary { interrupted, ..self.summary }, abandoned }
+        Observed {
+            summary: Summary { interrupted, ..self.summary },
+            abandoned,
+            late: self.late,
+            partial: self.partial,
+        }
     }
 }
 

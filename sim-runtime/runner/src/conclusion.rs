@@ -170,6 +170,19 @@ impl Evidence {
     }
 }
 
+/// Why no further run can make these runs a pass, if none has failed. This is cheap enough to be asked after each run.
+pub fn lasting_gap(summary: &Summary) -> Option<String> {
+    let mut binding =
+        summary.checks().rows().iter().filter(|row| row.need > Need::Optional && !row.is_accepted);
+    if let Some((name, run)) = binding.find_map(|row| Some((&row.name, row.suspicious_run()?))) {
+        return Some(format!("the check \"{name}\" is undecided in seed {}: {}", run.seed, run.why.text));
+    }
+
+    let undecided = summary.count(Category::Undecided);
+    let is_open = undecided > 0 && undecided > known::accepted_runs(&summary.coverage, Category::Undecided);
+    is_open.then(|| format!("{} undecided", share(undecided, summary.runs)))
+}
+
 fn share(part: u64, runs: u64) -> String {
     format!("{} of {} run{}", grouped(part), grouped(runs), if runs == 1 { "" } else { "s" })
 }

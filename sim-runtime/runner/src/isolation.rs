@@ -133,7 +133,7 @@ fn end_process_if_hung(
         interruption::act_if_overdue();
         age += EVERY;
         if let Some(limit) = limit {
-            limit.end_process_if_overdue(age);
+            limit.end_process_if_overdue();
         }
 
         let mark = progress.mark();

@@ -1,45 +1,71 @@
-//! When a run has overrun the `--time` of its command by so much that it is [abandoned](crate::interruption).
+//! The `--time` of a command, which counts from its start and covers all its work.
 //!
-//! Invariant: no run is abandoned before the time is over, or while it is not far slower than all that is known of other runs.
+//! ```text
+//!   start ──time──► no new run ──grace──► runs are abandoned ──grace──► so are those that save or explain ──► report
+//! ```
+//!
+//! Invariant: the limit causes no verdict. Runs are only [abandoned](crate::interruption).
 //! Not here: starting no further run, and what the user is told (crate `sim-cli`).
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::thread::{self, ThreadId};
+use std::time::{Duration, Instant};
 
-/// Seeds with long outages cost several times as much as others, and a failing seed runs twice.
+/// Seeds with long outages cost several times as much as others.
 const FAR_SLOWER: u32 = 10;
+/// A grace period is one part in so many of the time.
+const PARTS_OF_TIME: u32 = 20;
 /// A busy machine can stall a quick run for seconds.
-const LEAST_PATIENCE: Duration = Duration::from_secs(10);
-/// A long search meets rare slow seeds, and can afford one part in so many for them.
-const PARTS_OF_LIMIT: u32 = 10;
-/// Until a run has ended, only the limit tells what the user expects. A run may overrun it so many times.
-const FIRST_OVERRUNS: u32 = 3;
-/// The bound of that, since a job in CI has little time beyond a long limit.
-const LONGEST_FIRST_OVERRUN: Duration = Duration::from_secs(600);
+const SHORTEST_GRACE: Duration = Duration::from_secs(4);
+/// A job in CI has little time beyond a long limit.
+const LONGEST_GRACE: Duration = Duration::from_secs(60);
 
 static LIMIT: Mutex<Option<Limit>> = Mutex::new(None);
 
+/// A moment at which some work ends. Its value is the number of grace periods after the time.
+#[derive(Copy, Clone, Debug)]
+pub enum Cutoff {
+    /// The search starts no further run.
+    Search = 0,
+    /// The preparation and the runs of the search are abandoned.
+    Runs = 1,
+    /// The runs that save or explain a failure are abandoned.
+    Saving = 2,
+}
+
+impl Cutoff {
+    fn after(self, time: Duration) -> Duration {
+        let grace = (time / PARTS_OF_TIME).clamp(SHORTEST_GRACE, LONGEST_GRACE);
+        time.saturating_add(grace * self as u32)
+    }
+}
+
 #[derive(Copy, Clone)]
 pub(crate) struct Limit {
+    began: Instant,
     time: Duration,
+    /// The thread of the command. Work on other threads is abandoned as a whole, so that it draws no conclusion from missing runs.
+    thread: ThreadId,
     /// The longest pilot run or estimate of a seed, with a core of its own.
     expected: Duration,
-    end_process: fn(Duration) -> !,
+    end_process: fn() -> !,
 }
 
 fn limit() -> MutexGuard<'static, Option<Limit>> {
     LIMIT.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Limits the runs of this process until it is dropped.
+/// Limits the command on this thread until it is dropped.
 #[must_use]
 #[derive(Debug)]
 pub struct TimeLimit(());
 
 impl TimeLimit {
-    /// The caller of an [isolated](crate::isolation::isolated) run cannot abandon it, and calls `end_process` with its age.
-    pub fn begin(time: Duration, end_process: fn(Duration) -> !) -> Self {
-        *limit() = Some(Limit { time, expected: Duration::ZERO, end_process });
+    /// The caller of an [isolated](crate::isolation::isolated) run cannot abandon it, and calls `end_process`.
+    #[expect(clippy::disallowed_methods, reason = "the limit is about real time")]
+    pub fn begin(time: Duration, end_process: fn() -> !) -> Self {
+        let thread = thread::current().id();
+        *limit() = Some(Limit { began: Instant::now(), time, thread, expected: Duration::ZERO, end_process });
         Self(())
     }
 }
@@ -50,6 +76,16 @@ impl Drop for TimeLimit {
     }
 }
 
+/// The time until `cutoff`, if the command has a limit.
+pub fn time_until(cutoff: Cutoff) -> Option<Duration> {
+    limit().map(|limit| limit.time_until(cutoff))
+}
+
+/// Whether the command has a limit, and has reached `cutoff`.
+pub fn is_past(cutoff: Cutoff) -> bool {
+    limit().is_some_and(|limit| limit.is_past(cutoff))
+}
+
 /// Notes that an ordinary run can take this long.
 pub fn expect(time: Duration) {
     if let Some(limit) = &mut *limit() {
@@ -58,33 +94,30 @@ pub fn expect(time: Duration) {
 }
 
 impl Limit {
-    /// The limit of runs on so many workers, if there is one.
+    /// The limit of the runs that this thread starts on so many workers, if there is one.
     pub(crate) fn of(jobs: usize) -> Option<Self> {
-        let limit = (*limit())?;
-        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        let limit = limit().filter(|limit| limit.thread == thread::current().id())?;
+        let cores = thread::available_parallelism().map_or(1, usize::from);
         Some(Self { expected: limit.expected.saturating_mul(jobs.div_ceil(cores) as u32), ..limit })
     }
 
-    /// The age at which a run is abandoned, after `elapsed` of a search whose finished runs took up to `longest`.
-    pub(crate) fn patience(&self, elapsed: Duration, longest: Option<Duration>) -> Duration {
-        if elapsed < self.time {
-            return Duration::MAX;
-        }
-
-        let first_overrun =
-            self.time.saturating_mul(FIRST_OVERRUNS).clamp(LEAST_PATIENCE, LONGEST_FIRST_OVERRUN);
-        let by_limit = match longest {
-            Some(_) => LEAST_PATIENCE.max(self.time / PARTS_OF_LIMIT),
-            None => self.time.saturating_add(first_overrun),
-        };
-        let by_other_runs = self.expected.max(longest.unwrap_or_default()).saturating_mul(FAR_SLOWER);
-        by_limit.max(by_other_runs)
+    fn time_until(&self, cutoff: Cutoff) -> Duration {
+        cutoff.after(self.time).saturating_sub(self.began.elapsed())
     }
 
-    /// Looks at an isolated run of this `age`.
-    pub(crate) fn end_process_if_overdue(&self, age: Duration) {
-        if age >= self.patience(age, None) {
-            (self.end_process)(age);
+    pub(crate) fn is_past(&self, cutoff: Cutoff) -> bool {
+        self.time_until(cutoff).is_zero()
+    }
+
+    /// Whether a run of this `age` might never have ended. The finished runs, if any, took up to `longest`.
+    pub(crate) fn is_far_slower(&self, age: Duration, longest: Option<Duration>) -> bool {
+        longest.is_none_or(|longest| age >= self.expected.max(longest).saturating_mul(FAR_SLOWER))
+    }
+
+    /// Looks at an isolated run.
+    pub(crate) fn end_process_if_overdue(&self) {
+        if self.is_past(Cutoff::Saving) {
+            (self.end_process)();
         }
     }
 }
@@ -94,21 +127,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn patience_grows_with_the_limit_and_with_the_time_of_other_runs() {
-        let seconds = Duration::from_secs;
-        for (time, expected, longest, patience) in [
-            (1, 0, None, 11),
-            (60, 0, None, 240),
-            (18_000, 0, None, 18_600),
-            (1, 30, None, 300),
-            (1, 0, Some(0), 10),
-            (60, 1, Some(20), 200),
-            (18_000, 1, Some(20), 1_800),
-        ] {
-            let limit =
-                Limit { time: seconds(time), expected: seconds(expected), end_process: |_| unreachable!() };
-            assert_eq!(limit.patience(seconds(time), longest.map(seconds)), seconds(patience));
-            assert_eq!(limit.patience(seconds(time - 1), longest.map(seconds)), Duration::MAX);
+    fn the_grace_grows_with_the_time_up_to_a_bound() {
+        for (time, ends) in [(1, [1, 5, 9]), (600, [600, 630, 660]), (18_000, [18_000, 18_060, 18_120])] {
+            let cutoffs = [Cutoff::Search, Cutoff::Runs, Cutoff::Saving];
+            assert_eq!(cutoffs.map(|cutoff| cutoff.after(Duration::from_secs(time)).as_secs()), ends);
         }
     }
 }

@@ -21,7 +21,7 @@ use sim_runtime::words::panic_message;
 
 use crate::fork_gate;
 use crate::isolation::STACK_BYTES;
-use crate::overrun::Limit;
+use crate::overrun::{Cutoff, Limit};
 
 /// The most worker threads of a campaign.
 pub const MOST_JOBS: usize = 256;
@@ -51,8 +51,8 @@ pub(crate) enum News<T> {
     Ended(u64, Result<Box<T>, String>),
     /// The run of a number was given up, with a description of the hang.
     Hung(u64, String),
-    /// The run of a number was given up, since it has overrun the time limit by far.
-    Overdue(u64),
+    /// The run of a number was given up, since the time of the command is over.
+    Overdue { number: u64, is_far_slower: bool },
     /// No run has ended for a moment.
     Quiet,
 }
@@ -73,7 +73,6 @@ struct Shared<T> {
     work: Work<T>,
     places: Mutex<Vec<Option<Place>>>,
     limit: Option<Limit>,
-    began: Instant,
     /// The time of the longest run that has ended. It is only kept under a limit.
     longest: Mutex<Option<Duration>>,
 }
@@ -94,13 +93,11 @@ fn lock<T: ?Sized>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 impl<T: Send + 'static> Workers<T> {
     /// # Panics
     /// If `jobs` is not in 1..=[`MOST_JOBS`].
-    #[expect(clippy::disallowed_methods, reason = "the watchdog is about real time")]
     pub(crate) fn start(jobs: usize, work: Work<T>) -> Self {
         assert!((1..=MOST_JOBS).contains(&jobs), "{jobs} jobs, not 1 to {MOST_JOBS}");
         let places = Mutex::new((0..jobs).map(|_| None).collect());
         let (tell, news) = channel();
-        let shared =
-            Shared { work, places, limit: Limit::of(jobs), began: Instant::now(), longest: Mutex::default() };
+        let shared = Shared { work, places, limit: Limit::of(jobs), longest: Mutex::default() };
         let workers = Self { shared: Arc::new(shared), tell, news, busy: jobs };
         (0..jobs).for_each(|place| workers.spawn(place));
         workers
@@ -160,7 +157,9 @@ impl<T: Send + 'static> Workers<T> {
 impl<T> Shared<T> {
     #[expect(clippy::disallowed_methods, reason = "the watchdog is about real time")]
     fn take(&self, place: usize, progress: &Arc<RunMonitor>) -> Option<u64> {
-        if self.work.stop.load(Ordering::Relaxed) {
+        if self.work.stop.load(Ordering::Relaxed)
+            || self.limit.is_some_and(|limit| limit.is_past(Cutoff::Runs))
+        {
             return None;
         }
         let number = lock(&self.work.numbers).next()?;
@@ -184,21 +183,18 @@ impl<T> Shared<T> {
         true
     }
 
-    /// Frees the place of a run that has overrun the time limit by far, if there is one.
+    /// Frees the place of a run that has overrun the time limit, if there is one.
     fn give_up_overdue_run(&self) -> Option<(usize, News<T>)> {
-        let patience = self.limit?.patience(self.began.elapsed(), *lock(&self.longest));
-        // A run that waits to fork goes on when the others are given up.
-        let is_overdue =
-            |run: &mut Place| run.began.elapsed() >= patience && !fork_gate::is_waiting(&run.progress);
+        let limit = self.limit.filter(|limit| limit.is_past(Cutoff::Runs))?;
 
         let mut places = lock(&self.places);
-        let (place, run) = places
-            .iter_mut()
-            .enumerate()
-            .find_map(|(place, slot)| Some((place, slot.take_if(is_overdue)?)))?;
+        let (place, run) =
+            places.iter_mut().enumerate().find_map(|(place, slot)| Some((place, slot.take()?)))?;
         fork_gate::release(&run.progress);
         self.show(place, None);
-        Some((place, News::Overdue(run.number)))
+
+        let is_far_slower = limit.is_far_slower(run.began.elapsed(), *lock(&self.longest));
+        Some((place, News::Overdue { number: run.number, is_far_slower }))
     }
 
     /// Frees the place of a run that has taken no step for too long, if there is one.

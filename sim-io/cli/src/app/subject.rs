@@ -13,6 +13,7 @@ use crate::command::campaign::repetition::Repetition;
 use crate::command::campaign::{CampaignOptions, ShrinkTime, Verbosity};
 use crate::command::debug::{self, DebugOptions};
 use crate::command::report_files::ReportFiles;
+use crate::command::time_limit::Deadline;
 use crate::configured::{AnyProgram, Configured, GivenDefaults, given};
 use crate::conventions::Conventions;
 use crate::forecast::Forecast;
@@ -192,11 +193,12 @@ impl Subject {
     fn repeat(&self, repetition: Repetition, matches: &ArgMatches) -> Result<ExitCode, clap::Error> {
         let options = Repetition::options(matches)?;
         Ok(finish(options.result.json.as_deref().as_slice(), |out| {
+            let deadline = Deadline::begin(options.time)?;
             let words = (repetition.record)(matches).map_err(Error::Other)?;
             let flags = self.flags(None).no_binary_name(true).try_get_matches_from(&words);
             let program = flags.and_then(|flags| self.configured(None, words, &flags));
             repetition
-                .run(&options, matches, &program.expect("`record` returns valid flags"), out)
+                .run(&options, matches, &program.expect("`record` returns valid flags"), deadline, out)
                 .map(ExitCode::from)
         }))
     }

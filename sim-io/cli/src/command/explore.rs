@@ -23,7 +23,8 @@ use sim_runtime::words::counted;
 
 use super::finds::Finds;
 use super::options::{ResultFile, heading};
-use super::{shrinking, time_limit};
+use super::shrinking;
+use super::time_limit::{self, Deadline};
 use crate::configured::Configured;
 use crate::files::{Kind, Outputs, write_json};
 use crate::invocation::reproduce_file;
@@ -111,7 +112,6 @@ impl ExploreOptions {
             max_runs: self.runs,
             most_steps: self.steps,
             stops_at_first: self.fail_fast,
-            deadline: self.time,
             ..Settings::default()
         }
     }
@@ -125,11 +125,12 @@ impl ExploreOptions {
         let mut outputs = Outputs::default();
         let file = outputs.open(self.result.json.as_deref(), Kind::Result)?;
         outputs.folder(&self.out)?;
-        let settings = self.settings();
+        let mut settings = self.settings();
         signals::install(&settings.stop)?;
-        let time_limit = time_limit::begin(self.time);
+        let mut deadline = Deadline::begin(self.time)?;
         let scenario = Arc::new(program.build_for_seeds(&mut outputs)?);
-        drop(time_limit);
+        deadline.end_preparation();
+        settings.deadline = time_limit::time_left();
         let origin = program.origin();
         let mut on_round = |known: &Explored<CoreConfig, Plan>| {
             const EVERY_ROUNDS: usize = 50;

@@ -16,15 +16,23 @@ use sim_io::simulation::{Core, CoreTimeline};
 use sim_runner::campaign::Found;
 use sim_runtime::verdict::Failure;
 
+use super::time_limit;
 use crate::files::timeline::{CoreFile, Origin, free_path};
 use crate::files::{Kind, save};
 use crate::out::{escaped, print_news};
 use crate::status::Error;
+use crate::{progress, watch};
 
 /// Says that the run with the name `run` has failed, and which file has its timeline. The report has the evidence.
 pub(super) fn announce(run: &str, failure: &Failure, file: Option<&Path>) {
+    time_limit::note_find();
+    print_news(&headline(run, failure, file));
+}
+
+/// The line of [`announce`].
+pub(super) fn headline(run: &str, failure: &Failure, file: Option<&Path>) -> String {
     let file = file.map(|file| format!("; timeline: {}", file.display())).unwrap_or_default();
-    print_news(&escaped(&format!("found in {run}: {}: {}{file}", failure.category, failure.property)));
+    escaped(&format!("found in {run}: {}: {}{file}", failure.category, failure.property))
 }
 
 /// The folder for the failures of one search.
@@ -42,21 +50,28 @@ impl<'a> Finds<'a> {
     }
 
     /// Saves and announces a failure, if its kind is new. An error does not end the search.
-    pub(super) fn add(&mut self, run: &str, timeline: &CoreTimeline, Found { failure, report }: Found<'_>) {
-        let kind = failure.fingerprint();
-        if self.provisional.contains_key(&kind) {
-            return;
+    pub(super) fn add(&mut self, run: &str, timeline: &CoreTimeline, found: Found<'_>) {
+        if !self.provisional.contains_key(&found.failure.fingerprint()) {
+            announce(run, found.failure, self.save_at_once(timeline, found).as_deref());
         }
+    }
+
+    /// Saves the first failure of a kind without another run. An error is only a warning.
+    pub(super) fn save_at_once(
+        &mut self,
+        timeline: &CoreTimeline,
+        Found { failure, report }: Found<'_>,
+    ) -> Option<PathBuf> {
+        let kind = failure.fingerprint();
         let file = match report {
             Some(report) => self.origin.file_of_run(self.simulation, timeline.clone(), report),
             None => self.origin.file(self.simulation, timeline.clone()),
         };
         let saved = self.write(&format!("{kind:016x}-{}-found.json", timeline.seed), &file, &|_| false);
-        announce(run, failure, saved.as_deref().ok());
         if let Err(error) = &saved {
             print_news(&escaped(&format!("warning: {error}")));
         }
-        self.provisional.insert(kind, saved.ok());
+        self.provisional.entry(kind).or_insert(saved.ok()).clone()
     }
 
     /// Saves the final timeline of a kind under `name`, over no file with another timeline. If a signal leaves no time for its run,
@@ -67,7 +82,9 @@ impl<'a> Finds<'a> {
         timeline: &CoreTimeline,
         failure: &Failure,
     ) -> Result<PathBuf, Error> {
-        let Some(file) = self.origin.file_of_failure(self.simulation, timeline.clone(), failure)? else {
+        let step = format!("saving the timeline of seed {}", timeline.seed);
+        let run = || self.origin.file_of_failure(self.simulation, timeline.clone(), failure);
+        let Some(file) = progress::during(&step, watch::is_quiet(), run)? else {
             return match self.provisional.remove(&failure.fingerprint()).flatten() {
                 Some(path) => Ok(path),
                 None => self.write(name, &self.origin.file(self.simulation, timeline.clone()), &|_| false),

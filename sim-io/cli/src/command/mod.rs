@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `options` | options that several commands have |
 //! | `finds` | prints and saves the failures of a search when it finds them |
-//! | `time_limit` | ends the runs that overrun `--time` |
+//! | `time_limit` | makes `--time` cover the whole command |
 //! | `recurrence` | searches around a stored failure, for `replay --nearby` and for a corpus |
 //! | `shrinking` | shrinks and saves one failure, for every command that does |
 //! | `report_files` | the reports of `campaign` and `merge` |
@@ -15,7 +15,7 @@
 
 pub(crate) mod options;
 mod finds;
-mod time_limit;
+pub(crate) mod time_limit;
 mod recurrence;
 mod shrinking;
 pub(crate) mod report_files;

@@ -10,9 +10,11 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use serde_json::json;
 use sim_io::simulation::causes::Part;
+use sim_runner::overrun::{self, Cutoff};
 
 use super::options::{ResultFile, Workers, heading};
 use super::shrinking::{Explained, Size, Target, USUAL_TIME, settings, shrink_to};
+use super::time_limit::Deadline;
 use crate::configured::Configured;
 use crate::files::timeline::free_path;
 use crate::files::{Kind, Outputs, write_json, write_text};
@@ -23,6 +25,9 @@ use crate::seed_or_file::{SeedOrFile, is_json};
 use crate::seeds::duration;
 use crate::signals;
 use crate::status::{Error, Status};
+
+/// No command fits in less. Such a time asks for an explanation without a search, so it limits only the reductions.
+const SHORTEST_LIMIT: Duration = Duration::from_secs(1);
 
 /// The options of `shrink`.
 #[derive(Args, Clone, Debug)]
@@ -47,7 +52,7 @@ pub(crate) struct ShrinkOptions {
 #[derive(Args, Copy, Clone, Default, Debug)]
 #[group(skip)]
 pub(crate) struct TimeLimit {
-    /// Start no new reduction after this time, and keep the smallest run so far.
+    /// End the whole command after about this time, and keep the smallest run so far.
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = USUAL_TIME)]
     time: Option<Duration>,
 }
@@ -74,6 +79,7 @@ impl ShrinkOptions {
         program: &Configured<'_>,
         out: &mut Out,
     ) -> Result<Status, Error> {
+        let mut deadline = Deadline::begin(time.filter(|time| *time >= SHORTEST_LIMIT))?;
         // An interrupt keeps the best so far, from the beginning.
         let settings = settings(self.workers.jobs, None);
         signals::install(&settings.stop)?;
@@ -85,6 +91,7 @@ impl ShrinkOptions {
         let usual = PathBuf::from(format!("shrunk-{seed}.json"));
         let file = self.out.clone().unwrap_or_else(|| free_path(&simulation, &usual, &|old| *old != start));
         outputs.open(Some(&file), Kind::Timeline)?;
+        deadline.end_preparation();
         let began = Instant::now();
         let before = Size::of(&start.timeline());
         let Some(Explained { shrunk, story, runs, holds, causes, .. }) = shrink_to(
@@ -99,6 +106,10 @@ impl ShrinkOptions {
         else {
             if settings.stop.load(Ordering::Relaxed) {
                 print_error("interrupted: no run has failed yet, so nothing is saved");
+                return Ok(Status::NotAPass);
+            }
+            if overrun::is_past(Cutoff::Saving) {
+                print_error("not a pass: no run has failed within `--time`, so nothing is saved");
                 return Ok(Status::NotAPass);
             }
             program.check_preparation_of(&self.what)?;
@@ -119,7 +130,7 @@ impl ShrinkOptions {
             let state = if shrunk.timeline == start.timeline() { "" } else { ", shrunk" };
             write_text(page, &story.page(&format!("{}, seed {seed}{state}", simulation.name())))?;
         } else if page.is_some() {
-            print_error("warning: interrupted before the page was written; `replay --html` writes it");
+            print_error("warning: no time was left for the page; `replay --html` writes it");
         }
         let mut value = json!({
             "seed": seed,

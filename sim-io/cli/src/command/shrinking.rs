@@ -21,17 +21,19 @@ use sim_io::simulation::{
 };
 use sim_io::story::{Limit, Story, Style};
 use sim_runner::interruption::is_overdue;
+use sim_runner::overrun::{self, Cutoff};
 use sim_runner::shrink::{Settings, Shrunk, Watch};
 use sim_runtime::verdict::Failure;
 use sim_runtime::words::counted;
 
+use super::time_limit;
 use crate::background::Background;
 use crate::files::failed::FirstRule;
 use crate::files::outcome::{ShrunkRun, further_failures};
 use crate::files::timeline::{CoreFile, Origin, free_path};
 use crate::files::{self, Kind};
 use crate::invocation::{command_line, reproduce_file};
-use crate::out::{Out, escaped, escaped_lines};
+use crate::out::{Out, escaped, escaped_lines, print_error};
 use crate::progress::Progress;
 use crate::report::failures::print_further;
 use crate::say;
@@ -101,7 +103,7 @@ impl Target<'_> {
 }
 
 /// Shrinks `start` for at most `time`, saves the result at `target` and prints a summary. `settings.stop` is set by signals. Returns
-/// `None` when `start` passes, or a signal has left no time for its run.
+/// `None` when `start` passes, or a signal or `--time` has left no time for its run.
 ///
 /// # Errors
 /// When the file cannot be written.
@@ -117,6 +119,8 @@ pub(super) fn shrink_to(
 ) -> Result<Option<Explained>, Error> {
     // Announcements would be about runs that the user cannot repeat.
     crate::watch::set_quiet(true);
+    // The last quarter of the command's time is for the explanation.
+    let time = time.into_iter().chain(time_limit::time_left().map(|left| left - left / 4)).min();
     let file = &target.file(simulation, &|_| false);
     let (began, watch, stop) = (Instant::now(), Arc::new(Watch::default()), Arc::<AtomicBool>::default());
     let save = |saved: &CoreFile| files::save(file, Kind::Timeline, &saved.to_text());
@@ -138,8 +142,11 @@ pub(super) fn shrink_to(
                 (0, 0) => counted(report.coverage.get(holds::COUNTER), "hold"),
                 _ => Size::of(&best.timeline).to_string(),
             };
-            let line = || format!("{}, {}", counted(best.tried, "run"), size());
+            let line = || format!("shrinking: {}, {}", counted(best.tried, "run"), size());
             progress.show(best.tried, line, line);
+        } else {
+            let line = || format!("repeating the failure of seed {}", start.seed);
+            progress.show(0, line, line);
         }
         stop.store(is_signalled() || time.is_some_and(|time| began.elapsed() >= time), Ordering::Relaxed);
         !is_signalled()
@@ -160,6 +167,9 @@ pub(super) fn shrink_to(
     };
     let Some(best) = save_best()? else {
         progress.finish();
+        if overrun::is_past(Cutoff::Saving) {
+            print_error(&format!("seed {} is not shrunk: its run did not end within `--time`", start.seed));
+        }
         return Ok(None);
     };
     let mut shrunk = Shrunk { interrupted, ..best };

@@ -20,7 +20,8 @@ use sim_runtime::verdict::Category;
 
 use super::finds::Finds;
 use super::options::{ResultFile, Workers, heading};
-use super::{shrinking, time_limit};
+use super::shrinking;
+use super::time_limit::{self, Deadline};
 use crate::configured::Configured;
 use crate::files::sweep_result::Setup;
 use crate::files::timeline::{Origin, program_version};
@@ -65,7 +66,7 @@ pub(crate) struct SweepOptions {
     /// Make only the first RUNS runs, of all shards together; they begin with the rarest classes of moments.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..), help_heading = heading::SEARCH)]
     runs: Option<u64>,
-    /// Start no new run after this time, for example 10m, and end one that overruns it by far; the exit status is then 3.
+    /// End the whole command after about this time, for example 10m; an unfinished sweep has the exit status 3.
     #[arg(long, value_name = "DURATION", value_parser = duration, help_heading = heading::SEARCH)]
     time: Option<Duration>,
     /// Make part I of N equal parts of the runs, for example 2/3; `auto` takes both numbers from Slurm or Kubernetes.
@@ -116,11 +117,12 @@ impl SweepOptions {
         let file = outputs.open(self.result.json.as_deref(), Kind::Result)?;
         let page = outputs.open(self.html.as_deref(), Kind::Page)?;
         outputs.folder(&self.out)?;
-        let time_limit = time_limit::begin(self.time);
+        let mut deadline = Deadline::begin(self.time)?;
         let (simulation, saved, origin) = program.timeline_of(&self.what, &mut outputs)?;
         program.check_preparation_of(&self.what)?;
         let (simulation, stop) = (Arc::new(simulation), Arc::default());
         signals::install_stop(&stop)?;
+        deadline.end_preparation();
 
         let mut progress = Progress::endless(self.quiet);
         let sweep = self.sweep(simulation.clone(), saved.timeline()).stop_on(stop.clone());
@@ -134,7 +136,6 @@ impl SweepOptions {
             sweep.run_observed(&|pilot| watch::before_seeds(pilot), &mut on_run, &mut |timeline, found| {
                 finds.add("the sweep", timeline, found)
             });
-        drop(time_limit);
         progress.finish();
 
         if !self.quiet {
@@ -209,7 +210,7 @@ impl SweepOptions {
         if let Some(from) = self.strike_from {
             sweep = sweep.start_at(from);
         }
-        if let Some(time) = self.time {
+        if let Some(time) = time_limit::time_left() {
             sweep = sweep.max_time(time);
         }
         if self.no_planned_faults {

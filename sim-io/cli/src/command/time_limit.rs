@@ -1,26 +1,86 @@
-//! Makes `--time` end a run that overruns it by far.
+//! Makes `--time` cover the whole command.
 //!
-//! Not here: how long a run may take (`sim_runner::overrun`).
+//! A search abandons its runs, and then reports. The work before it, such as a build or a pilot run, has nothing to report and can
+//! block anywhere, so a timer ends the process.
+//!
+//! Not here: when each kind of work ends (`sim_runner::overrun`).
 
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use sim_runner::overrun::TimeLimit;
+use sim_runner::overrun::{self, Cutoff, TimeLimit};
 
 use super::report_files;
-use crate::out::print_error;
-use crate::status::{Diagnostic, Status};
+use crate::out::print_news;
+use crate::status::{Diagnostic, Error, Status};
+use crate::watch;
 
-/// Limits the search and the runs that prepare it. Drop the result before failures are saved or shrunk.
-pub(super) fn begin(time: Option<Duration>) -> Option<TimeLimit> {
-    time.map(|time| TimeLimit::begin(time, end_without_result))
+static HAS_FIND: AtomicBool = AtomicBool::new(false);
+
+/// Limits the command on this thread until it is dropped.
+#[derive(Default)]
+pub(crate) struct Deadline {
+    _limit: Option<TimeLimit>,
+    /// The timer of the preparation, which ends when the sender is dropped.
+    timer: Option<(Sender<()>, JoinHandle<()>)>,
 }
 
-fn end_without_result(age: Duration) -> ! {
-    let cause =
-        format!("a run that prepares the search overran `--time`, and was ended after {} s", age.as_secs());
-    print_error(&format!("not a pass: {cause}"));
-    print_error("help: if the program is only slow to start, raise `--time`");
+impl Deadline {
+    pub(crate) fn begin(time: Option<Duration>) -> Result<Self, Error> {
+        let Some(time) = time else { return Ok(Self::default()) };
+        let limit = TimeLimit::begin(time, end_process);
+        let patience = overrun::time_until(Cutoff::Runs).expect("the limit has begun");
+
+        let (is_preparing, prepared) = channel();
+        let (is_starting, started) = channel::<()>();
+        let timer = thread::Builder::new().spawn(move || {
+            drop(is_starting);
+            if prepared.recv_timeout(patience) == Err(RecvTimeoutError::Timeout) {
+                end_process();
+            }
+        });
+        let timer = timer.map_err(|error| Error::System("start a thread", error))?;
+
+        // A thread takes locks while it starts, and the first run may fork this process.
+        let _ = started.recv();
+        Ok(Self { _limit: Some(limit), timer: Some((is_preparing, timer)) })
+    }
+
+    /// From now on, the command keeps to the limit by itself.
+    pub(super) fn end_preparation(&mut self) {
+        if let Some((is_preparing, timer)) = self.timer.take() {
+            drop(is_preparing);
+            timer.join().expect("the timer does not panic");
+        }
+    }
+}
+
+/// The time in which new runs may still start, if the command has a limit.
+pub(super) fn time_left() -> Option<Duration> {
+    overrun::time_until(Cutoff::Search)
+}
+
+/// The command has found a failure, so its status is 1 however it ends.
+pub(super) fn note_find() {
+    HAS_FIND.store(true, Ordering::Relaxed);
+}
+
+fn end_process() -> ! {
+    let (cause, status) = if HAS_FIND.load(Ordering::Relaxed) {
+        let cause = "a run has failed, but `--time` ran out before the report was complete".to_owned();
+        print_news(&cause);
+        (cause, Status::Failed)
+    } else {
+        let step = watch::current_step().unwrap_or_else(|| watch::PREPARING.to_owned());
+        let cause = format!("`--time` ran out before the search began, while {step}");
+        print_news(&format!(
+            "not a pass: {cause}\nhelp: if the program is only slow to start, raise `--time`"
+        ));
+        (cause, Status::NotAPass)
+    };
 
     report_files::note_error(&Diagnostic { cause, help: Vec::new() });
-    std::process::exit(Status::NotAPass as i32)
+    std::process::exit(status as i32)
 }

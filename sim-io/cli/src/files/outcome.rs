@@ -111,6 +111,9 @@ pub struct Outcome {
     /// The exceptions to that: seeds that were under way at a signal, or have overrun the time limit.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) abandoned_seeds: Vec<u64>,
+    /// Those of them that only began too late for the time limit. They prevent no pass.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) late_seeds: Vec<u64>,
     /// The checksum of the executable. Releases 97254d4 and 0502f30 did not write one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) program: Option<String>,
@@ -303,6 +306,7 @@ impl Outcome {
         self.stopped = self.stopped.max(other.stopped);
         self.interrupted |= other.interrupted;
         self.abandoned_seeds.extend(other.abandoned_seeds);
+        self.late_seeds.extend(other.late_seeds);
         keep_lowest(&mut self.first_seed_by_note, other.first_seed_by_note);
         self.traffic.merge(other.traffic);
         add(&mut self.verdicts, other.verdicts);

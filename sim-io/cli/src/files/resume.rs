@@ -42,6 +42,7 @@ pub(crate) fn joined(mut earlier: Outcome, mut rest: Outcome) -> Outcome {
     let wall_ms = earlier.wall_ms.saturating_add(rest.wall_ms);
     (earlier.stopped, earlier.interrupted) = (None, false);
     earlier.abandoned_seeds.clear();
+    earlier.late_seeds.clear();
     if rest.corpus.is_some() {
         earlier.corpus = None;
     }

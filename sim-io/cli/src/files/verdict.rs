@@ -152,11 +152,14 @@ impl Outcome {
     fn unfinished_work(&self) -> Vec<String> {
         let mut gaps = Vec::new();
         let runs = counted(self.runs, "run");
+        let mut overdue = self.abandoned_seeds.clone();
+        overdue.retain(|seed| !self.late_seeds.contains(seed));
+
         if self.interrupted {
             let share = self.share();
             gaps.push(format!("interrupted: {} of {} run", grouped(self.runs), counted(share, "seed")));
-        } else if !self.abandoned_seeds.is_empty() {
-            gaps.push(format!("{} did not end within `--time`", seed_list(&self.abandoned_seeds)));
+        } else if !overdue.is_empty() {
+            gaps.push(format!("{} did not end within `--time`", seed_list(&overdue)));
         } else if self.lacks_faults() {
             gaps.push(format!("faults were enabled, but none struck in {runs}"));
         }

@@ -10,7 +10,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use sim_io::simulation::Core;
-use sim_runtime::check::Check;
+use sim_runtime::check::{Check, Need, Reason, State, acceptance};
 
 use super::Detail;
 use super::checks::Gap;
@@ -24,8 +24,16 @@ const UNUSED_SEED: u64 = u64::MAX;
 /// With their cures, these leave room for the rest of the report on one screen.
 const MOST_GAPS: usize = 3;
 
-/// Prints it to standard error. `extent` is the size of the campaign in words. Returns the names of the checks that are impossible.
-pub(crate) fn print(simulation: &Core, forecast: &Forecast, extent: &str, detail: Detail) -> Vec<String> {
+/// What the user has been told.
+#[derive(Default)]
+pub(crate) struct Announced {
+    /// The names of the checks that are impossible.
+    pub(crate) gaps: Vec<String>,
+    pub(crate) cannot_pass: bool,
+}
+
+/// Prints it to standard error. `extent` is the size of the campaign in words.
+pub(crate) fn print(simulation: &Core, forecast: &Forecast, extent: &str, detail: Detail) -> Announced {
     let name = forecast.project.as_deref().unwrap_or(simulation.name());
     let parts = forecast.parts.as_ref().map(|parts| format!(": {parts}")).unwrap_or_default();
     print_labelled("", &escaped(&format!("Testing {name}{parts}; {extent}")));
@@ -43,7 +51,22 @@ pub(crate) fn print(simulation: &Core, forecast: &Forecast, extent: &str, detail
     }
     forecast.warnings.iter().for_each(|warning| print_labelled("", &escaped(warning)));
 
-    gaps.into_iter().map(|gap| gap.name).collect()
+    let obstacle = checks.iter().find(|check| prevents_pass(check, simulation));
+    if let Some(Check { name, .. }) = obstacle {
+        let warning = format!(
+            "warning: this campaign can find failures, but cannot pass: the check \"{name}\" is undecided"
+        );
+        print_labelled("", &escaped(&warning));
+    }
+
+    Announced { gaps: gaps.into_iter().map(|gap| gap.name).collect(), cannot_pass: obstacle.is_some() }
+}
+
+/// A check that is undecided for a reason before its run begins stays so in every run.
+fn prevents_pass(check: &Check, simulation: &Core) -> bool {
+    let has_reason = matches!(check.state, State::Undecided(reason, _) if reason != Reason::NotReached);
+    let is_accepted = simulation.known().patterns().contains(&acceptance(&check.name));
+    has_reason && check.need > Need::Optional && !is_accepted
 }
 
 fn possible_lines(checks: &[&Check], detail: Detail) -> Vec<String> {

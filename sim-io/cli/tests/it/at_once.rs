@@ -10,9 +10,10 @@ use std::{env, fs, thread};
 
 use serde_json::{Value, json};
 use sim_cli::Program;
-use sim_io::Simulation;
+use sim_io::{Category, Simulation};
 use sim_runtime::Handle;
 use sim_runtime::counter::{Counter, RANDOM_ADDRESSES};
+use sim_runtime::secrets::Secrets;
 use tempfile::tempdir;
 
 use crate::inputs::{output, serve, start};
@@ -22,6 +23,12 @@ struct Flags {
     /// The runs of a seed differ as if addresses were random, and seed 6 fails only once.
     #[arg(long)]
     random: bool,
+    /// The run has a known failure, in seed 2 also a new one, and then never ends.
+    #[arg(long)]
+    goes_on: bool,
+    /// Seed 1 takes a second of real time.
+    #[arg(long)]
+    slow: bool,
 }
 
 /// Multiples of 3 fail, as does a restart. With `ENDLESS=3/2`, the second run of seed 3 and all later ones never end.
@@ -33,12 +40,15 @@ fn command_line() {
     let (endless_seed, endless_run) = endless.split_once('/').unwrap();
     let [endless_seed, endless_run] =
         [endless_seed, endless_run].map(|number| number.parse::<u64>().unwrap());
-    serve(&Program::new(move |&Flags { random }: &Flags| {
+    serve(&Program::new(move |&Flags { random, goes_on, slow }: &Flags| {
         let server = move |me: sim_io::Node| async move {
             let (world, seed) = (Handle::current(), Handle::current().seed());
             assert!(me.incarnation == 1, "the lock is stale");
             sim_io::time::sleep(Duration::from_millis(500)).await;
             sim_io::fs::write("/lock", "1").await.unwrap();
+            if goes_on {
+                fail_and_go_on(&world).await;
+            }
             world.announce("exits", &|| "app keeps\nexiting".to_owned());
             world.count(Counter::Note("app exited").interned(), (seed >= 2).into());
             world.count(RANDOM_ADDRESSES.interned(), random.into());
@@ -46,15 +56,37 @@ fn command_line() {
             assert!(!seed.is_multiple_of(3) || (seed == 6 && run > 1), "the lock is lost at {run}");
             std::future::pending::<()>().await;
         };
-        Simulation::new("service").processes(1, server).observe(move |_, world| {
+        let simulation = Simulation::new("service");
+        let simulation = if goes_on { simulation.known_failure("a receipt") } else { simulation };
+        simulation.processes(1, server).observe(move |_, world| {
             let seed = world.handle().seed();
             let run = *RUNS.lock().unwrap().entry(seed).and_modify(|runs| *runs += 1).or_insert(1);
+            thread::sleep(Duration::from_secs((slow && seed == 1).into()));
             if seed == endless_seed && run >= endless_run {
                 sim_cli::out::print_error("the endless run begins");
                 thread::sleep(Duration::from_secs(120));
             }
         })
     }));
+}
+
+async fn fail_and_go_on(world: &Handle) {
+    world.mask(&Secrets::new(vec!["hunter2-token".to_owned()]));
+    world.fail(Category::Invariant, "mail", "late", "a receipt is late".to_owned());
+    if world.seed() == 2 {
+        world.fail(
+            Category::Invariant,
+            "orders",
+            "twice",
+            "POST /orders?hunter2-token counts twice".to_owned(),
+        );
+    }
+
+    sim_io::time::sleep(Duration::from_millis(200)).await;
+    sim_runtime::status::unwatched(|| {
+        sim_cli::out::print_error("the endless run begins");
+        thread::sleep(Duration::from_secs(120));
+    });
 }
 
 /// Sends `signal` to a command once its endless run has begun and it has printed `sign`. Returns its status and output.
@@ -140,14 +172,28 @@ fn a_resumed_campaign_runs_the_seed_that_was_abandoned() {
 }
 
 #[test]
-fn a_seed_that_overruns_the_time_is_named() {
-    let line = "campaign --seeds 1 --time 1s";
-    signalled(tempdir().unwrap().path(), line, "1/1", "`--time` is over; still running: seed 1;", "-KILL");
+fn a_find_is_printed_while_its_run_goes_on_and_survives_a_signal() {
+    let folder = tempdir().unwrap();
+    let line = "campaign --seeds 2..3 --goes-on --json r.json --corpus saved";
+    let (status, text) = signalled(folder.path(), line, "0/0", "replay 2 --goes-on", "-INT");
+
+    let find = "found in seed 2: invariant: orders\n  POST /orders?*** counts twice\n  reproduce: ";
+    assert!(status == Some(1) && text.contains(find) && text.contains("FAIL  seed 2"), "{text}");
+    assert!(text.matches("found in").count() == 1 && !text.contains("hunter2"), "{text}");
+    assert_eq!(result(folder.path(), "r.json")["run_digests"], json!({}));
+    assert_eq!(saved(folder.path()).len(), 1);
+}
+
+#[test]
+fn progress_names_a_slow_seed_and_a_known_failure_is_no_find() {
+    let line = "campaign --seeds 1 --goes-on";
+    let (status, text) = signalled(tempdir().unwrap().path(), line, "0/0", "; running seed 1", "-INT");
+    assert!(status == Some(3) && !text.contains("found in"), "{text}");
 }
 
 /// Runs a command with `--time` and an `endless` run. Returns its output.
 fn overrun(folder: &Path, line: &str, endless: &str, status: i32) -> String {
-    let mut command = start("at_once", folder, &format!("{line} --jobs 1 --time 2s"));
+    let mut command = start("at_once", folder, &format!("{line} --jobs 1 --time 3s"));
     let ended = command.env("ENDLESS", endless).output().unwrap();
     let text = String::from_utf8([ended.stdout, ended.stderr].concat()).unwrap();
     assert_eq!(ended.status.code(), Some(status), "{line}: {text}");
@@ -156,14 +202,19 @@ fn overrun(folder: &Path, line: &str, endless: &str, status: i32) -> String {
 
 /// The commands wait side by side, and use no processor meanwhile.
 #[test]
-fn a_run_that_overruns_the_time_by_far_is_ended_and_is_no_pass() {
+fn the_time_covers_the_whole_command() {
     const NAMED: &str = "seed 2 did not end within `--time`";
     thread::scope(|scope| {
         for (line, endless, status, part) in [
             ("campaign --seeds 2", "2/1", 3, NAMED),
             ("campaign --seeds 3", "3/2", 1, "the lock is lost"),
             ("campaign --seeds 4", "4/1", 1, "seed 4 did not end"),
-            ("sweep 1 --strike kill", "1/1", 3, "a run that prepares the search overran"),
+            ("sweep 1 --strike kill", "1/1", 3, "`--time` ran out before the search began"),
+            ("campaign --seeds 2..3 --goes-on", "0/0", 1, "FAIL  seed 2"),
+            ("campaign --seeds 3..4 --corpus saved --shrink", "3/3", 1, "seed 3 is not shrunk"),
+            ("campaign --seeds 2 --slow", "2/1", 0, "begun, but not finished: seed 2"),
+            ("shrink 3", "3/1", 3, "seed 3 is not shrunk"),
+            ("shrink 3", "3/2", 1, "(time limit reached)"),
             ("sweep 1 --strike kill", "1/2", 3, "begun, but not finished: strike 0, kill at "),
             ("explore --roots 1", "1/1", 3, "time limit reached"),
         ] {

@@ -157,6 +157,12 @@ const EXAMPLES: Examples = &[
 
 /// Runs the command line and returns the exit status.
 pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
+    sim_cli::watch::describe_steps(&[
+        ("`prepare`", "running the `prepare` commands"),
+        ("first start", "starting the services on empty disks"),
+        ("first start of the new version", "starting the new version on empty disks"),
+        ("pilot run", "trying the services without faults"),
+    ]);
     app().run(&args.into_iter().collect::<Vec<_>>())
 }
 

@@ -17,7 +17,7 @@ use super::file_times::FileTimes;
 use super::recording::{Recording, SAVED};
 use super::simulation::TEST;
 use super::{checkout, command, variables};
-use crate::file::{assignment, combine_flags};
+use crate::file::{assignment, combine_flags, secrets_of};
 use crate::model::cluster::Words;
 use crate::setup::saved::opened_by;
 
@@ -83,7 +83,7 @@ pub(crate) fn subject() -> Subject {
             relocate: Some(relocate),
             inspect_with: &["logs", "debug"],
         })
-        .repeating_command(command, Repetition { record, keep })
+        .repeating_command(command, Repetition { record, keep, shown_arguments })
 }
 
 impl TestFlags {
@@ -171,6 +171,18 @@ fn record(matches: &ArgMatches) -> Result<Words, String> {
         words.insert(1, "-test.v=true".to_owned());
     }
     flags(&words, &settings, &recording)
+}
+
+fn shown_arguments(matches: &ArgMatches) -> Words {
+    let TestArgs { settings, words } = TestArgs::from_arg_matches(matches).expect("they were parsed");
+    let mut shown =
+        Vec::from_iter((settings.faults != HOLDS).then(|| format!("--faults={}", settings.faults)));
+    shown.extend(settings.reads.iter().map(|path| format!("--reads={}", path.display())));
+    shown.push("--".to_owned());
+
+    let secrets = secrets_of(&variables::of_shell());
+    shown.extend(words.iter().map(|word| secrets.masked(word).into_owned()));
+    shown
 }
 
 fn keep(matches: &ArgMatches, failure: &Failure) -> Result<Kept, String> {

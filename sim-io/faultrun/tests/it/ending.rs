@@ -69,9 +69,7 @@ x-faultrun: {start_timeout: 1h}
         assert!((0..300).any(are_gone), "{line}");
     };
     thread::scope(|scope| {
-        scope.spawn(|| {
-            check("test --jobs 1 --time 1s python3 -S endless.py", "seed 1 did not end within `--time`")
-        });
-        check("campaign --time 1s", "a run that prepares the search overran `--time`");
+        scope.spawn(|| check("test --jobs 1 --time 1s python3 -S endless.py", "`--time`"));
+        check("campaign --time 1s", "`--time` ran out before the search began, while ");
     });
 }

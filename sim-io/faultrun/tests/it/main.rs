@@ -53,5 +53,6 @@ mod services_with_images;
 mod slow_starts;
 mod upgrades;
 mod verdicts;
+mod waiting;
 mod waiting_loops;
 mod workloads;

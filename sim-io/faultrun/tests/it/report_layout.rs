@@ -24,12 +24,12 @@ fn shop(web: &str) -> Project {
     Project::new(&SHOP.replace("WEB", web))
 }
 
-/// Both streams in the order in which a terminal shows them, without the lines of progress.
+/// Both streams in the order in which a terminal shows them, without the lines of progress and the early finds.
 fn report(ended: &Ended) -> Vec<String> {
-    let is_progress = |line: &&str| {
-        ["seeds run, ", "seed run, ", "still running", "found in "].iter().any(|part| line.contains(part))
-    };
-    let lines = ended.stderr.lines().filter(|line| !is_progress(line)).chain(ended.stdout.lines());
+    let is_progress =
+        |line: &&str| ["seeds run, ", "seed run, ", "still running"].iter().any(|part| line.contains(part));
+    let before_finds = ended.stderr.lines().take_while(|line| !line.starts_with("found in "));
+    let lines = before_finds.filter(|line| !is_progress(line)).chain(ended.stdout.lines());
     lines
         .map(|line| {
             line.replace(" --profile edit", "")

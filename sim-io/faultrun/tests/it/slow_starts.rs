@@ -55,7 +55,7 @@ fn the_pilot_run_shows_what_each_host_waits_for() {
     assert_has(
         &text[text.find("pilot run: interrupted after ").expect(&text)..],
         &[
-            " s of virtual time\n  db-1 waits for its health check: its health check ends with exit status 1\n",
+            " s simulated)\n  db-1 waits for its health check: its health check ends with exit status 1\n",
             "): openat on /tmp/never\n",
             "    refused system calls (not simulated): /proc/zoneinfo\n",
             "    last printed:\n      recovering the log\n",
@@ -112,7 +112,7 @@ fn looking_changes_no_run_and_quiet_prevents_it() {
         .map(|line| project.command(line).env("SIM_PROGRESS_AFTER", "0").output().unwrap());
     assert_has(
         &String::from_utf8_lossy(&shown.stderr),
-        &["pilot run: still running after ", "replay: still running after "],
+        &["trying the services without faults: still running after ", "replay: still running after "],
     );
     assert_eq!((quiet.stdout, String::from_utf8_lossy(&quiet.stderr)), (shown.stdout, "".into()));
     let campaign = project.command("campaign --quiet").env("SIM_PROGRESS_AFTER", "0").output().unwrap();

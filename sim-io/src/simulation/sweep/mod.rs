@@ -371,7 +371,7 @@ fn runner(
 /// Workers take runs in order, so those that were begun are the first. Runs after the first failure of a sweep
 /// that fails fast are ignored, because their number depends on the workers.
 fn counted_runs(planned: &[u64], observed: &Observed, is_last: &dyn Fn(&Failure) -> bool) -> (usize, bool) {
-    let Observed { summary, abandoned } = observed;
+    let Observed { summary, abandoned, .. } = observed;
     match summary.failures.iter().find(|run| run.first.category.is_failure() && is_last(&run.first)) {
         Some(first) => (planned.partition_point(|index| *index <= first.seed), !abandoned.is_empty()),
         None => (summary.runs as usize + abandoned.len(), (summary.runs as usize) < planned.len()),

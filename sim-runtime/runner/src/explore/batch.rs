@@ -118,7 +118,7 @@ fn collect(
                 print_hang(seeds[place as usize], &hang);
                 return Err(Stopped::Hung);
             }
-            News::Overdue(_) => return Err(Stopped::Deadline),
+            News::Overdue { .. } => return Err(Stopped::Deadline),
             _ => {}
         }
         if results.iter().all(Option::is_some) {

@@ -19,6 +19,7 @@ use sim_runtime::observer::RunContext;
 use sim_runtime::rng::hash_bytes;
 use sim_runtime::verdict::{Category, Failure, NOTE, RunReport};
 
+use crate::background::unless_interrupted;
 use crate::command::finds;
 use crate::command::recurrence::{Stored, renewed_name};
 use crate::configured::Configured;
@@ -111,7 +112,7 @@ impl Corpus {
             settle_verdict(&mut report);
             RunReport { seed: place, ..report }
         };
-        let Observed { summary, abandoned } =
+        let Observed { summary, abandoned, .. } =
             campaign::run_observed(run_one, 0..count, settings, &mut |event| {
                 if let Event::Found(place, found) = event {
                     finds::announce(
@@ -190,7 +191,11 @@ impl Entry {
             return Ok(Some(self.failed_as(file, &undecided(SEARCH, "it was interrupted".to_owned()))));
         }
 
-        let struck = survey(simulation, &saved.timeline()).struck;
+        let surveyed = simulation.clone();
+        let timeline = saved.timeline();
+        let Some(struck) = unless_interrupted(move || survey(&surveyed, &timeline).struck)? else {
+            return Ok(Some(self.failed_as(file, &undecided(SEARCH, "no time was left for it".to_owned()))));
+        };
         let kind = saved.expected.as_ref().map(|expected| expected.fingerprint);
         let stored = Stored { simulation, file: saved, kind, struck: Some(&struck) };
         let result = stored.search(None, settings);

@@ -9,6 +9,7 @@ mod corpus;
 mod stop;
 mod per_seed;
 mod estimate;
+mod early_finds;
 mod news;
 mod outlines;
 pub(crate) mod repetition;
@@ -31,7 +32,8 @@ pub(crate) use options::{CampaignOptions, ShrinkTime, Verbosity};
 use super::finds::Finds;
 use super::options::HungAfter;
 use super::report_files::ReportFiles;
-use super::{shrinking, time_limit};
+use super::shrinking;
+use super::time_limit::Deadline;
 use crate::configured::Configured;
 use crate::conventions::Conventions;
 use crate::files::corpus::{CorpusOutcome, UnreadableFile, file_name};
@@ -39,8 +41,9 @@ use crate::files::outcome::{Direction, Outcome, Stopped};
 use crate::files::timeline::{Origin, program_version};
 use crate::files::{Kind, Outputs, check_folder, resume, suspicion, write_json, write_text};
 use crate::forecast::Forecast;
-use crate::numbers::{counted, seed_list};
-use crate::out::{Out, escaped, print_error, print_news};
+use crate::numbers::counted;
+use crate::out::{Out, escaped, print_error};
+use crate::report::announcement::Announced;
 use crate::report::comparison::SIMULATOR_CHANGED;
 use crate::report::run::tell_briefly;
 use crate::report::{Detail, announcement, failures, pull_request, summary, table};
@@ -48,6 +51,7 @@ use crate::shard::Shard;
 use crate::status::{Error, Status};
 use crate::{say, signals, watch};
 use corpus::Corpus;
+use early_finds::{EarlyFinds, Tested};
 use news::News;
 use outlines::Outlines;
 use per_seed::PerSeed;
@@ -78,7 +82,7 @@ pub(crate) fn run(
         outputs.reserve(&failure_folder(options))?;
     }
     report_files.create_unfinished();
-    let time_limit = time_limit::begin(options.time);
+    let mut deadline = Deadline::begin(options.time)?;
     // Each of the two may make whole runs.
     let prepared = watch::before_seeds(|| {
         program.spare_inputs(&mut outputs)?;
@@ -93,7 +97,8 @@ pub(crate) fn run(
     let mut forecast = prepared.and_then(Result::ok).unwrap_or_default();
     let campaign = Campaign::new(options, program.build(&mut outputs)?, program);
     let Forecast { first_lap, first_seed, .. } = forecast;
-    let campaign = Campaign { project: forecast.project.clone(), first_lap, first_seed, ..campaign };
+    let mut campaign =
+        Campaign { project: forecast.project.clone(), first_lap, first_seed, shrink_time, ..campaign };
     let earlier = campaign.earlier()?;
     let done = earlier.as_ref().map_or(0, |earlier| earlier.runs);
     // The corpus comes before the first seed, so an earlier part with runs has all of it.
@@ -103,17 +108,18 @@ pub(crate) fn run(
     }
     let detail = Detail::new(options.quiet, verbosity.is_verbose || options.coverage);
     let announced = match detail {
-        Detail::Quiet => Vec::new(),
+        Detail::Quiet => Announced::default(),
         _ => watch::before_seeds(|| campaign.announce(&forecast, done, detail)),
     };
+    campaign.can_pass = !announced.cannot_pass;
     signals::install(&campaign.settings.stop)?;
+    deadline.end_preparation();
 
     let corpus = campaign.run_corpus(corpus)?;
     let mut finds =
         options.corpus.as_ref().map(|folder| Finds::new(&campaign.simulation, &campaign.origin, folder));
     let abandoned = earlier.as_ref().map_or(&[][..], |earlier| &earlier.abandoned_seeds);
     let (summary, outcome) = campaign.run_seeds(done, abandoned, finds.as_mut(), None);
-    drop(time_limit);
     let mut outcome = Outcome { corpus, ..outcome };
     if let Some(earlier) = earlier {
         outcome = resume::joined(earlier, outcome);
@@ -125,7 +131,7 @@ pub(crate) fn run(
         campaign.keep_failures(&summary, &outcome, finds, out)?;
     }
     if options.shrink {
-        campaign.shrink_failures(&summary, &mut outcome, shrink_time, out)?;
+        campaign.shrink_failures(&summary, &mut outcome, out)?;
     }
     if let Some(account) = forecast.account.take().filter(|_| verbosity.is_verbose) {
         account().iter().for_each(|line| print_error(&escaped(line)));
@@ -137,7 +143,7 @@ pub(crate) fn run(
     let verdict = outcome.conclude(options.idle_allowed);
     let layout = summary::Layout {
         detail,
-        announced: &announced,
+        announced: &announced.gaps,
         marking: program.conventions.marking,
         has_counters: options.coverage,
     };
@@ -172,6 +178,12 @@ struct Campaign<'a> {
     project: Option<String>,
     first_lap: u64,
     first_seed: Option<u64>,
+    /// The time for each kind of failure.
+    shrink_time: Option<Duration>,
+    /// False if the announcement has said that it cannot.
+    can_pass: bool,
+    /// The arguments of `test`, if the campaign is that command.
+    test_arguments: Option<Vec<String>>,
 }
 
 impl<'a> Campaign<'a> {
@@ -192,6 +204,9 @@ impl<'a> Campaign<'a> {
             project: None,
             first_lap: 0,
             first_seed: None,
+            shrink_time: None,
+            can_pass: true,
+            test_arguments: None,
         }
     }
 
@@ -249,14 +264,37 @@ impl<'a> Campaign<'a> {
         Ok(Some(outcome))
     }
 
-    /// Says what the campaign is about to do. Returns the checks that it has named as impossible.
-    fn announce(&self, forecast: &Forecast, done: u64, detail: Detail) -> Vec<String> {
+    /// Says what the campaign is about to do.
+    fn announce(&self, forecast: &Forecast, done: u64, detail: Detail) -> Announced {
         let seeds = self.shard().share(self.options.seeds.count()) - done;
         let extent = match forecast.time_of_seed {
             Some(each) => estimate::line(each, seeds, self.options.time, self.settings.jobs),
             None => counted(seeds, "seed"),
         };
         announcement::print(&self.simulation, forecast, &extent, detail)
+    }
+
+    /// The part of `--time` that is kept for saving and shrinking, once a run has failed.
+    fn reserve(&self) -> Duration {
+        const USUAL_KINDS: u32 = 3;
+        const LONGEST_SAVING: Duration = Duration::from_secs(120);
+        let time = self.options.time.unwrap_or_default();
+
+        if self.options.shrink {
+            (time / 2).min(self.shrink_time.unwrap_or(time).saturating_mul(USUAL_KINDS))
+        } else if self.options.corpus.is_some() || self.test_arguments.is_some() {
+            (time / 4).min(LONGEST_SAVING)
+        } else {
+            Duration::ZERO
+        }
+    }
+
+    fn news(&self, seeds: u64) -> News<'_> {
+        let tested = self
+            .test_arguments
+            .as_deref()
+            .map_or(Tested::Program(&self.origin.arguments), Tested::TestCommand);
+        News::new(seeds, EarlyFinds::new(tested, self.simulation.known()), self.can_pass, self.options.quiet)
     }
 
     /// Runs the seeds that an earlier part with `done` runs has `left` unfinished, and those after them.
@@ -272,24 +310,28 @@ impl<'a> Campaign<'a> {
         let Self { options, settings, .. } = self;
         let total = options.seeds.count();
         let share = self.shard().share(total) - done;
-        let mut news = News::new(share, options.quiet);
+        let mut news = self.news(share);
         let started = Instant::now();
-        let condition = StopCondition::new(options, self.first_lap.saturating_sub(done), started, settings);
+        let condition = StopCondition::new(
+            options,
+            self.first_lap.saturating_sub(done),
+            started,
+            self.reserve(),
+            settings,
+        );
         let mut per_seed = PerSeed::new(total);
-        let mut has_named_overrun = false;
         let skipped = done + left.len() as u64;
         let later = options.seeds.beginning_with(self.first_seed, self.shard(), options.reverse, skipped);
         let seeds = condition.limit(Vec::from(left).into_iter().chain(later));
         let mut observe = |event: Event<'_>| match event {
             Event::Found(seed, found) => {
                 condition.note(found.report);
-                news.note_failure();
-                match &mut finds {
-                    Some(finds) => finds.add(&format!("seed {seed}"), &self.simulation.timeline(seed), found),
-                    None if is_enough.is_some() => {}
-                    None => news.postpone(seed, found),
-                }
+                let file = finds
+                    .as_mut()
+                    .and_then(|finds| finds.save_at_once(&self.simulation.timeline(seed), found));
+                news.note_found(seed, found, file.as_deref());
             }
+            Event::Judged(seed, findings) => news.note_judged(seed, findings),
             Event::Ended(report, summary) => {
                 if let Some(report) = report {
                     per_seed.add(report);
@@ -297,16 +339,9 @@ impl<'a> Campaign<'a> {
                         condition.give_up();
                     }
                 }
-                news.show(report, summary);
+                news.note_end(report, summary);
             }
-            Event::Waiting(seeds) if !has_named_overrun && !seeds.is_empty() && condition.is_overrun() => {
-                has_named_overrun = true;
-                print_news(&format!(
-                    "note: `--time` is over; still running: {}; Ctrl-C reports the finished seeds",
-                    seed_list(seeds)
-                ));
-            }
-            Event::Waiting(_) => news.announce_due(),
+            Event::Waiting(seeds) => news.show(seeds),
         };
         let outlines = Outlines::default();
         let run = outlines.run_by_seed(self.simulation.clone());
@@ -319,15 +354,25 @@ impl<'a> Campaign<'a> {
             }
             report
         };
-        let Observed { summary, mut abandoned } = campaign::run_observed(run, seeds, settings, &mut observe);
+        let Observed { summary, mut abandoned, late, partial } =
+            campaign::run_observed(run, seeds, settings, &mut observe);
         let elapsed = started.elapsed();
         news.finish();
         let begun = summary.runs as usize + abandoned.len();
         abandoned.extend(left.iter().skip(begun));
-        let stopped =
-            if summary.interrupted { Some(Stopped::Interrupt) } else { condition.reason(&abandoned) };
-        let outcome = Outcome { abandoned_seeds: abandoned, ..self.outcome(&summary, elapsed, stopped) };
-        (summary, outlines.complete(per_seed.complete(outcome)))
+        let stopped = if summary.interrupted {
+            Some(Stopped::Interrupt)
+        } else {
+            condition.reason(summary.runs < share)
+        };
+        let outcome = Outcome {
+            abandoned_seeds: abandoned,
+            late_seeds: late,
+            ..self.outcome(&summary, elapsed, stopped)
+        };
+        let mut outcome = outlines.complete(per_seed.complete(outcome));
+        outcome.run_digests.retain(|seed, _| !partial.contains(seed));
+        (summary, outcome)
     }
 
     /// Adds the lowest seed of each kind of failure to the corpus, or else the suspicious runs. Known failures are left out.
@@ -356,14 +401,8 @@ impl<'a> Campaign<'a> {
         Ok(())
     }
 
-    /// Shrinks the failure of the lowest seed of each kind, the gravest first, each for at most `time`.
-    fn shrink_failures(
-        &self,
-        summary: &Summary,
-        outcome: &mut Outcome,
-        time: Option<Duration>,
-        out: &mut Out,
-    ) -> Result<(), Error> {
+    /// Shrinks the failure of the lowest seed of each kind, the gravest first.
+    fn shrink_failures(&self, summary: &Summary, outcome: &mut Outcome, out: &mut Out) -> Result<(), Error> {
         let Self { options, simulation, origin, .. } = self;
         let folder = failure_folder(options);
         // A signal that ended the campaign ends shrinking, too.
@@ -394,7 +433,7 @@ impl<'a> Campaign<'a> {
                 simulation,
                 (origin, &simulation.timeline(run.seed)),
                 &settings,
-                time,
+                self.shrink_time,
                 shrinking::Target::Beside(&file),
                 options.quiet,
                 out,

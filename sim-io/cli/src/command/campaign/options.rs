@@ -20,7 +20,7 @@ pub(crate) struct CampaignOptions {
     pub(crate) seeds: Seeds,
     #[command(flatten)]
     pub(crate) workers: Workers,
-    /// Start no new seed after this time, for example 10m. A seed that overruns it by far is ended, and is no pass.
+    /// End the whole command after about this time, for example 10m. If no run has finished, the exit status is 3.
     #[arg(long, value_name = "DURATION", value_parser = duration, help_heading = heading::SEARCH)]
     pub(crate) time: Option<Duration>,
     /// Start no new seed after the first failure; with several threads, the first failure may vary.

@@ -21,7 +21,7 @@ use sim_runtime::verdict::{Category, Failure, RunReport};
 use super::{Campaign, CampaignOptions};
 use crate::command::finds::Finds;
 use crate::command::options::HungAfter;
-use crate::command::time_limit;
+use crate::command::time_limit::Deadline;
 use crate::configured::{Configured, given};
 use crate::files::outcome::{FailedTest, Outcome};
 use crate::files::timeline::Origin;
@@ -62,6 +62,8 @@ pub struct Repetition {
     pub record: fn(&ArgMatches) -> Result<Words, String>,
     /// Turns those into the flags of a timeline.
     pub keep: Keep,
+    /// The arguments of the command that decide its runs, with secrets masked.
+    pub shown_arguments: fn(&ArgMatches) -> Words,
 }
 
 impl Repetition {
@@ -93,6 +95,7 @@ impl Repetition {
         options: &CampaignOptions,
         matches: &ArgMatches,
         program: &Configured<'_>,
+        mut deadline: Deadline,
         out: &mut Out,
     ) -> Result<Status, Error> {
         invocation::name_as_started();
@@ -100,7 +103,9 @@ impl Repetition {
         watch::set_quiet(options.quiet);
         let mut outputs = Outputs::default();
         let file = outputs.open(options.result.json.as_deref(), Kind::Result)?;
-        let mut campaign = Campaign::new(options, program.build(&mut outputs)?, program);
+        let simulation = watch::before_seeds(|| program.build(&mut outputs))?;
+        let mut campaign = Campaign::new(options, simulation, program);
+        campaign.test_arguments = Some((self.shown_arguments)(matches));
         let corpus = campaign.read_corpus(program)?;
         // They are long, and each failed run would repeat them.
         campaign.origin.arguments.clear();
@@ -112,11 +117,10 @@ impl Repetition {
             tally.add(report);
             tally.failed_start().is_some() || may_give_up && tally.is_hopeless()
         };
-        let time_limit = time_limit::begin(options.time);
+        deadline.end_preparation();
         let corpus = campaign.run_corpus(corpus)?;
         let (summary, outcome) = campaign.run_seeds(0, &[], None, Some(&mut is_enough));
         let mut outcome = Outcome { corpus, ..outcome };
-        drop(time_limit);
         if let Some(failure) = tally.failed_start() {
             format!("error: {}", failure.evidence).lines().for_each(|line| print_error(&escaped(line)));
             return Ok(Status::Unusable);

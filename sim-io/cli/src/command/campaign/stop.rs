@@ -9,6 +9,7 @@ use sim_runner::campaign::Settings;
 use sim_runtime::verdict::{Findings, RunReport};
 
 use super::options::CampaignOptions;
+use crate::command::time_limit;
 use crate::files::outcome::Stopped;
 
 /// Whether the failure that gives a run its verdict is marked as one of a first start.
@@ -21,7 +22,10 @@ pub(super) fn is_of_first_start(findings: &Findings) -> bool {
 #[derive(Clone)]
 pub(super) struct StopCondition {
     started: Instant,
+    /// The part of `--time` that was left then.
     time: Option<Duration>,
+    /// After a failure, the seeds end so much earlier, which leaves time to save and shrink it.
+    reserve: Duration,
     fail_fast: bool,
     /// So many seeds run even after a failure.
     least_seeds: u64,
@@ -36,13 +40,15 @@ impl StopCondition {
         options: &CampaignOptions,
         rest_of_lap: u64,
         started: Instant,
+        reserve: Duration,
         settings: &Settings,
     ) -> Self {
         let failed = if options.fail_fast { settings.failed.clone() } else { Arc::default() };
         let fail_fast = options.fail_fast || options.stops_by_default;
         Self {
             started,
-            time: options.time,
+            time: time_limit::time_left(),
+            reserve,
             fail_fast,
             least_seeds: if options.fail_fast { 0 } else { rest_of_lap },
             failed,
@@ -84,18 +90,16 @@ impl StopCondition {
         if has_failed || self.has_given_up.load(Ordering::Relaxed) {
             return Some(Stopped::Failure);
         }
-        self.time.is_some_and(|time| self.started.elapsed() >= time).then_some(Stopped::Time)
+
+        let reserve = if self.failed.load(Ordering::Relaxed) { self.reserve } else { Duration::ZERO };
+        let is_over = self.time.is_some_and(|time| self.started.elapsed() >= time.saturating_sub(reserve));
+        // The first seed may still end within the grace period.
+        (is_over && begun > 0).then_some(Stopped::Time)
     }
 
-    /// Whether the time limit has passed by more than a user would overlook.
-    pub(super) fn is_overrun(&self) -> bool {
-        let slack = |time: Duration| (time / 10).min(Duration::from_secs(1));
-        self.time.is_some_and(|time| self.started.elapsed().saturating_sub(time) > slack(time))
-    }
-
-    /// Why seeds were left out or `abandoned` without a signal, if any.
-    pub(super) fn reason(&self, abandoned: &[u64]) -> Option<Stopped> {
+    /// Why seeds were left out without a signal, if the campaign `lacks_seeds`.
+    pub(super) fn reason(&self, lacks_seeds: bool) -> Option<Stopped> {
         let reason = *self.reason.lock().unwrap_or_else(PoisonError::into_inner);
-        reason.or((!abandoned.is_empty()).then_some(Stopped::Time))
+        reason.or(lacks_seeds.then_some(Stopped::Time))
     }
 }

@@ -1,0 +1,83 @@
+//! The user does not wait in vain: finds and warnings are printed at once, and builds and spins end.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+
+use crate::project::{Ended, Project};
+
+#[test]
+fn each_failed_test_is_printed_once_with_a_command_that_repeats_it() {
+    let project =
+        Project::empty().with("tests.sh", "echo 1..2; echo not ok 1 - pays; echo not ok 2 - ships; exit 1");
+    let mut command = project.command("test --seeds 2 --jobs 1 sh tests.sh hunter2-token");
+    let ended = Ended::from(command.env("API_TOKEN", "hunter2-token").output().unwrap()).expect(1, &[]);
+
+    for test in ["pays", "ships"] {
+        let find = format!("found in seed 1: invariant: test\n  the test `{test}` fails");
+        assert!(ended.stderr.contains(&find), "{ended:?}");
+    }
+    let again = "test --seeds 1..2 -- sh tests.sh '***'";
+    assert_eq!(["found in", again].map(|part| ended.stderr.matches(part).count()), [2, 2], "{ended:?}");
+    project.run(again).expect(1, &["`ships` fails"]);
+}
+
+#[test]
+fn a_campaign_that_cannot_pass_says_so_before_its_report() {
+    let warnings = |ended: Ended| ended.stderr.matches("warning: this campaign can").count();
+    for (result, status, count) in [("not ok", 3, 1), ("ok", 0, 0)] {
+        let line = format!("test --seeds 3 sh -c 'echo 1..1; echo {result} 1 - pays'");
+        assert_eq!(warnings(Project::empty().run(&line).expect(status, &[])), count);
+    }
+
+    for (known, status, count) in [("", 3, 1), ("'undecided: tests pass'", 0, 0)] {
+        let keys = format!("tests: echo 2 skipped in 0.01s, faults: none, known: [{known}]");
+        let project =
+            Project::new(&format!("services: {{db: {{command: sleep 1d}}}}\nx-faultrun: {{{keys}}}"));
+        assert_eq!(warnings(project.run("campaign --seeds 1").expect(status, &[])), count);
+    }
+}
+
+#[test]
+fn the_time_covers_a_build() {
+    let project = Project::empty().with("cargo", "#!/bin/sh\nexec sleep 60").with("Cargo.toml", "");
+    fs::set_permissions(project.path("cargo"), fs::Permissions::from_mode(0o755)).unwrap();
+
+    let path = format!("{}:/usr/bin:/bin", project.path("").display());
+    let output = project.command("test --time 1ms cargo test").env("PATH", path).output().unwrap();
+    Ended::from(output).expect(3, &["`--time` ran out before the search began"]);
+}
+
+/// Its arguments are the way to wait, and the number and the microseconds of the sleeps that it waits for.
+const SPIN_BESIDE_POLLER: &str = "
+#include <pthread.h>
+#include <sched.h>
+#include <stdlib.h>
+#include <unistd.h>
+volatile int done;
+char **words;
+void *poller(void *_) {
+    for (int left = atoi(words[2]); left; left--) usleep(atoi(words[3]));
+    done = 1;
+    return 0;
+}
+int main(int _, char **given) {
+    pthread_t thread;
+    words = given;
+    pthread_create(&thread, 0, poller, 0);
+    if (*words[1] == 'j') pthread_join(thread, 0);
+    while (!done) if (*words[1] == 'y') sched_yield();
+}";
+
+#[test]
+fn an_endless_spin_beside_a_poller_is_hung_but_a_long_wait_is_not() {
+    let project = Project::empty().with("unit.c", SPIN_BESIDE_POLLER);
+    crate::debug::compile(&project, "cc -g -pthread -o unit unit.c");
+    let run = |arguments| project.run(&format!("test --seeds 1 --hung-after-s 1 ./unit {arguments}"));
+
+    for endless in ["spin -1 1000", "yield -1 100"] {
+        run(endless).expect(1, &["hung", "a thread has spun for", "unit.c:"]);
+    }
+    for correct in ["spin 100 1000000", "join 25000 1000"] {
+        run(correct).expect(0, &[]);
+    }
+}

@@ -77,6 +77,9 @@ class Faultrun:
                 result.write_bytes(done.stdout)
             else:
                 done = subprocess.run([*words, "--json", result], cwd=folder, stdout=output, stderr=output, check=False)
+        if command == "campaign" and "--time" in words and done.returncode == NOT_A_PASS and not result.exists():
+            # The time ran out before the first seed.
+            return Outcome(folder, NOT_A_PASS, {"runs": 0, "failures": []}, cpu_seconds() - before)
         if done.returncode not in (0, FAILED, NOT_A_PASS) or not result.exists():
             raise CaseError(f"`{command}` exits with {done.returncode}:\n{log.read_text(errors='replace')[-2000:]}")
         return Outcome(folder, done.returncode, json.loads(result.read_text()), cpu_seconds() - before)

@@ -6,7 +6,8 @@ from . import measured
 from .faultrun import Faultrun
 
 # The figures are recorded after each campaign, so a hunt that is stopped loses no more real time than this.
-CAMPAIGN_S = 240
+# It must hold the start of the services and several seeds, since the last seed is abandoned.
+CAMPAIGN_S = 900
 # Enough of a failure to recognise its symptom.
 TEXT_LENGTH = 400
 

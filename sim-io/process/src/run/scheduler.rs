@@ -47,7 +47,8 @@ impl Running {
         if are_addresses_random() {
             Handle::current().count(RANDOM_ADDRESSES.interned(), 1);
         }
-        Replacements::in_own_code().apply(real.memory(), 0);
+        // The first call scans our whole executable, which is no hang of the program.
+        sim_runtime::external::without_watchdog(Replacements::in_own_code).apply(real.memory(), 0);
         let (machine, launch) = (Machine::current(), Rc::new(launch));
         let first = Process::new(&machine, launch.clone(), real.memory(), Rc::default(), None);
         for (number, (stream, access)) in (0..).zip(StandardStream::all(input, pipe, &launch.output)) {

@@ -26,7 +26,7 @@ fn test_result(line: &str) -> Option<TestResult<'_>> {
 }
 
 /// With `--output-on-failure`, the output of the test follows. It may be that of another runner.
-pub(super) fn ctest(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn ctest<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let TestResult { name, outcome, .. } = test_result(at.line())?;
     if NOT_FAILED.contains(&outcome) {
         return None;
@@ -70,7 +70,7 @@ pub(super) fn ctest_passed(line: &str) -> Option<(&str, bool)> {
     NOT_FAILED.contains(&outcome).then_some((name, outcome == "Passed"))
 }
 
-pub(super) fn ctest_retry(at: Position<'_>) -> Option<String> {
+pub(super) fn ctest_retry(at: Position<'_, '_>) -> Option<String> {
     let result = test_result(at.line())?;
     (result.is_retry && result.outcome == "Passed").then(|| result.name.to_owned())
 }
@@ -88,7 +88,7 @@ pub(super) fn is_ctest_result(line: &str) -> bool {
 }
 
 /// `[  FAILED  ] Pool.Gets (3 ms)`, below its messages. The summary repeats it.
-pub(super) fn google_test(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn google_test<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let rest = at.line().strip_prefix("[  FAILED  ] ")?;
     let name = rest.split([' ', ',']).next().filter(|name| name.contains('.'))?;
 

@@ -1,7 +1,12 @@
 //! Reads the failures of `go test`, and the dump of a Go program that has crashed.
 
 use super::failure::{Failure, QUOTED_LINES};
-use super::position::{Position, REPORT_LINES, head, section, until};
+use super::landmarks::Landmark;
+use super::position::{Position, REPORT_LINES, head, until};
+
+static FAILURE: Landmark = Landmark::Any(|line| failed_name(line).is_some());
+/// `=== RUN   TestGet`
+static TITLE: Landmark = Landmark::Keyed(|line| line.strip_prefix("=== ")?.rsplit(' ').next());
 
 /// The error with which Go has ended a program outside a test, and its goroutines.
 pub(crate) fn go_dump<'a>(lines: &'a [&'a str]) -> Option<&'a [&'a str]> {
@@ -13,22 +18,24 @@ pub(crate) fn go_dump<'a>(lines: &'a [&'a str]) -> Option<&'a [&'a str]> {
 }
 
 /// `--- FAIL: TestGet (0.01s)`. With `-v`, its messages come before.
-pub(super) fn result(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn result<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let name = failed_name(at.line())?;
-    let nested = at.nested();
-    let has_failed_subtest = nested.iter().any(|line| failed_name(line).is_some());
+    let next = at.later(&FAILURE).and_then(|next| failed_name(next.line()));
+    let has_failed_subtest =
+        next.and_then(|next| next.strip_prefix(name)).is_some_and(|rest| rest.starts_with('/'));
     if has_failed_subtest {
         return None;
     }
 
     let failure = Failure::new(name).label(name.split('/').next()?);
+    let nested = at.nested();
     let following = &at.below()[nested.len()..];
     if let Some(panic) = own_panic(following) {
         return Some(failure.message([panic]).place(own_frame(following)));
     }
 
-    let is_title = |line: &str| line.starts_with("=== ") && line.rsplit(' ').next() == Some(name);
-    let verbose = until(section(at.before(), is_title), |line| line.starts_with("=== ") || is_result(line));
+    let verbose =
+        until(at.since(at.earlier_with(&TITLE, name)), |line| line.starts_with("=== ") || is_result(line));
     let messages = verbose.iter().chain(until(nested, is_result)).filter(|line| line.starts_with(' '));
     Some(failure.message(last_messages(messages.copied().collect())))
 }
@@ -74,7 +81,7 @@ fn own_frame<'a>(stack: &[&'a str]) -> Option<&'a str> {
 /// `panic: test timed out after 10m0s`. The failed test is the first one that still runs.
 ///
 /// Only Go 1.20 and later list the running tests. All versions have them in their stacks.
-pub(super) fn timeout(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn timeout<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     at.line().strip_prefix("panic: test timed out after ")?;
 
     let dump = until(at.rest(), |line| line.starts_with("FAIL") || line.starts_with("panic: "));

@@ -18,7 +18,7 @@ const LIBRARIES: [&str; 10] = [
 ];
 
 /// `1) gets(com.example.PoolTest)`
-pub(super) fn junit4(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn junit4<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let test = numbered(at.line()).filter(|_| !at.line().starts_with(' '))?;
     let (method, class) = test.strip_suffix(')')?.rsplit_once('(')?;
     let trace =
@@ -28,7 +28,7 @@ pub(super) fn junit4(at: Position<'_>) -> Option<Failure<'_>> {
 }
 
 /// `MethodSource [className = 'com.example.PoolTest', methodName = 'gets', ..]`, or the same for a class.
-pub(super) fn junit5(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn junit5<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let line = at.line().trim_start();
     let rest = line.strip_prefix("MethodSource").or(line.strip_prefix("ClassSource"))?;
     let (class, rest) = rest.strip_prefix(" [className = '")?.split_once('\'')?;
@@ -42,7 +42,7 @@ pub(super) fn junit5(at: Position<'_>) -> Option<Failure<'_>> {
 }
 
 /// `[ERROR] com.example.PoolTest.gets -- Time elapsed: 0.1 s <<< FAILURE!`
-pub(super) fn surefire(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn surefire<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let result = at.line().strip_suffix("<<< FAILURE!").or(at.line().strip_suffix("<<< ERROR!"))?;
     let (test, _) = result.trim_start_matches("[ERROR] ").split_once(" Time elapsed: ")?;
     let test = test.trim_end_matches([' ', '-']);
@@ -55,7 +55,7 @@ pub(super) fn surefire(at: Position<'_>) -> Option<Failure<'_>> {
 }
 
 /// A test in the list of flakes, above its runs.
-pub(super) fn surefire_retry(at: Position<'_>) -> Option<String> {
+pub(super) fn surefire_retry(at: Position<'_, '_>) -> Option<String> {
     at.line().strip_prefix("[WARNING] ").filter(|_| at.next().contains("  Run 1: ")).map(surefire_name)
 }
 

@@ -1,18 +1,34 @@
 //! Reads the failures of Jest, Vitest, Mocha and Playwright.
 
 use super::failure::Failure;
+use super::landmarks::Landmark;
 use super::node::with_error;
 use super::position::{Position, indentation, is_number, numbered, starts_with_any, until};
 use super::summary::mocha_passed;
 
+static JEST_FILE: Landmark =
+    Landmark::Any(|line| starts_with_any(without_padding(line), &["FAIL ", "PASS "]));
+static VITEST_FILE: Landmark = Landmark::Any(|line| line.starts_with(" ❯ "));
+static VITEST_SUMMARY: Landmark = Landmark::Any(|line| line.starts_with(" Test Files "));
+static MOCHA_PASS: Landmark =
+    Landmark::Any(|line| indentation(line) >= 4 && starts_with_any(line.trim_start(), &["✔ ", "✓ "]));
+static MOCHA_SUMMARY: Landmark = Landmark::Any(|line| mocha_passed(line).is_some());
+static MOCHA_FAILING: Landmark =
+    Landmark::Any(|line| line.trim_start().strip_suffix(" failing").is_some_and(is_number));
+static INDENTATION: Landmark = Landmark::Keyed(|line| Some(&line[..indentation(line)]));
+static UNINDENTED: Landmark = Landmark::Any(|line| !line.starts_with("    "));
+
+/// With colours, the first word has a space on either side.
+fn without_padding(line: &str) -> &str {
+    line.strip_prefix(' ').unwrap_or(line)
+}
+
 /// `  ● pool › gets`, below `FAIL pool.test.js`.
-pub(super) fn jest(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn jest<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     // Warnings have a second space.
     let title =
         at.line().strip_prefix("  ● ").filter(|title| *title != "Console" && !title.starts_with(' '))?;
-    // With colours, the word has a space on either side.
-    let mut headers = at.before().iter().rev().map(|line| line.strip_prefix(' ').unwrap_or(line));
-    let header = headers.find(|line| starts_with_any(line, &["FAIL ", "PASS "]))?;
+    let header = without_padding(at.earlier(&JEST_FILE)?.line());
     let file = header.strip_prefix("FAIL ")?.trim_start().split(" (").next()?;
 
     let name = if title == "Test suite failed to run" { file } else { title };
@@ -21,11 +37,12 @@ pub(super) fn jest(at: Position<'_>) -> Option<Failure<'_>> {
 }
 
 /// ` FAIL  pool.test.js > pool > gets`. Tests with the same error are listed together above it.
-pub(super) fn vitest(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn vitest<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     const PREFIX: &str = " FAIL  ";
+    static OTHER: Landmark = Landmark::Any(|line| !line.starts_with(PREFIX));
 
     let test = at.line().strip_prefix(PREFIX)?;
-    at.above().iter().rfind(|line| !line.starts_with(PREFIX)).filter(|line| line.starts_with('⎯'))?;
+    at.earlier(&OTHER).filter(|rule| rule.line().starts_with('⎯'))?;
     // A file that cannot be loaded is `pool.test.js [ pool.test.js ]`.
     let name = test.rsplit_once(" [ ").filter(|_| !test.contains(" > ")).map_or(test, |(file, _)| file);
 
@@ -35,11 +52,11 @@ pub(super) fn vitest(at: Position<'_>) -> Option<Failure<'_>> {
 }
 
 /// `   × pool > gets 22ms`, below ` ❯ pool.test.js (5 tests | 1 failed) 65ms`.
-pub(super) fn vitest_progress(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn vitest_progress<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let test = at.line().strip_prefix("   × ")?;
-    let header = at.above().iter().rev().find_map(|line| line.strip_prefix(" ❯ "))?;
+    let header = at.earlier(&VITEST_FILE).filter(|file| file.is_near(at))?.line().strip_prefix(" ❯ ")?;
     let (file, _) = header.split_once(" (").filter(|(_, counts)| counts.contains(" failed"))?;
-    if at.rest().iter().any(|line| line.starts_with(" Test Files ")) {
+    if at.later(&VITEST_SUMMARY).is_some() {
         return None;
     }
 
@@ -53,7 +70,7 @@ pub(super) fn vitest_progress(at: Position<'_>) -> Option<Failure<'_>> {
 /// `  1) pool`, with a line for each inner suite and for the test. The last title ends with a colon.
 ///
 /// The name has spaces between the titles, as `--grep` expects.
-pub(super) fn mocha(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn mocha<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     const MESSAGE_INDENTATION: usize = 5;
 
     let mut titles = vec![mocha_entry(at.line())?];
@@ -66,10 +83,7 @@ pub(super) fn mocha(at: Position<'_>) -> Option<Failure<'_>> {
     }
     let test = titles.last()?.strip_suffix(':')?;
     report.first().filter(|message| indentation(message) >= MESSAGE_INDENTATION)?;
-    at.before()
-        .iter()
-        .rev()
-        .find(|line| line.trim_start().strip_suffix(" failing").is_some_and(is_number))?;
+    at.earlier(&MOCHA_FAILING)?;
 
     let name = titles.join(" ");
     let failure = Failure::new(name.strip_suffix(':')?).label(test);
@@ -83,28 +97,29 @@ fn mocha_entry(line: &str) -> Option<&str> {
 /// `    1) gets`, below its suites in the reporter `spec`.
 ///
 /// Any program can print a numbered list. So a test must have passed, and the report must be missing.
-pub(super) fn mocha_progress(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn mocha_progress<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let test = numbered(at.line())?;
     let mut depth = indentation(at.line());
-    let is_pass = |line: &&str| indentation(line) >= 4 && starts_with_any(line.trim_start(), &["✔ ", "✓ "]);
-    if depth < 4 || !at.above().iter().chain(at.below()).any(is_pass) {
+    let mut passes = [at.earlier(&MOCHA_PASS), at.later(&MOCHA_PASS)].into_iter().flatten();
+    if depth < 4 || !passes.any(|pass| pass.is_near(at)) {
         return None;
     }
-    if at.rest().iter().any(|line| mocha_passed(line).is_some()) {
+    if at.later(&MOCHA_SUMMARY).is_some() {
         return None;
     }
 
     let mut titles = vec![test];
-    let mut earlier = at.before().iter().rev();
+    let mut suite = at;
     while depth > 2 {
         depth -= 2;
-        titles.insert(0, earlier.find(|line| indentation(line) == depth)?.trim_start());
+        suite = suite.earlier_with(&INDENTATION, &" ".repeat(depth))?;
+        titles.insert(0, suite.line().trim_start());
     }
     Some(Failure::new(titles.join(" ")).label(test))
 }
 
 /// `  1) pool.spec.js:2:1 › gets ────`
-pub(super) fn playwright(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn playwright<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let title = mocha_entry(at.line()).filter(|title| title.contains(" › "))?;
     let has_place = |part: &str| part.rsplit(':').take(2).all(is_number) && part.contains(':');
     title.split(" › ").find(|part| has_place(part))?;
@@ -112,9 +127,9 @@ pub(super) fn playwright(at: Position<'_>) -> Option<Failure<'_>> {
 }
 
 /// A test in the list below `  1 flaky`.
-pub(super) fn playwright_retry(at: Position<'_>) -> Option<String> {
+pub(super) fn playwright_retry(at: Position<'_, '_>) -> Option<String> {
     let title = at.line().strip_prefix("    ").filter(|title| title.contains(" › "))?;
-    let heading = at.above().iter().rfind(|line| !line.starts_with("    "))?;
+    let heading = at.earlier(&UNINDENTED)?.line();
     heading.trim_start().strip_suffix(" flaky").is_some_and(is_number).then(|| without_rule(title).to_owned())
 }
 

@@ -7,6 +7,7 @@
 //!
 //! Not here: the guess for unknown output (`report`), and the numbers of tests (`totals`).
 
+mod landmarks;
 mod position;
 mod quotes;
 mod failure;
@@ -27,12 +28,13 @@ mod tests;
 
 pub(super) use self::failure::Failure;
 pub(crate) use self::go::go_dump;
-pub(super) use self::named::named_results;
+use self::landmarks::Landmarks;
+pub(crate) use self::named::named_results;
 use self::position::Position;
 use self::summary::Summary;
 pub(super) use self::summary::pytest_counts;
 
-/// Limits the time for any output, because a reader may search all lines for the reason of a failure.
+/// Each failure is compared with those before it.
 const MOST_FAILURES: usize = 2_000;
 
 #[derive(PartialEq, Debug)]
@@ -42,9 +44,9 @@ pub(crate) struct FailedTest<'a> {
     pub(crate) reason: Vec<&'a str>,
 }
 
-type FailureReader = fn(Position<'_>) -> Option<Failure<'_>>;
+type FailureReader = for<'a> fn(Position<'a, '_>) -> Option<Failure<'a>>;
 /// Returns the name of a test that has passed in a later attempt.
-type RetryReader = fn(Position<'_>) -> Option<String>;
+type RetryReader = fn(Position<'_, '_>) -> Option<String>;
 
 const FAILURE_READERS: &[FailureReader] = &[
     python::unittest,
@@ -84,8 +86,9 @@ pub(crate) fn failed_tests<'a>(lines: &'a [&'a str]) -> Vec<FailedTest<'a>> {
 /// The same tests as [`failed_tests`], with what the shape of a failure needs.
 pub(super) fn failures<'a>(lines: &'a [&'a str]) -> Vec<Failure<'a>> {
     let first_suspect = first_suspect_line(lines);
-    let positions: Vec<Position<'a>> =
-        quotes::unquoted(lines).filter(|at| at.index >= first_suspect).collect();
+    let landmarks = Landmarks::default();
+    let suspects = quotes::unquoted(lines).filter(|index| *index >= first_suspect);
+    let positions = Vec::from_iter(suspects.map(|index| Position::new(lines, index, &landmarks)));
 
     let mut failures: Vec<Failure<'a>> = Vec::new();
     for failure in python::pytest(&positions, MOST_FAILURES) {
@@ -125,7 +128,7 @@ fn add<'a>(failures: &mut Vec<Failure<'a>>, failure: Failure<'a>) {
 
 /// The lines without the output of tests that a runner quotes.
 pub(super) fn own_lines<'a>(lines: &'a [&'a str]) -> impl Iterator<Item = &'a str> {
-    quotes::unquoted(lines).map(|at| lines[at.index])
+    quotes::unquoted(lines).map(|index| lines[index])
 }
 
 /// Whether a runner has come to its end, and has reported a failure there.

@@ -4,18 +4,19 @@ use super::failure::Failure;
 use super::position::{Position, is_number, starts_with_any, until};
 
 /// `✖ gets (1.5ms)`, above its error. The summary repeats it below its place.
-pub(super) fn result(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn result<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let test = at.line().trim_start().strip_prefix("✖ ")?;
     let place = Some(at.previous()).filter(|line| line.starts_with("test at "));
     let timed = test.strip_suffix("ms)").and_then(|rest| rest.rsplit_once(" ("));
     let error = at.nested();
 
     let is_excused = timed.is_none() && test.contains(" # ");
-    let is_suite = error
+    let is_parent = error
         .first()
-        .is_none_or(|line| line.ends_with(" subtest failed'") || line.ends_with(" subtests failed'"));
-    let is_in_progress = timed.is_some() && !is_suite;
-    if is_excused || place.is_none() && !is_in_progress {
+        .is_some_and(|line| line.ends_with(" subtest failed'") || line.ends_with(" subtests failed'"));
+    let is_in_progress = timed.is_some() && !error.is_empty();
+    let is_result = place.is_some() || is_in_progress;
+    if is_excused || is_parent || !is_result {
         return None;
     }
 

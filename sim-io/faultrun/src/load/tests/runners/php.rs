@@ -1,12 +1,15 @@
 //! Reads the failures of PHPUnit.
 
 use super::failure::Failure;
+use super::landmarks::Landmark;
 use super::position::{Position, is_number, numbered, starts_with_any, until};
 
+static HEADING: Landmark = Landmark::Any(|line| starts_with_any(line, &["There was ", "There were "]));
+
 /// `1) PoolTest::testGets`, below `There was 1 failure:`. Risky and skipped tests have lists of the same form.
-pub(super) fn phpunit(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn phpunit<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let test = entry(at.line())?;
-    let heading = at.before().iter().rfind(|line| starts_with_any(line, &["There was ", "There were "]))?;
+    let heading = at.earlier(&HEADING)?.line();
     if !["failure:", "failures:", "error:", "errors:"].contains(&heading.splitn(4, ' ').last()?) {
         return None;
     }

@@ -1,16 +1,50 @@
 //! A line of the output with its surroundings, and the parts of lines that several runners share.
 
+use super::landmarks::{Landmark, Landmarks};
+
 /// The report of a failure is searched this far.
 pub(super) const REPORT_LINES: usize = 400;
 
 #[derive(Copy, Clone)]
-pub(super) struct Position<'a> {
+pub(super) struct Position<'a, 'm> {
     /// The whole output.
-    pub(super) lines: &'a [&'a str],
+    lines: &'a [&'a str],
     pub(super) index: usize,
+    landmarks: &'m Landmarks,
 }
 
-impl<'a> Position<'a> {
+impl<'a, 'm> Position<'a, 'm> {
+    pub(super) fn new(lines: &'a [&'a str], index: usize, landmarks: &'m Landmarks) -> Self {
+        Self { lines, index, landmarks }
+    }
+
+    /// The nearest earlier line of a kind.
+    pub(super) fn earlier(self, kind: &'static Landmark) -> Option<Self> {
+        self.earlier_with(kind, "")
+    }
+
+    /// The same among those with this key.
+    pub(super) fn earlier_with(self, kind: &'static Landmark, key: &str) -> Option<Self> {
+        let [index, _] = self.landmarks.around(self.lines, self.index, kind, key);
+        Some(Self { index: index?, ..self })
+    }
+
+    /// The nearest later line of a kind.
+    pub(super) fn later(self, kind: &'static Landmark) -> Option<Self> {
+        let [_, index] = self.landmarks.around(self.lines, self.index, kind, "");
+        Some(Self { index: index?, ..self })
+    }
+
+    /// Whether both can belong to one report.
+    pub(super) fn is_near(self, other: Self) -> bool {
+        self.index.abs_diff(other.index) <= REPORT_LINES
+    }
+
+    /// The lines between an `earlier` one and this one, or none.
+    pub(super) fn since(self, earlier: Option<Self>) -> &'a [&'a str] {
+        earlier.map_or(&[], |earlier| &self.lines[earlier.index + 1..self.index])
+    }
+
     pub(super) fn line(self) -> &'a str {
         self.lines[self.index]
     }
@@ -25,12 +59,12 @@ impl<'a> Position<'a> {
         self.rest().first().unwrap_or(&"")
     }
 
-    /// All earlier lines.
+    /// All earlier lines. A search in them must end at the previous line of its own kind, or else use a [`Landmark`].
     pub(super) fn before(self) -> &'a [&'a str] {
         &self.lines[..self.index]
     }
 
-    /// All later lines.
+    /// All later lines. The same holds for them.
     pub(super) fn rest(self) -> &'a [&'a str] {
         &self.lines[self.index + 1..]
     }

@@ -1,16 +1,19 @@
 //! Reads the failures of pytest and unittest.
 
+use std::collections::BTreeMap;
+
 use super::failure::Failure;
 use super::position::{Position, is_number, starts_with_any, until};
 use super::summary::pytest_counts;
 
 /// The summary or the progress of `-v` has the names, and the reports have the reasons. So this reads all lines.
-pub(super) fn pytest<'a>(lines: &[Position<'a>], limit: usize) -> Vec<Failure<'a>> {
+pub(super) fn pytest<'a>(lines: &[Position<'a, '_>], limit: usize) -> Vec<Failure<'a>> {
     let outcomes: Vec<Outcome<'a>> = lines.iter().filter_map(|at| outcome(at.line())).take(limit).collect();
     let reports = reports(lines, limit);
+    let by_title = by_title(&reports);
 
     let mut failures: Vec<Failure<'a>> =
-        outcomes.iter().filter_map(|outcome| of_outcome(outcome, &reports)).collect();
+        outcomes.iter().filter_map(|outcome| of_outcome(outcome, &by_title)).collect();
     // An option such as `-rs` leaves only the titles, which lack the file.
     for (part, is_error) in [("FAILURES", false), ("ERRORS", true)] {
         if outcomes.iter().all(|outcome| outcome.is_error != is_error) {
@@ -25,7 +28,7 @@ pub(super) fn pytest<'a>(lines: &[Position<'a>], limit: usize) -> Vec<Failure<'a
     failures
 }
 
-fn of_outcome<'a>(outcome: &Outcome<'a>, reports: &[Report<'a>]) -> Option<Failure<'a>> {
+fn of_outcome<'a>(outcome: &Outcome<'a>, reports: &ByTitle<'a>) -> Option<Failure<'a>> {
     let &Outcome { name, is_error, message } = outcome;
     let report = report_of(name, reports);
     let is_file = !name.contains("::");
@@ -110,9 +113,9 @@ struct Report<'a> {
     lines: &'a [&'a str],
 }
 
-fn reports<'a>(lines: &[Position<'a>], limit: usize) -> Vec<Report<'a>> {
+fn reports<'a>(lines: &[Position<'a, '_>], limit: usize) -> Vec<Report<'a>> {
     let mut part = "";
-    let read = |at: &Position<'a>| {
+    let read = |at: &Position<'a, '_>| {
         part = heading(at.line()).unwrap_or(part);
         let title = title(at.line()).filter(|_| ["FAILURES", "ERRORS", ""].contains(&part))?;
         let lines = until(at.rest(), |line| is_capture_title(line) || ends_capture(line));
@@ -121,15 +124,28 @@ fn reports<'a>(lines: &[Position<'a>], limit: usize) -> Vec<Report<'a>> {
     lines.iter().filter_map(read).take(limit).collect()
 }
 
+/// The first report with each title, and with each title and file.
+type ByTitle<'a> = BTreeMap<&'a str, BTreeMap<Option<&'a str>, &'a [&'a str]>>;
+
 /// Tests in several files can have the same title. A report usually mentions its file.
-fn report_of<'a>(name: &str, reports: &[Report<'a>]) -> &'a [&'a str] {
+fn by_title<'a>(reports: &[Report<'a>]) -> ByTitle<'a> {
+    let mut all = ByTitle::new();
+    for report in reports {
+        let by_file = all.entry(report.title).or_default();
+        for file in report.lines.iter().map(|line| line.split(':').next()).chain([None]) {
+            by_file.entry(file).or_insert(report.lines);
+        }
+    }
+    all
+}
+
+fn report_of<'a>(name: &'a str, reports: &ByTitle<'a>) -> &'a [&'a str] {
     let (file, test) = name.split_once("::").unwrap_or((name, name));
     let (function, parameters) = test.split_at(test.find('[').unwrap_or(test.len()));
     let title = function.replace("::", ".") + parameters;
 
-    let mut candidates = reports.iter().filter(|report| report.title == title).map(|report| report.lines);
-    let in_file = candidates.clone().find(|lines| lines.iter().any(|line| line.starts_with(file)));
-    in_file.or(candidates.next()).unwrap_or_default()
+    let Some(by_file) = reports.get(title.as_str()) else { return &[] };
+    by_file.get(&Some(file)).unwrap_or(&by_file[&None])
 }
 
 fn with_report<'a>(failure: Failure<'a>, report: &'a [&'a str]) -> Failure<'a> {
@@ -160,7 +176,7 @@ fn with_traceback<'a>(failure: Failure<'a>, trace: &'a [&'a str]) -> Failure<'a>
 }
 
 /// `FAIL: test_get (pool.Pool.test_get)`, below a rule.
-pub(super) fn unittest(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn unittest<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let (word, test) = at.line().split_once(": ").filter(|_| at.previous().starts_with("====="))?;
     let failure = of_unittest(word, test)?;
 
@@ -169,7 +185,7 @@ pub(super) fn unittest(at: Position<'_>) -> Option<Failure<'_>> {
 }
 
 /// `test_get (pool.Pool.test_get) ... FAIL`
-pub(super) fn unittest_progress(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn unittest_progress<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let (test, word) = at.line().trim_start().rsplit_once(" ... ")?;
     let (method, _) = test.split_once(" (")?;
     of_unittest(word, test).filter(|_| method.starts_with("test") && !method.contains(' '))

@@ -1,6 +1,5 @@
 //! Skips the output of tests that a runner quotes. It can look like a failure, or be that of another runner.
 
-use super::position::Position;
 use super::{cpp, python, rust};
 
 /// A part of the output that belongs to tests.
@@ -22,15 +21,16 @@ const QUOTES: [Quote; 4] = [
     Quote { starts_after: cpp::is_ctest_start, ends_at: cpp::is_ctest_summary, is_own: cpp::is_ctest_result },
 ];
 
-pub(super) fn unquoted<'a>(lines: &'a [&'a str]) -> impl Iterator<Item = Position<'a>> {
+/// The indices of the other lines.
+pub(super) fn unquoted(lines: &[&str]) -> impl Iterator<Item = usize> {
     let mut open: Option<&Quote> = None;
-    let is_unquoted = move |at: &Position<'a>| {
-        let line = at.line();
+    let is_unquoted = move |index: &usize| {
+        let line = lines[*index];
         if let Some(quote) = open.filter(|quote| !(quote.ends_at)(line)) {
             return (quote.is_own)(line);
         }
         open = QUOTES.iter().find(|quote| (quote.starts_after)(line));
         true
     };
-    (0..lines.len()).map(move |index| Position { lines, index }).filter(is_unquoted)
+    (0..lines.len()).filter(is_unquoted)
 }

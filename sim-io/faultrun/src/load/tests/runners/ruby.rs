@@ -1,16 +1,19 @@
 //! Reads the failures of RSpec and minitest.
 
 use super::failure::Failure;
-use super::position::{Position, indentation, numbered, section, starts_with_any, until};
+use super::landmarks::Landmark;
+use super::position::{Position, indentation, numbered, starts_with_any, until};
+
+static ENTRY: Landmark = Landmark::Keyed(numbered);
 
 /// `rspec ./pool_spec.rb:4 # Pool gets`, in the list below the reports.
-pub(super) fn rspec(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn rspec<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let (location, name) = at.line().strip_prefix("rspec ")?.split_once(" # ")?;
     if !location.contains(".rb") {
         return None;
     }
 
-    let report = section(at.before(), |line| numbered(line) == Some(name));
+    let report = at.since(at.earlier_with(&ENTRY, name));
     let report = until(report, |line| indentation(line) <= 2);
     let is_frame = |line: &str| line.trim_start().starts_with("# ");
     let place = report.iter().copied().find(|line| is_frame(line) && !is_library(line));
@@ -25,7 +28,7 @@ pub(super) fn rspec(at: Position<'_>) -> Option<Failure<'_>> {
 }
 
 /// `PoolTest#test_gets [pool_test.rb:4]:`, below `1) Failure:`. Rails omits the number.
-pub(super) fn minitest(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn minitest<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let test = at.line().strip_suffix(':').filter(|test| test.contains("#test_"))?;
     if !["Failure:", "Error:"].contains(&without_number(at.previous())) {
         return None;
@@ -47,7 +50,7 @@ pub(super) fn minitest(at: Position<'_>) -> Option<Failure<'_>> {
 }
 
 /// `PoolTest#test_gets = 0.01 s = F`
-pub(super) fn minitest_progress(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn minitest_progress<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let timed = at.line().strip_suffix(" s = F").or(at.line().strip_suffix(" s = E"))?;
     let (name, _) = timed.rsplit_once(" = ").filter(|(name, _)| name.contains("#test_"))?;
     Some(Failure::new(name))

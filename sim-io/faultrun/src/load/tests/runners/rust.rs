@@ -1,34 +1,47 @@
 //! Reads the failures of libtest and nextest. A test has the same name under both.
 
 use super::failure::{Failure, QUOTED_LINES};
+use super::landmarks::Landmark;
 use super::position::{Position, is_number, section, starts_with_any, tail, until};
 
-/// An indented name in the list between `failures:` and the totals.
-pub(super) fn libtest(at: Position<'_>) -> Option<Failure<'_>> {
-    let name = at.line().strip_prefix("    ")?;
-    let is_outside = |line: &&&str| !line.starts_with("    ");
-    at.below().iter().find(is_outside).filter(|line| line.starts_with("test result: FAILED"))?;
+static UNINDENTED: Landmark = Landmark::Any(|line| !line.starts_with("    "));
+static START: Landmark = Landmark::Any(|line| line.starts_with("running "));
+static TEST: Landmark = Landmark::Any(|line| started_test(line).is_some());
+static CAPTURE: Landmark = Landmark::Keyed(|line| line.strip_prefix("---- ")?.strip_suffix(" stdout ----"));
+/// By the name of the thread.
+static PANIC: Landmark = Landmark::Keyed(|line| {
+    Some(line.split_once("thread '")?.1.split_once("' ")?.0).filter(|_| is_panic(line))
+});
 
-    let title = format!("---- {name} stdout ----");
+/// An indented name in the list between `failures:` and the totals.
+pub(super) fn libtest<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
+    let name = at.line().strip_prefix("    ")?;
+    at.later(&UNINDENTED).filter(|end| end.line().starts_with("test result: FAILED"))?;
+
     let ends_report = |line: &str| is_capture_title(line) || ends_capture(line);
-    let captured = until(section(at.before(), |line| line == title), ends_report);
-    Some(if captured.is_empty() { of_uncaptured(name, at.before()) } else { with_output(name, captured) })
+    let captured = until(at.since(at.earlier_with(&CAPTURE, name)), ends_report);
+    Some(if captured.is_empty() { of_uncaptured(name, at) } else { with_output(name, captured) })
 }
 
 /// `test gets ... FAILED`, or `gets --- FAILED` with `-q`.
-pub(super) fn libtest_progress(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn libtest_progress<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let start = at.line().strip_suffix("FAILED")?;
-    let has_started = || at.before().iter().rev().any(|line| line.starts_with("running "));
+    at.earlier(&START)?;
+
     let test = if start.is_empty() {
         // With one thread and `--nocapture`, the output of the test is between its name and its result.
-        at.above().iter().rev().find_map(|line| line.strip_prefix("test ")?.split_once(" ..."))?.0
+        started_test(at.earlier(&TEST).filter(|test| test.is_near(at))?.line())?
     } else if let Some(test) = start.strip_suffix(" --- ") {
         test
     } else {
         start.strip_prefix("test ")?.strip_suffix(" ... ")?
     };
 
-    has_started().then(|| of_uncaptured(without_mode(test), at.before()))
+    Some(of_uncaptured(without_mode(test), at))
+}
+
+fn started_test(line: &str) -> Option<&str> {
+    Some(line.strip_prefix("test ")?.split_once(" ...")?.0)
 }
 
 pub(super) fn without_mode(test: &str) -> &str {
@@ -45,8 +58,9 @@ pub(super) fn ends_capture(line: &str) -> bool {
 }
 
 /// The output of all tests is mixed, so only a panic of the test's own thread counts.
-fn of_uncaptured<'a>(name: &str, output: &'a [&'a str]) -> Failure<'a> {
-    own_panic(name, output).map_or_else(|| Failure::new(name), |panic| with_panic(name, &output[panic..]))
+fn of_uncaptured<'a>(name: &str, at: Position<'a, '_>) -> Failure<'a> {
+    at.earlier_with(&PANIC, name)
+        .map_or_else(|| Failure::new(name), |panic| with_panic(name, &at.before()[panic.index..]))
 }
 
 /// `output` is that of one test.
@@ -97,7 +111,7 @@ fn status(line: &str) -> Option<Status<'_>> {
     Some(Status { is_retry: retried.is_some(), outcome, name: name.trim_start() })
 }
 
-pub(super) fn nextest(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn nextest<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     // After `TRY`, an outcome has a short form.
     const FAILED: [&str; 10] =
         ["FAIL", "FAIL + LEAK", "FL+LK", "LEAK-FAIL", "LKFAIL", "XFAIL", "TIMEOUT", "TMT", "ABRT", "SEGV"];
@@ -121,7 +135,7 @@ pub(super) fn nextest_passed(line: &str) -> Option<(&str, bool)> {
     ["PASS", "LEAK", "SKIP"].contains(&outcome).then_some((name, outcome != "SKIP"))
 }
 
-pub(super) fn nextest_retry(at: Position<'_>) -> Option<String> {
+pub(super) fn nextest_retry(at: Position<'_, '_>) -> Option<String> {
     let status = status(at.line())?;
     (status.is_retry && ["PASS", "LEAK"].contains(&status.outcome)).then(|| status.name.to_owned())
 }

@@ -1,5 +1,6 @@
 //! Reads the line with which a runner ends: whether a test has failed, and whether another one has passed.
 
+use super::landmarks::Landmarks;
 use super::position::{Position, head, is_number, starts_with_any, tail};
 use super::{cpp, quotes, rust, tap};
 use crate::load::tests::counts::{after, before, words};
@@ -35,14 +36,18 @@ impl Summary {
     }
 }
 
-type Reader = fn(Position<'_>) -> Option<Summary>;
+type Reader = fn(Position<'_, '_>) -> Option<Summary>;
 
 const READERS: [Reader; 13] =
     [pytest, unittest, go, cargo, node, jest, mocha, playwright, junit, junit5, ctest, google_test, ruby];
 
 /// The summaries of all runners in the output, each with the index of its line.
 pub(super) fn all(lines: &[&str]) -> Vec<(usize, Summary)> {
-    let read = |at: Position<'_>| Some((at.index, READERS.iter().find_map(|read| read(at))?));
+    let landmarks = Landmarks::default();
+    let read = |index| {
+        let at = Position::new(lines, index, &landmarks);
+        Some((index, READERS.iter().find_map(|read| read(at))?))
+    };
     quotes::unquoted(lines).filter_map(read).chain(tap::summary(lines)).collect()
 }
 
@@ -60,21 +65,21 @@ pub(crate) fn pytest_counts(line: &str) -> Option<&str> {
     before(counts, &["passed", "failed", "error", "errors", "skipped", "xfailed", "xpassed"]).map(|_| counts)
 }
 
-fn pytest(at: Position<'_>) -> Option<Summary> {
+fn pytest(at: Position<'_, '_>) -> Option<Summary> {
     let counts = pytest_counts(at.line())?;
     let failed = count(counts, &["failed", "error", "errors"]);
     Some(Summary::new(failed > 0, count(counts, &["passed", "xfailed", "xpassed"])))
 }
 
 /// `Ran 3 tests in 0.001s`, above `OK` or `FAILED (failures=1)`.
-fn unittest(at: Position<'_>) -> Option<Summary> {
+fn unittest(at: Position<'_, '_>) -> Option<Summary> {
     let ran = before(at.line().strip_prefix("Ran ")?, &["test", "tests"])?;
     let has_passed = starts_with_any(at.next(), &["OK", "NO TESTS"]);
     Some(if has_passed { Summary::Success { passed: ran } } else { Summary::FailureAmong { ran } })
 }
 
 /// The last line of an executable or a package.
-fn go(at: Position<'_>) -> Option<Summary> {
+fn go(at: Position<'_, '_>) -> Option<Summary> {
     let line = at.line();
     if line == "FAIL" || line.starts_with("FAIL\t") {
         return Some(Summary::UncountedFailure);
@@ -85,7 +90,7 @@ fn go(at: Position<'_>) -> Option<Summary> {
 }
 
 /// `test result: FAILED. 1 passed; 1 failed`, or the summary of nextest.
-fn cargo(at: Position<'_>) -> Option<Summary> {
+fn cargo(at: Position<'_, '_>) -> Option<Summary> {
     let line = at.line();
     if line.starts_with("test result: ") || rust::is_nextest_summary(line) {
         let has_failed = line.contains("FAILED") || count(line, &["failed", "timed", "exec"]) > 0;
@@ -97,7 +102,7 @@ fn cargo(at: Position<'_>) -> Option<Summary> {
 }
 
 /// `ℹ pass 1`, above `ℹ fail 1` and `ℹ cancelled 0`.
-fn node(at: Position<'_>) -> Option<Summary> {
+fn node(at: Position<'_, '_>) -> Option<Summary> {
     let passed = at.line().strip_prefix("ℹ pass ")?.parse().ok()?;
     let has_failed =
         head(at.rest(), 2).iter().any(|line| after(line, "fail").or(after(line, "cancelled")) > Some(0));
@@ -105,7 +110,7 @@ fn node(at: Position<'_>) -> Option<Summary> {
 }
 
 /// `Tests: 1 failed, 1 passed, 2 total`, below the same for files. Vitest has a similar form.
-fn jest(at: Position<'_>) -> Option<Summary> {
+fn jest(at: Position<'_, '_>) -> Option<Summary> {
     let files = at.previous();
     let is_summary = starts_with_any(files, &["Test Suites: ", " Test Files "]);
     is_summary.then(|| Summary::new(count(files, &["failed"]) > 0, count(at.line(), &["passed"])))
@@ -117,13 +122,13 @@ pub(super) fn mocha_passed(line: &str) -> Option<u64> {
 }
 
 /// The numbers of pending and of failing tests follow, unless they are 0.
-fn mocha(at: Position<'_>) -> Option<Summary> {
+fn mocha(at: Position<'_, '_>) -> Option<Summary> {
     let passed = mocha_passed(at.line())?;
     Some(Summary::new(head(at.rest(), 2).iter().any(|line| count(line, &["failing"]) > 0), passed))
 }
 
 /// `  1 failed`, `  1 flaky` and `  3 passed (2s)` are separate lines.
-fn playwright(at: Position<'_>) -> Option<Summary> {
+fn playwright(at: Position<'_, '_>) -> Option<Summary> {
     let (number, outcome) = at.line().strip_prefix("  ")?.split_once(' ')?;
     let passed = number.parse().ok()?;
     if outcome == "failed" {
@@ -133,7 +138,7 @@ fn playwright(at: Position<'_>) -> Option<Summary> {
 }
 
 /// The totals of JUnit 4, Surefire and PHPUnit. Surefire also prints those of each class, before any retry.
-fn junit(at: Position<'_>) -> Option<Summary> {
+fn junit(at: Position<'_, '_>) -> Option<Summary> {
     let line = at.line();
     if line.starts_with("OK (") {
         return Some(Summary::Success { passed: before(line, &["test", "tests"])? });
@@ -152,7 +157,7 @@ fn junit(at: Position<'_>) -> Option<Summary> {
 }
 
 /// `[ 1 tests failed ]`, the last line of a table.
-fn junit5(at: Position<'_>) -> Option<Summary> {
+fn junit5(at: Position<'_, '_>) -> Option<Summary> {
     /// The row of the failed containers is so far above.
     const ROWS: usize = 6;
 
@@ -164,7 +169,7 @@ fn junit5(at: Position<'_>) -> Option<Summary> {
 }
 
 /// `50% tests passed, 1 tests failed out of 2`
-fn ctest(at: Position<'_>) -> Option<Summary> {
+fn ctest(at: Position<'_, '_>) -> Option<Summary> {
     let line = Some(at.line()).filter(|line| cpp::is_ctest_summary(line))?;
     let failed = line.split_once(", ").map_or(0, |(_, rest)| count(rest, &["tests"]));
     let skipped =
@@ -173,7 +178,7 @@ fn ctest(at: Position<'_>) -> Option<Summary> {
 }
 
 /// `[  PASSED  ] 1 test.`, between the numbers of all tests and of the skipped ones.
-fn google_test(at: Position<'_>) -> Option<Summary> {
+fn google_test(at: Position<'_, '_>) -> Option<Summary> {
     let number = |line: &str, mark| line.strip_prefix(mark)?.split(' ').next()?.parse::<u64>().ok();
     let passed = number(at.line(), "[  PASSED  ] ")?;
     let all = number(at.previous(), "[==========] ")?;
@@ -182,7 +187,7 @@ fn google_test(at: Position<'_>) -> Option<Summary> {
 }
 
 /// `4 examples, 2 failures, 1 pending`, or `4 runs, 1 assertions, 1 failures, 1 errors, 1 skips`.
-fn ruby(at: Position<'_>) -> Option<Summary> {
+fn ruby(at: Position<'_, '_>) -> Option<Summary> {
     let line = at.line();
     let (all, rest) = line.split_once(' ').filter(|(all, _)| is_number(all))?;
     if !starts_with_any(rest, &["example, ", "examples, ", "runs, "]) {

@@ -1,8 +1,9 @@
 //! Reads the Test Anything Protocol, which `node --test`, Bats and others print.
 
 use super::failure::Failure;
+use super::landmarks::Landmark;
 use super::node::is_own_frame;
-use super::position::{Position, is_number, starts_with_any, until};
+use super::position::{Position, indentation, is_number, starts_with_any, until};
 use super::summary::Summary;
 
 /// Lines of a report that say nothing about the failure, or are only the key of the next lines.
@@ -10,6 +11,8 @@ const ROUTINE: [&str; 9] =
     ["---", "duration_ms:", "type:", "failureType:", "error: |", "code:", "name:", "operator:", "Subtest:"];
 /// Of Node, tape and Bats.
 const PLACES: [&str; 3] = ["location: ", "at: ", "(in test file "];
+
+static FAILURE: Landmark = Landmark::Any(|line| failed_name(line.trim_start()).is_some());
 
 /// Node 18 quotes the TAP of a test file as comments.
 fn plain(line: &str) -> &str {
@@ -44,11 +47,13 @@ fn test(rest: &str) -> Option<(&str, bool)> {
 }
 
 /// `not ok 7 - gets`
-pub(super) fn result(at: Position<'_>) -> Option<Failure<'_>> {
+pub(super) fn result<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let failure = Failure::new(failed_name(plain(at.line()))?);
     let report = until(at.below(), |line| starts_with_any(plain(line), &["...", "ok ", "not ok ", "1.."]));
     let has = |text| report.iter().any(|line| line.contains(text));
-    if has("'subtestsFailed'") {
+    // Node says whether a parent has an error of its own.
+    let is_only_parent = if has("failureType:") { has("'subtestsFailed'") } else { has_failed_subtest(at) };
+    if is_only_parent {
         return None;
     }
 
@@ -69,6 +74,32 @@ pub(super) fn result(at: Position<'_>) -> Option<Failure<'_>> {
     let (places, message): (Vec<_>, Vec<_>) = fields.partition(|line| starts_with_any(line, &PLACES));
     let frame = stack.iter().map(|line| plain(line)).find(|line| is_own_frame(line));
     Some(failure.message(message).place(frame.or(places.first().copied())))
+}
+
+/// Subtests are indented. They precede their parent, or follow it between braces.
+fn has_failed_subtest(at: Position<'_, '_>) -> bool {
+    let depth = indentation(at.line());
+    let is_deeper = |other: &Position<'_, '_>| indentation(other.line()) > depth;
+    // After such a line, the failure belongs to another test, or was quoted in a report.
+    let is_end = |line: &str, child: Position<'_, '_>| {
+        indentation(line) < indentation(child.line())
+            && starts_with_any(line.trim_start(), &["ok ", "not ok ", "...", "}"])
+    };
+
+    let precedes = |child| !at.since(Some(child)).iter().rev().any(|line| is_end(line, child));
+    let follows = |child: Position<'_, '_>| {
+        let between = child.before()[at.index + 1..].iter().filter(|line| indentation(line) <= depth);
+        let mut outer = between.map(|line| line.trim_start());
+        let is_open = at.line().ends_with(" {") || outer.next() == Some("{");
+        is_open && outer.all(|line| line != "}")
+    };
+
+    let is_quoted = at.line().trim_start().starts_with('#');
+    let is_parent = || {
+        at.earlier(&FAILURE).filter(is_deeper).is_some_and(precedes)
+            || at.later(&FAILURE).filter(is_deeper).is_some_and(follows)
+    };
+    !is_quoted && is_parent()
 }
 
 /// TAP has no line with totals, and its plan can be first. So this counts the results, and returns the index of the last one.

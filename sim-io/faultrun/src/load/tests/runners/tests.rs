@@ -113,3 +113,29 @@ fn any_output_gives_names_and_short_reasons() {
         assert!(go_dump(&output).is_none_or(|dump| !dump.is_empty()), "{text}");
     }
 }
+
+#[test]
+fn a_parent_with_many_subtests_is_no_failure() {
+    let passed = ["    --- PASS: TestA/fine (0s)"; 500];
+    let output = [&["--- FAIL: TestA (0s)"], &passed[..], &["    --- FAIL: TestA/last (0s)"]].concat();
+    assert_eq!(read(&output), ["=> TestA/last"]);
+}
+
+/// Each of these lines makes a reader look for a distant one. A search for each line would exceed the time limit of a test.
+#[test]
+fn long_output_that_resembles_failures_is_read() {
+    let block = [
+        " ❯ a.test.js (1 test | 1 failed)",
+        "   × a",
+        "    1) step",
+        "    ✔ step",
+        "  ● step",
+        "1) A::b",
+        "test a ... FAILED",
+        "  1) step:",
+        "     message",
+    ];
+    let output = [&block.repeat(10_000)[..], &[" Test Files  1 failed"]].concat();
+    let output = [&output[..], &["  1 passing (1ms)"]].concat();
+    assert_eq!(failed_tests(&output), []);
+}

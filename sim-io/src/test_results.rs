@@ -135,6 +135,14 @@ pub struct NamedResult {
     pub is_judged: bool,
 }
 
+impl NamedResult {
+    /// Whether it can be the test whose failure has this name.
+    pub fn may_be(&self, name: &str) -> bool {
+        let suites = name.strip_suffix(&self.name);
+        suites.is_some_and(|suites| suites.is_empty() || (self.is_partial && suites.ends_with(' ')))
+    }
+}
+
 /// The test of a stored failure.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -200,11 +208,7 @@ impl BrokenTest {
         }
 
         let Some(name) = &self.name else { return self.mention_of_suspects(results) };
-        let fits = |result: &&NamedResult| {
-            let suites = name.strip_suffix(&result.name);
-            suites.is_some_and(|suites| suites.is_empty() || (result.is_partial && suites.ends_with(' ')))
-        };
-        let fitting = Vec::from_iter(results.named.iter().filter(fits));
+        let fitting = Vec::from_iter(results.named.iter().filter(|result| result.may_be(name)));
 
         if fitting.is_empty() {
             return if results.names_all() {

@@ -53,6 +53,9 @@ pub struct Step {
     pub time_ns: u64,
     pub node: NodeId,
     pub thread: u32,
+    pub process: u32,
+    /// The command line of that process, without the folder of its program and without secrets.
+    pub command: String,
     /// [`Census::calls`] at that time.
     pub call: u64,
     pub kind: StepKind,

@@ -38,6 +38,7 @@ impl Circumstances {
             random_bytes: Some(stream.below(1 << 32)),
             start: Some(draw_start(&mut stream, date, style)),
             lateness: Some(Lateness { style, is_for_all_threads: !has_holds, pinned: None }),
+            max_delay: None,
         }
     }
 

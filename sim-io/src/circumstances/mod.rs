@@ -29,6 +29,7 @@ const START: &str = "start time";
 const FOLDER_ORDER: &str = "folder order";
 const RANDOM_BYTES: &str = "random bytes";
 const LATENESS: &str = "lateness";
+const MAX_DELAY: &str = "max delay";
 const DELAY: &str = "delay";
 
 /// Those of one timeline.
@@ -42,6 +43,8 @@ pub struct Circumstances {
     pub random_bytes: Option<u64>,
     /// Where threads are delayed.
     pub lateness: Option<Lateness>,
+    /// The user's limit on the sum of holds and delays that follow each other closely.
+    pub max_delay: Option<Duration>,
 }
 
 /// The delays of a run. Unlike a hold, a delay needs no second thread.
@@ -128,21 +131,27 @@ impl Circumstances {
             folder_order: value(FOLDER_ORDER),
             random_bytes: value(RANDOM_BYTES),
             lateness,
+            max_delay: value(MAX_DELAY).map(|ns| Duration::from_nanos(ns).min(LONGEST_DELAY)),
         }
     }
 
     /// Replaces those that `overrides` have.
     pub fn put_in(&self, overrides: &mut Vec<Override>) {
-        overrides
-            .retain(|edit| ![START, FOLDER_ORDER, RANDOM_BYTES, LATENESS, DELAY].contains(&&*edit.condition));
+        overrides.retain(|edit| {
+            ![START, FOLDER_ORDER, RANDOM_BYTES, MAX_DELAY, LATENESS, DELAY].contains(&&*edit.condition)
+        });
         let mut add = |name: &str, key, set| {
             overrides.push(Override { condition: name.to_owned(), key, from_ns: 0, to_ns: u64::MAX, set });
         };
 
         let start_ns = self.start.map(|start| start.as_nanos() as u64);
-        for (name, bits) in
-            [(START, start_ns), (FOLDER_ORDER, self.folder_order), (RANDOM_BYTES, self.random_bytes)]
-        {
+        let max_delay_ns = self.max_delay.map(|delay| delay.as_nanos() as u64);
+        for (name, bits) in [
+            (START, start_ns),
+            (FOLDER_ORDER, self.folder_order),
+            (RANDOM_BYTES, self.random_bytes),
+            (MAX_DELAY, max_delay_ns),
+        ] {
             bits.into_iter().for_each(|bits| add(name, None, Set::Bits(bits)));
         }
 

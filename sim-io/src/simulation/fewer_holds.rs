@@ -45,7 +45,8 @@ impl Core {
             let most = settings.most.min(RUNS_PER_SEED * u64::from(settings.seeds));
             let seeds = if matches!(stage, Stage::Length | Stage::Functions) { 1 } else { settings.seeds };
             let settings = Settings { most, seeds, many_seeds: seeds, ..settings.clone() };
-            let scenario = FewerHolds { core: self, stage, failed: Mutex::default() };
+            let scenario =
+                FewerHolds { core: self, stage, kind: best.failure.fingerprint(), failed: Mutex::default() };
             let Some(shrunk) = shrink::shrink_large_first(&scenario, best.timeline.clone(), &settings, watch)
             else {
                 break;
@@ -66,6 +67,8 @@ pub(super) fn hold_faults(plan: &mut FullPlan) -> impl Iterator<Item = &mut Cust
 struct FewerHolds<'a> {
     core: &'a Core,
     stage: Stage,
+    /// The fingerprint of the failure.
+    kind: u64,
     failed: Mutex<Vec<(CoreTimeline, Vec<Hold>)>>,
 }
 
@@ -83,12 +86,17 @@ impl Scenario for FewerHolds<'_> {
 
     fn run(&self, timeline: &CoreTimeline, context: &RunContext) -> RunReport {
         let mut holds = None;
-        let played = self.core.play(
+        let mut played = self.core.play(
             timeline,
             context,
             false,
             Box::new(|world| holds = Some(Holds::of(&world.handle()))),
         );
+
+        // Each stage begins with a run of its own, which can hang on a busy machine. That must not become its failure.
+        if played.report.findings.first().is_some_and(|first| first.fingerprint() != self.kind) {
+            played.report.findings.failures.clear();
+        }
         if let Some(holds) = holds.filter(|_| played.report.findings.first().is_some()) {
             self.failed
                 .lock()

@@ -19,6 +19,7 @@
 //! | [`causal_slice`] | the causal past of the violation, as far as it fits |
 //! | [`removable`], [`necessity`], `difference` | a run without each of the faults, and what matters first in it |
 //! | `diagnosis` | the entries that connect faults and failure in any program, and observations about them |
+//! | `thread_names` | threads by the commands of their processes |
 //! | `race` | held threads, and what the others did meanwhile |
 //! | `rows` | entries that are told in one line: a message with its receipt, one message to many |
 //! | [`columns`] | a column a node, the text at the right, time downwards |
@@ -63,6 +64,7 @@ pub mod removable;
 mod difference;
 pub mod necessity;
 pub(crate) mod diagnosis;
+mod thread_names;
 pub(crate) mod race;
 mod rows;
 pub mod columns;

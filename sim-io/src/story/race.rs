@@ -11,6 +11,7 @@ use sim_runtime::words::{counted, escaped};
 
 use super::devices::millis;
 use super::entries::TimelineEntries;
+use super::thread_names::ThreadNames;
 use crate::thread_log::{Resource, Step, StepKind};
 
 const SHOWN_HOLDS: usize = 3;
@@ -26,8 +27,20 @@ const SEARCHED_FAILURES: usize = 2_000;
 const CALLS_BEFORE_ALARM: u64 = 200;
 
 /// CPython gives its lock to another thread after 5 ms, and Go a processor after up to 20 ms.
-const INTERPRETER_SWITCH: Duration = Duration::from_millis(14);
+pub(crate) const INTERPRETER_SWITCH: Duration = Duration::from_millis(14);
 const RUNTIME_SWITCH: Duration = Duration::from_millis(40);
+
+/// A shorter hold is within the margin of nearly all tests.
+pub(crate) const ORDER_ONLY: Duration = Duration::from_micros(500);
+
+/// Why holds make a run fail.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(crate) enum HoldEffect {
+    /// Other threads come first.
+    Order,
+    /// Time passes.
+    Time,
+}
 
 pub(crate) struct Race {
     pub steps: Vec<Step>,
@@ -101,6 +114,33 @@ impl Race {
             hold.lasts > RUNTIME_SWITCH || !is_switch && self.late_timeout(hold).is_some()
         };
         self.shown_holds().filter(is_long).map(|hold| hold.lasts).max()
+    }
+
+    /// For holds that are as short as the failure allows. `None` if the steps do not tell.
+    pub(crate) fn effect(&self) -> Option<HoldEffect> {
+        if !self.shows_all_holds() {
+            return None;
+        }
+        if self.long_hold().is_some() {
+            return Some(HoldEffect::Time);
+        }
+
+        let lets_other_run = |hold: Hold| {
+            let steps = &self.steps[hold.steps];
+            let is_of_other = |step: &Step| !is_same_thread(step, &steps[0]) && !step.frames.is_empty();
+            hold.lasts < ORDER_ONLY && steps.iter().any(is_of_other)
+        };
+        let is_order =
+            self.shown_holds().any(|hold| self.has_access(&hold)) || self.shown_holds().all(lets_other_run);
+        is_order.then_some(HoldEffect::Order)
+    }
+
+    pub(crate) fn has_conflict(&self) -> bool {
+        self.conflict().is_some()
+    }
+
+    pub(crate) fn has_timeout(&self) -> bool {
+        self.steps.iter().any(|step| step.kind == StepKind::Timeout)
     }
 
     /// The steps that explain a hold. Many threads often do the same, which is shown once.
@@ -198,23 +238,37 @@ impl Race {
         if shown.is_empty() {
             return Vec::new();
         }
-        let mut lines = vec![self.opening()];
+
+        let names = ThreadNames::of(shown.iter().map(|at| &self.steps[*at]));
+        let mut lines = Vec::from_iter(self.answer(conflict, &names));
+        lines.push(self.opening());
+
         let has_hosts = entries.has_several_nodes();
         for at in shown {
-            let Step { time_ns, node, thread, kind, text, frames, .. } = &self.steps[at];
+            let Step { time_ns, node, kind, text, frames, .. } = &self.steps[at];
+            let name = names.name(&self.steps[at]);
             let host = if has_hosts { format!(" of {}", entries.name(*node)) } else { String::new() };
-            lines.push(format!("{:>14}  thread {thread}{host} {text}", millis(*time_ns)));
+            lines.push(format!("{:>14}  {name}{host} {text}", millis(*time_ns)));
             let is_central = matches!(kind, StepKind::Held(_) | StepKind::Displaced)
                 || conflict.is_some_and(|it| it.contains(&at));
             let depth = if is_central { frames.len() } else { 1 };
             lines.extend(frames.iter().take(depth).map(|frame| format!("{:18}{frame}", "")));
         }
-        lines.extend(conflict.map(|pair| {
-            let [change, failed] =
-                pair.map(|at| format!("thread {} {}", self.steps[at].thread, self.steps[at].text));
-            format!("After {change}, {failed}.")
-        }));
         lines.iter().map(|line| escaped(line)).collect()
+    }
+
+    /// The two steps that conflict, in one sentence.
+    fn answer(&self, conflict: Option<[usize; 2]>, names: &ThreadNames<'_>) -> Option<String> {
+        let told = |at: usize| format!("{} {}", names.name(&self.steps[at]), self.steps[at].text);
+        if let Some([change, failed]) = conflict {
+            return Some(format!("After {}, {}.", told(change), told(failed)));
+        }
+
+        let hold = self.shown_holds().next().filter(|_| self.effect() == Some(HoldEffect::Order))?;
+        let held = hold.steps.start;
+        let is_access = |at: &usize| self.steps[*at].kind == StepKind::Access(self.steps[held].thread);
+        let access = self.around(&hold).into_iter().filter(is_access).max()?;
+        Some(format!("While {}, {}.", told(held), told(access)))
     }
 
     fn opening(&self) -> String {

@@ -192,13 +192,14 @@ impl Subject {
 
     fn repeat(&self, repetition: Repetition, matches: &ArgMatches) -> Result<ExitCode, clap::Error> {
         let options = Repetition::options(matches)?;
-        Ok(finish(options.result.json.as_deref().as_slice(), |out| {
+        let reports = ReportFiles::from_arg_matches(matches)?;
+        Ok(finish(&options.results(&reports), |out| {
             let deadline = Deadline::begin(options.time)?;
             let words = (repetition.record)(matches).map_err(Error::Other)?;
             let flags = self.flags(None).no_binary_name(true).try_get_matches_from(&words);
             let program = flags.and_then(|flags| self.configured(None, words, &flags));
             repetition
-                .run(&options, matches, &program.expect("`record` returns valid flags"), deadline, out)
+                .run(&options, &reports, matches, &program.expect("`record` returns valid flags"), deadline, out)
                 .map(ExitCode::from)
         }))
     }

@@ -1,4 +1,4 @@
-//! `--html` and `--junit` of `campaign` and `merge`.
+//! `--html` and `--junit` of `campaign` and `merge`, and `--junit` of a repeated command.
 //!
 //! ```text
 //!   command line ──expect──► "no result" replaces earlier reports ──► the result, or the error that ends the command
@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use clap::{Arg, ArgMatches, Args, FromArgMatches, value_parser};
+use sim_io::test_results::NamedResult;
 
 use super::options::heading;
 use crate::files::outcome::Outcome;
@@ -157,6 +158,17 @@ impl Reports {
             write_text(self.html, &page::of(outcome, verdict))?;
         }
         Ok(())
+    }
+
+    /// For a repeated command, whose runs have `named` these tests.
+    pub(crate) fn write_tests(
+        self,
+        outcome: &Outcome,
+        verdict: &Verdict,
+        named: &[NamedResult],
+    ) -> Result<(), Error> {
+        take_expected();
+        write_text(self.junit, &junit::of_tests(outcome, verdict, named))
     }
 
     /// For a campaign that has no result. The first line of `why` is its verdict.

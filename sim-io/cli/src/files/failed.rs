@@ -118,6 +118,8 @@ pub(crate) struct FailedTest {
     pub(crate) evidence: String,
     pub(crate) seeds: Vec<u64>,
     pub(crate) timeline: Option<PathBuf>,
+    #[serde(default)]
+    pub(crate) class: sim_io::simulation::causes::FailureClass,
 }
 
 /// Orders runs by how easy they are to read.

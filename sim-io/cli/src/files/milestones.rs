@@ -132,6 +132,7 @@ impl TryFrom<String> for Milestones {
 }
 
 /// A run with all that a timeline file records of it.
+#[derive(Clone)]
 pub(crate) struct Survey {
     pub(crate) report: RunReport,
     pub(crate) milestones: Milestones,

@@ -23,7 +23,7 @@ use sim_io::simulation::{
 };
 use sim_runner::scenario::Timeline;
 use sim_runtime::condition::Override;
-use sim_runtime::verdict::{Category, Failure, RunReport};
+use sim_runtime::verdict::{Category, Failure, Findings, RunReport};
 use sim_runtime::waiting_loops::WaitingLoop;
 
 use super::files_read::{FilesRead, Watch};
@@ -277,12 +277,14 @@ impl CoreFile {
 
     /// Runs the timeline, and adds the result and the files that `watch` has seen.
     pub(crate) fn surveyed(self, simulation: &Core, watch: &Watch) -> Self {
-        let mut surveyed = None;
-        let timeline = self.timeline();
+        let run = TracedRun::of(simulation, &self.timeline(), watch);
+        self.with_run(simulation, run)
+    }
+
+    /// Adds the result of a run of the timeline.
+    pub(crate) fn with_run(self, simulation: &Core, run: TracedRun) -> Self {
+        let TracedRun { survey: Survey { report, milestones, struck }, files_read } = run;
         let loops = simulation.found_loops();
-        let mut run = || surveyed = Some(loops.until_known(self.seed, || survey(simulation, &timeline)));
-        let files_read = watch.during(&mut run).summary();
-        let Survey { report, milestones, struck } = surveyed.expect("the function was called");
 
         let held_lines = (struck.holds.is_some() && struck.are_lines_telling).then_some(struck.lines);
         let proposed =
@@ -312,6 +314,39 @@ impl CoreFile {
         let derived =
             || BrokenCheck::of_released(&self.simulation, was.verdict, &was.property, &was.evidence);
         self.broken_check.clone().unwrap_or_else(derived)
+    }
+}
+
+/// A run, and the files that it has read.
+#[derive(Clone)]
+pub(crate) struct TracedRun {
+    survey: Survey,
+    files_read: FilesRead,
+}
+
+impl TracedRun {
+    pub(crate) fn of(simulation: &Core, timeline: &CoreTimeline, watch: &Watch) -> Self {
+        let mut surveyed = None;
+        let loops = simulation.found_loops();
+        let mut run = || surveyed = Some(loops.until_known(timeline.seed, || survey(simulation, timeline)));
+        let files_read = watch.during(&mut run).summary();
+        Self { survey: surveyed.expect("the function was called"), files_read }
+    }
+
+    pub(crate) fn findings(&self) -> &Findings {
+        &self.survey.report.findings
+    }
+
+    /// The same run without its other failures, if it has this one.
+    pub(crate) fn with_only(&self, failure: &Failure) -> Self {
+        let mut run = self.clone();
+        let failures = &mut run.survey.report.findings.failures;
+
+        let is_same = |other: &Failure| other.fingerprint() == failure.fingerprint();
+        if failures.iter().any(is_same) {
+            failures.retain(is_same);
+        }
+        run
     }
 }
 

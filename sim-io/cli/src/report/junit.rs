@@ -6,14 +6,24 @@
 //! | the same, marked as known; runs that are idle or undecided | `skipped` |
 //! | `campaign`, which has the verdict and the table of checks | passed for the exit status 0, `failure` for 1, `error` for any other |
 //!
+//! A repeated command has a case for each test that its runner names, in place of the kinds. It has the case `campaign` unless a failed
+//! test gives the verdict.
+//!
 //! Invariant: unless the campaign is a pass, one test case is a `failure` or an `error`.
+
+use sim_io::test_results::NamedResult;
 
 use super::kinds::{self, KindOfFailure, markup};
 use super::{checks, failures, summary};
 use crate::files::kind::JUNIT_HEAD;
-use crate::files::outcome::Outcome;
+use crate::files::outcome::{FailedTest, Outcome};
 use crate::files::verdict::Verdict;
+use crate::invocation::reproduce_file;
+use crate::numbers::counted;
 use crate::status::Status;
+
+/// The name of the case with the verdict.
+const WHOLE: &str = "campaign";
 
 #[derive(Copy, Clone, PartialEq, Eq)]
 enum Ending {
@@ -31,7 +41,7 @@ struct Case {
     details: String,
 }
 
-pub(crate) fn of(outcome: &Outcome, verdict: &Verdict) -> String {
+fn whole(outcome: &Outcome, verdict: &Verdict) -> Case {
     let ending = match verdict.status {
         Status::Clean => Ending::Passed,
         Status::Failed => Ending::Failure,
@@ -45,17 +55,56 @@ pub(crate) fn of(outcome: &Outcome, verdict: &Verdict) -> String {
         summary::totals(outcome),
     ];
     let details = details.concat().join("\n");
-    let whole = Case { name: "campaign".to_owned(), ending, message: verdict.line(), details };
-    let cases: Vec<Case> = kinds::all(outcome).iter().map(case).chain([whole]).collect();
+    Case { name: WHOLE.to_owned(), ending, message: verdict.line(), details }
+}
+
+pub(crate) fn of(outcome: &Outcome, verdict: &Verdict) -> String {
+    let cases: Vec<Case> = kinds::all(outcome).iter().map(case).chain([whole(outcome, verdict)]).collect();
 
     // Results of the first release have no name.
     let name = if outcome.simulation.is_empty() { "campaign" } else { &outcome.simulation };
     document(name, outcome.wall_ms, &cases)
 }
 
+/// The result of a repeated command. The `named` tests have passed or were skipped in some run.
+pub(crate) fn of_tests(outcome: &Outcome, verdict: &Verdict, named: &[NamedResult]) -> String {
+    // Otherwise its runs are only undecided.
+    let ending = if verdict.status == Status::Failed { Ending::Failure } else { Ending::Skipped };
+    let mut cases = Vec::from_iter(outcome.tests.iter().map(|test| failed_test(test, outcome.runs, ending)));
+    cases.extend(outcome.corpus.iter().flat_map(|corpus| &corpus.failures).map(|failed| Case {
+        name: failed.file.display().to_string(),
+        ending: if failed.verdict.is_failure() { Ending::Failure } else { Ending::Error },
+        message: failed.evidence.lines().next().unwrap_or_default().to_owned(),
+        details: format!("{}\n\nreproduce: {}", failed.evidence, failed.reproduce),
+    }));
+
+    let has_failed = |result: &NamedResult| outcome.tests.iter().any(|test| result.may_be(&test.name));
+    cases.extend(named.iter().filter(|result| !has_failed(result)).map(|result| Case {
+        name: result.name.clone(),
+        ending: if result.is_judged { Ending::Passed } else { Ending::Skipped },
+        message: String::new(),
+        details: String::new(),
+    }));
+
+    if cases.iter().all(|case| case.ending != Ending::Failure) {
+        cases.push(whole(outcome, verdict));
+    }
+    document(&outcome.simulation, outcome.wall_ms, &cases)
+}
+
+fn failed_test(test: &FailedTest, runs: u64, ending: Ending) -> Case {
+    let reproduce = test.timeline.as_deref().map(|file| format!("\n\nreproduce: {}", reproduce_file(file)));
+    Case {
+        name: if test.name.is_empty() { "the command".to_owned() } else { test.name.clone() },
+        ending,
+        message: format!("fails in {} of {}; class: {}", test.seeds.len(), counted(runs, "run"), test.class),
+        details: test.evidence.clone() + &reproduce.unwrap_or_default(),
+    }
+}
+
 pub(crate) fn without_result(why: &str) -> String {
     let case = Case {
-        name: "campaign".to_owned(),
+        name: WHOLE.to_owned(),
         ending: Ending::Error,
         message: why.lines().next().unwrap_or_default().to_owned(),
         details: why.to_owned(),
@@ -93,7 +142,7 @@ fn document(name: &str, wall_ms: u64, cases: &[Case]) -> String {
         cases.len()
     );
     let mut xml = format!("{JUNIT_HEAD}<testsuites {totals}>\n<testsuite {totals} skipped=\"{skipped}\">\n");
-    for (place, case) in cases.iter().enumerate() {
+    for case in cases {
         let [title, message, details] = [&case.name, &case.message, &case.details].map(|text| markup(text));
         let content = match case.ending {
             Ending::Passed => format!("<system-out>{details}</system-out>"),
@@ -102,7 +151,7 @@ fn document(name: &str, wall_ms: u64, cases: &[Case]) -> String {
             Ending::Skipped => format!(r#"<skipped message="{message}"/><system-out>{details}</system-out>"#),
         };
         // Reporters add up the times of the cases.
-        let time = if place + 1 == cases.len() { &time } else { "0" };
+        let time = if case.name == WHOLE { &time } else { "0" };
         xml += &format!(
             "<testcase classname=\"{name}\" name=\"{title}\" time=\"{time}\">{content}</testcase>\n"
         );

@@ -29,6 +29,7 @@ pub(super) fn prepare(
     recording: &Recording,
     reads: &[PathBuf],
     has_holds: bool,
+    max_delay: Option<Duration>,
 ) -> Result<TestCommand, String> {
     let will_run = !native::is_only_reading();
     let program = if will_run {
@@ -53,7 +54,7 @@ pub(super) fn prepare(
         return Ok(command(vec![typed.clone()], view, Seeds::OnlyHolds { has_holds }));
     };
     if !will_run {
-        return Ok(command(vec![typed.clone()], view, Seeds::Varied { date, has_holds }));
+        return Ok(command(vec![typed.clone()], view, Seeds::Varied { date, has_holds, max_delay }));
     }
     view.add_files(without_cached_results(&typed.environment));
 
@@ -87,7 +88,7 @@ pub(super) fn prepare(
         });
         view.add_files(products.0);
     }
-    Ok(command(steps, view, Seeds::Varied { date, has_holds }))
+    Ok(command(steps, view, Seeds::Varied { date, has_holds, max_delay }))
 }
 
 /// What one run has done.

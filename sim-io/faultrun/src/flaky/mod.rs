@@ -11,6 +11,8 @@
 //! | `alias` | shows another checkout at the recorded path |
 //! | `view` | the real files that the command sees |
 //! | `seeds` | what each seed contains |
+//! | `order` | how a runner can vary the order of its tests |
+//! | `roster` | the tests that the runs of a search have named |
 //! | `simulation` | a run, and its verdict |
 //! | `command` | makes a command ready for its runs |
 //! | `subject` | the flags, and the subject of the command line |
@@ -27,6 +29,8 @@ mod builds;
 mod alias;
 mod view;
 mod seeds;
+mod order;
+mod roster;
 mod simulation;
 mod command;
 mod subject;

@@ -37,6 +37,7 @@ pub(super) enum Seeds {
     Varied {
         date: Duration,
         has_holds: bool,
+        max_delay: Option<Duration>,
     },
 }
 
@@ -52,11 +53,11 @@ impl Seeds {
             Self::Varied { date, .. } if seed == UNDISTURBED => {
                 (false, Circumstances::plain(date + TIME_OF_BUILD))
             }
-            Self::Varied { date, has_holds } => {
+            Self::Varied { date, has_holds, max_delay } => {
                 let is_held = has_holds && seed % SEEDS_PER_UNHELD != UNDISTURBED;
                 let mut drawn = Circumstances::draw(seed, date, is_held);
                 drawn.lateness.take_if(|_| !has_holds);
-                (is_held, drawn)
+                (is_held, Circumstances { max_delay, ..drawn })
             }
         };
 

@@ -24,7 +24,7 @@ use sim_runtime::secrets::Secrets;
 
 use super::builds::Step;
 use super::seeds::{Seeds, UNDISTURBED};
-use super::view;
+use super::{roster, view};
 use crate::load::tests::runners::{FailedTest, failed_tests, go_dump, has_failed_summary, have_all_failed};
 use crate::load::tests::{CHECK, Success, results};
 use crate::model::prepared::TestTotals;
@@ -147,6 +147,7 @@ impl TestCommand {
             }
 
             let lines = Vec::from_iter(printed.iter().map(String::as_str));
+            roster::read(&lines, &self.secrets);
             match ended {
                 Ok(Ok(())) => {
                     has_passed_test = true;

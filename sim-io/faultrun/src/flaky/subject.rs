@@ -1,13 +1,15 @@
 //! The flags of a command under test, and its subject of the command line.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use sim_cli::Program;
-use sim_cli::app::{Conventions, Kept, Repetition, Selector, Subject};
+use sim_cli::app::{Conventions, Kept, KeptFlags, Repetition, Roster, Selector, Subject};
 use sim_cli::files::Tracer;
 use sim_cli::out::{escaped, print_error};
 use sim_io::Simulation;
+use sim_io::circumstances::LONGEST_DELAY;
 use sim_io::holds::HOLD_THREADS;
 use sim_runtime::rng::hash_name;
 use sim_runtime::verdict::Failure;
@@ -16,7 +18,7 @@ use super::builds::Step;
 use super::file_times::FileTimes;
 use super::recording::{Recording, SAVED};
 use super::simulation::TEST;
-use super::{checkout, command, variables};
+use super::{checkout, command, roster, variables};
 use crate::file::{assignment, combine_flags, secrets_of};
 use crate::model::cluster::Words;
 use crate::setup::saved::opened_by;
@@ -30,9 +32,17 @@ struct Settings {
     /// With `none`, no thread is held or delayed.
     #[arg(long, value_name = "NAME", default_value = HOLDS, value_parser = [HOLDS, "none"])]
     faults: String,
+    /// The largest delay that counts, from 1ms to 200ms: holds and delays that follow each other closely take no longer in all.
+    #[arg(long, value_name = "DURATION", value_parser = max_delay)]
+    max_delay: Option<Duration>,
     /// Let the program read this real file or folder, too, at its absolute path.
     #[arg(long, value_name = "PATH")]
     reads: Vec<PathBuf>,
+}
+
+fn max_delay(text: &str) -> Result<Duration, String> {
+    let delay = sim_cli::seeds::duration(text)?;
+    if delay > LONGEST_DELAY { Err(format!("must be at most {LONGEST_DELAY:?}")) } else { Ok(delay) }
 }
 
 #[derive(Args)]
@@ -83,7 +93,7 @@ pub(crate) fn subject() -> Subject {
             relocate: Some(relocate),
             inspect_with: &["logs", "debug"],
         })
-        .repeating_command(command, Repetition { record, keep, shown_arguments })
+        .repeating_command(command, Repetition { record, keep, shown_arguments, begin_roster: roster::begin, finish_roster })
 }
 
 impl TestFlags {
@@ -117,8 +127,8 @@ impl TestFlags {
         }
         let environment = recording.restore(&mut words, &set);
         let typed = Step { words, folder, environment, is_doc_tests: false };
-        Ok(command::prepare(&typed, &recording, &self.settings.reads, self.settings.faults == HOLDS)?
-            .simulation())
+        let Settings { faults, max_delay, reads } = &self.settings;
+        Ok(command::prepare(&typed, &recording, reads, faults == HOLDS, *max_delay)?.simulation())
     }
 }
 
@@ -128,7 +138,13 @@ fn flags(words: &[String], settings: &Settings, recording: &Recording) -> Result
     let recording = serde_json::to_string(recording).map_err(|error| error.to_string())?;
     let reads = settings.reads.iter().map(|path| ("reads", path.display().to_string()));
     let all = [("command", command), ("faults", settings.faults.clone()), ("recording", recording)];
-    Ok(all.into_iter().chain(reads).map(|(flag, value)| format!("--{flag}={value}")).collect())
+    let max_delay = settings.max_delay.map(|delay| ("max-delay", format!("{}ms", delay.as_millis())));
+    Ok(all
+        .into_iter()
+        .chain(max_delay)
+        .chain(reads)
+        .map(|(flag, value)| format!("--{flag}={value}"))
+        .collect())
 }
 
 /// The flags of the timeline in `file`, for the checkout in which that lies.
@@ -185,10 +201,13 @@ fn shown_arguments(matches: &ArgMatches) -> Words {
     shown
 }
 
+fn finish_roster(matches: &ArgMatches) -> Roster {
+    roster::finish(&TestArgs::from_arg_matches(matches).expect("they were parsed").words)
+}
+
 fn keep(matches: &ArgMatches, failure: &Failure) -> Result<Kept, String> {
     let given = TestFlags::from_arg_matches(matches).expect("they were parsed");
     let (words, mut recording) = given.recorded()?;
-    recording.focus = Some(hash_name(&failure.shape));
     recording.is_about_doc_test = failure.shape.contains(" (line ");
     recording.file_times = FileTimes::seen(recording.checkout(), &recording.folder);
     recording.make_lasting(Path::new(&words[0])).map_err(|error| format!("cannot write {SAVED}: {error}"))?;
@@ -196,11 +215,15 @@ fn keep(matches: &ArgMatches, failure: &Failure) -> Result<Kept, String> {
     let is_runner = recording.go_build.is_some() || std::env::var_os("CARGO_MANIFEST_DIR").is_some();
     let folder = if is_runner { recording.folder.join(SAVED) } else { SAVED.into() };
     let name = file_name(if failure.property == TEST { &failure.shape } else { &words[0] });
-    Ok(Kept {
-        whole: flags(&words, &given.settings, &recording)?,
-        lean: flags(&words, &given.settings, &recording.lean())?,
-        file: folder.join(name),
-    })
+
+    let focus = Some(hash_name(&failure.shape));
+    let both = |mut recording: Recording| {
+        let of_all = flags(&words, &given.settings, &recording)?;
+        recording.focus = focus;
+        let of_failure = flags(&words, &given.settings, &recording)?;
+        Ok::<_, String>(KeptFlags { of_all, of_failure })
+    };
+    Ok(Kept { lean: both(recording.lean())?, whole: both(recording)?, file: folder.join(name) })
 }
 
 /// The last part of the name of a test or a program, in characters that need no quotes.

@@ -77,6 +77,7 @@ pub(super) fn draw(machine: &Machine, thread: &Thread, call: &SystemCall, waited
     let is_only_for_project = matches!(lateness.style, Style::Readings | Style::Seconds)
         && thread.process.program_name().starts_with("python");
     let lasts = length(lateness.style, key, number, is_only_for_project)?;
+    let lasts = given.max_delay.map_or(lasts, |most| lasts.min(most));
     machine.holds.has_time_for(lasts).then_some(Due { position, key, lasts, is_only_for_project })
 }
 

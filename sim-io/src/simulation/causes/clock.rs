@@ -34,9 +34,10 @@ impl Inquiry<'_> {
             .unwrap_or_else(|| format!("depends on the time; this run starts at {}", stamp(start)))
     }
 
-    /// `None` after a stop, as in the other functions.
+    /// `None` after a stop or another failure, as in the other functions.
     fn fails_at(&self, start: Duration) -> Option<bool> {
-        self.trials.fails(&self.changed(|it| it.start = Some(start)))
+        let timeline = self.changed(|it| it.start = Some(start));
+        self.trials.fails(&timeline).filter(|fails| *fails || self.passes(&timeline))
     }
 
     fn fails_at_all(&self, times: impl IntoIterator<Item = Duration>) -> Option<bool> {

@@ -37,6 +37,11 @@ impl Inquiry<'_> {
             return self.other_causes();
         }
 
+        // After a stop, nothing has ruled out chance.
+        if self.trials.is_stopped() || !self.passes(&self.changed(|it| it.lateness = None)) {
+            return Vec::new();
+        }
+
         let circumstances = Circumstances::of(&self.trials.best().overrides);
         let style = circumstances.lateness.map(|lateness| lateness.style);
         let start = circumstances.start.unwrap_or_default();
@@ -47,7 +52,7 @@ impl Inquiry<'_> {
             self.shorten_delay();
         }
 
-        let delays = self.observed.core.run_with_lines(self.trials.best(), 0).delays;
+        let delays = self.observed.core.run_seen(self.trials.best(), Some(0)).delays;
         let Some(last) = delays.last() else { return Vec::new() };
         let line = last.line.as_ref().map(|line| format!(" at {line}")).unwrap_or_default();
         let moment = match style {
@@ -57,6 +62,7 @@ impl Inquiry<'_> {
 
         let all: Duration = delays.iter().map(|delay| delay.lasts).sum();
         let needs = match delays.len() as u64 {
+            1 if self.trials.is_stopped() => format!("needs a delay of at most {all:.1?} {moment}{line}"),
             1 => format!("needs a delay of {all:.1?} {moment}{line}"),
             count => {
                 format!("needs {} of {all:.1?} in all, the last {moment}{line}", counted(count, "delay"))
@@ -77,11 +83,11 @@ impl Inquiry<'_> {
         self.trials.keep_first(&[later(all)])
     }
 
-    fn pinned(&self) -> Pinned {
+    pub(super) fn pinned(&self) -> Pinned {
         self.seen().delays.iter().map(|delay| (delay.key, delay.lasts)).collect()
     }
 
-    fn with_only(&self, delays: &[(u64, Duration)]) -> CoreTimeline {
+    pub(super) fn with_only(&self, delays: &[(u64, Duration)]) -> CoreTimeline {
         self.changed(|it| {
             it.lateness
                 .iter_mut()
@@ -90,7 +96,7 @@ impl Inquiry<'_> {
     }
 
     /// As in delta debugging, with halves and quarters.
-    fn remove_delays(&mut self) {
+    pub(super) fn remove_delays(&mut self) {
         self.trials.keep_first(&[self.with_only(&self.pinned())]);
         loop {
             let all = self.pinned();
@@ -113,7 +119,7 @@ impl Inquiry<'_> {
     }
 
     /// A test with a margin often fails by the sum of its delays.
-    fn join_delays(&mut self) {
+    pub(super) fn join_delays(&mut self) {
         let all = self.pinned();
         let sum: Duration = all.iter().map(|(_, lasts)| *lasts).sum();
         if all.len() > 1 {
@@ -124,7 +130,7 @@ impl Inquiry<'_> {
     }
 
     /// Bisects the length of the only delay, to within a tenth.
-    fn shorten_delay(&mut self) {
+    pub(super) fn shorten_delay(&mut self) {
         let [(key, mut failing)] = self.pinned()[..] else { return };
         let mut passing = Duration::ZERO;
         while failing.saturating_sub(passing) > SHORTEST.max(failing / 10) && !self.trials.is_stopped() {

@@ -14,13 +14,12 @@ use super::{Cause, Inquiry, Part, under_seed};
 use crate::holds::{FunctionSite, HIT, Hold, PATTERN, PLACE, is_selection};
 use crate::simulation::fewer_holds::{distinct, pin};
 use crate::simulation::{Core, CoreTimeline};
+use crate::story::race::{HoldEffect, ORDER_ONLY};
 
 /// The usual shrinking is quick with so few.
-const FEW_HOLDS: usize = 3;
+pub(super) const FEW_HOLDS: usize = 3;
 /// A new search makes so many runs.
 const SEARCH_RUNS: u64 = 12;
-/// A shorter hold only lets other threads run.
-const ORDER_ONLY: Duration = Duration::from_micros(500);
 const MOST_ROUNDS: usize = 3;
 
 impl Inquiry<'_> {
@@ -38,7 +37,7 @@ impl Inquiry<'_> {
     }
 
     /// The best timeline with only these of its holds.
-    fn with_holds(&self, kept: &[Hold]) -> CoreTimeline {
+    pub(super) fn with_holds(&self, kept: &[Hold]) -> CoreTimeline {
         let mut fewer = self.trials.best().clone();
         pin(&mut fewer, PATTERN, &distinct(kept, |hold| hold.pattern));
         pin(&mut fewer, HIT, &distinct(kept, |hold| hold.hit));
@@ -68,6 +67,10 @@ impl Inquiry<'_> {
 
     /// Searches with holds only at the place of the last one, and only near its line, in turn.
     fn search_again(&mut self) -> bool {
+        if self.trials.is_stopped() || !self.observed.may_run(1) {
+            return false;
+        }
+
         let seen = self.seen();
         let last = &seen.holds[seen.holds.len() - 1..];
         let mut unpinned = self.trials.best().clone();
@@ -78,7 +81,7 @@ impl Inquiry<'_> {
         pin(&mut at_place, PATTERN, &distinct(last, |hold| hold.pattern));
         pin(&mut at_place, PLACE, &distinct(last, |hold| hold.place));
 
-        let lines = self.observed.core.run_with_lines(self.trials.best(), seen.holds.len() - 1).lines;
+        let lines = self.observed.core.run_seen(self.trials.best(), Some(seen.holds.len() - 1)).lines;
         let sites = lines.iter().flat_map(|line| [line.site].into_iter().chain(line.callee));
         let mut near_line = unpinned;
         near_line.overrides.extend(sites.map(FunctionSite::as_override));
@@ -105,7 +108,7 @@ impl Core {
         let pinned =
             shrunk.overrides.iter().filter(|edit| edit.condition == HIT.name() && edit.key.is_some());
         let from = pinned.count().saturating_sub(FEW_HOLDS);
-        let seen = self.run_with_lines(shrunk, from);
+        let seen = self.run_seen(shrunk, Some(from));
 
         // If shrinking has ended before it pinned the holds, the lines are those of the first ones.
         let are_last = seen.holds.len() <= from + FEW_HOLDS;
@@ -115,8 +118,11 @@ impl Core {
         let all: Duration = seen.holds.iter().map(|hold| hold.lasts).sum();
 
         Part::Threads.cause(match seen.holds.len() {
-            1 if all < ORDER_ONLY => {
+            1 if self.effect_of_holds(shrunk, &seen) == Some(HoldEffect::Order) => {
                 format!("depends on the order of its threads: another one runs while one stops{at}")
+            }
+            1 if all < ORDER_ONLY => {
+                format!("depends on the order of its threads, or on the time that they take: one stops for {all:.1?}{at}")
             }
             1 => format!("needs a delay of {all:.1?} in one thread{at}, while the others go on"),
             count @ ..=FEW_HOLDS => {

@@ -10,32 +10,37 @@
 //!
 //! | module | contents |
 //! |---|---|
+//! | `runs` | makes each run once |
+//! | `order` | whether a failure needs an order of threads, or time |
 //! | `holds` | from thousands of holds to a few |
 //! | `delays` | from many delays to a short one |
 //! | `clock` | at which times the test fails |
+//! | `classes` | a short form of all this, for the report of a search |
 //!
 //! Invariant: a cause is named only if runs have shown it. After a stop, the causes are those that are known so far.
 
+mod runs;
+mod order;
 mod holds;
 mod delays;
 mod clock;
+mod classes;
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
-use sim_runner::scenario::Scenario;
 use sim_runner::shrink::{Settings, Shrunk, Trials, Watch};
-use sim_runtime::World;
-use sim_runtime::observer::RunContext;
 use sim_runtime::rng::mix;
-use sim_runtime::verdict::RunReport;
+use sim_runtime::verdict::Category;
 
+pub use self::classes::{Classifier, FailureClass, Sighting};
+use self::runs::{Observed, RunCache, Seen};
 use super::struck::is_hold;
 use super::{Core, CoreConfig, CoreTimeline};
+use crate::circumstances::Circumstances;
 use crate::circumstances::calendar::{DAY, end_of};
-use crate::circumstances::{Circumstances, Current, Delay};
 use crate::frozen::Plan;
-use crate::holds::{HeldLine, Hold, Holds, is_selection};
+use crate::holds::is_selection;
 use crate::plan::FullPlan;
 
 /// A part does not matter if the failure stays under so many other values. One that fails a test half of the time passes for that
@@ -45,6 +50,9 @@ const OTHER_VALUES: u64 = 6;
 const RUNS_WITHOUT_HOLDS: u64 = 8;
 /// Holds and delays also change what the clock shows, and which random bytes a thread gets. So many runs try chance alone.
 const RUNS_OF_CHANCE: u64 = 40;
+
+/// What a run has besides holds and delays. Here, `Threads` stands for the seed.
+const DRAWN: [Part; 4] = [Part::RandomBytes, Part::Time, Part::Threads, Part::FolderOrder];
 
 /// What a failure needs.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -91,8 +99,13 @@ impl Core {
             return Some((self.shrink(start, settings, watch)?, Vec::new()));
         }
 
-        let observed = Observed { core: self, failed: Mutex::default() };
+        let observed = Observed { core: self, cache: &RunCache::default(), kind: None, budget: None };
         let trials = Trials::new(&observed, start, settings, watch)?;
+        // Real time has ended that run, so a comparison with others shows nothing.
+        if trials.result().failure.category == Category::Hung {
+            return Some((trials.result(), Vec::new()));
+        }
+
         let mut inquiry = Inquiry { observed: &observed, trials };
         if inquiry.needs_holds() {
             // The runs without holds may not have been made.
@@ -102,77 +115,17 @@ impl Core {
             inquiry.remove_most_holds();
             let shrunk = self.shrink_holds(inquiry.trials.result(), settings, watch);
             if !inquiry.fails_by_chance(&shrunk.timeline) {
-                let cause = self.cause_in_holds(&shrunk.timeline);
-                return Some((shrunk, vec![cause]));
+                // After a stop, nothing has ruled out chance.
+                let is_shown =
+                    !inquiry.trials.is_stopped() && inquiry.passes(&without_holds(&shrunk.timeline));
+                let cause = is_shown.then(|| self.cause_in_holds(&shrunk.timeline));
+                let interrupted = shrunk.interrupted || inquiry.trials.is_stopped();
+                return Some((Shrunk { interrupted, ..shrunk }, Vec::from_iter(cause)));
             }
         }
 
         let causes = if inquiry.needs_delays() { inquiry.causes_in_delays() } else { inquiry.other_causes() };
         Some((inquiry.trials.result(), causes))
-    }
-
-    /// Runs a timeline, and returns its holds and delays. The lines of its last holds are looked up from that with the number `from`.
-    fn run_seen(
-        &self,
-        timeline: &CoreTimeline,
-        context: &RunContext,
-        from: Option<usize>,
-    ) -> (RunReport, Seen) {
-        const MOST_LOOKUPS: u32 = 64;
-        let mut shared = None;
-        let observe = |world: &mut World| {
-            let (holds, current) = shared.insert((Holds::of(&world.handle()), Current::of(&world.handle())));
-            holds.lookups_left.set(if from.is_some() { MOST_LOOKUPS } else { 0 });
-            holds.without_lookup.set(from.unwrap_or(0));
-            current.wants_lines.set(from.is_some());
-        };
-        let report = self.play(timeline, context, false, Box::new(observe)).report;
-
-        let (holds, current) = shared.expect("the function was called");
-        let lasts = Duration::from_nanos(report.virtual_ns);
-        (
-            report,
-            Seen { holds: holds.all.take(), lines: holds.lines.take(), delays: current.delays.take(), lasts },
-        )
-    }
-
-    fn run_with_lines(&self, timeline: &CoreTimeline, from: usize) -> Seen {
-        sim_runner::isolation::isolated(|context| self.run_seen(timeline, &context, Some(from)).1)
-    }
-}
-
-/// What a run has had.
-struct Seen {
-    holds: Vec<Hold>,
-    lines: Vec<HeldLine>,
-    delays: Vec<Delay>,
-    lasts: Duration,
-}
-
-/// A simulation that remembers its failed runs.
-struct Observed<'a> {
-    core: &'a Core,
-    failed: Mutex<Vec<(CoreTimeline, Arc<Seen>)>>,
-}
-
-impl Scenario for Observed<'_> {
-    type Config = CoreConfig;
-    type Plan = Plan;
-
-    fn config(&self, seed: u64) -> CoreConfig {
-        self.core.config(seed)
-    }
-
-    fn plan(&self, seed: u64, config: &CoreConfig) -> Plan {
-        self.core.plan(seed, config)
-    }
-
-    fn run(&self, timeline: &CoreTimeline, context: &RunContext) -> RunReport {
-        let (report, seen) = self.core.run_seen(timeline, context, None);
-        if report.findings.first().is_some() {
-            self.failed.lock().unwrap_or_else(PoisonError::into_inner).push((timeline.clone(), seen.into()));
-        }
-        report
     }
 }
 
@@ -185,9 +138,17 @@ struct Inquiry<'a> {
 impl Inquiry<'_> {
     /// The run of the best timeline.
     fn seen(&self) -> Arc<Seen> {
-        let failed = self.observed.failed.lock().unwrap_or_else(PoisonError::into_inner);
-        let found = failed.iter().rev().find(|(timeline, _)| timeline == self.trials.best());
-        found.expect("the best timeline has failed").1.clone()
+        self.observed.seen(self.trials.best()).expect("the best timeline has run")
+    }
+
+    /// Whether the test is seen to pass in `timeline`. A run that fails in another way may not have reached it.
+    fn passes(&self, timeline: &CoreTimeline) -> bool {
+        if self.observed.seen(timeline).is_none() {
+            self.trials.fails(timeline);
+        }
+
+        let failure = self.trials.result().failure;
+        self.observed.seen(timeline).is_some_and(|seen| seen.has_passed(&failure, &self.seen()))
     }
 
     fn changed(&self, change: impl FnOnce(&mut Circumstances)) -> CoreTimeline {
@@ -234,13 +195,16 @@ impl Inquiry<'_> {
     fn other_causes(&mut self) -> Vec<Cause> {
         let mut causes = Vec::new();
         if self.matters(Part::RandomBytes) {
-            causes.push(Part::RandomBytes.cause(
-                "depends on random bytes, such as the seed of a random generator or of a hash table's order",
-            ));
+            // Go's scheduler draws random numbers, and the order of threads decides which of them gets which bytes.
+            let or_order = if self.matters(Part::Threads) { ", or on the order of its threads" } else { "" };
+            causes.push(Part::RandomBytes.cause(format!(
+                "depends on random bytes, such as the seed of a random generator or of a hash table's order{or_order}",
+            )));
         }
-        if !self.trials.keep_first(&[self.changed(|it| it.folder_order = None)]) && !self.trials.is_stopped()
-            || self.matters(Part::FolderOrder)
-        {
+
+        let by_name = self.changed(|it| it.folder_order = None);
+        self.trials.keep_first(std::slice::from_ref(&by_name));
+        if self.passes(&by_name) || self.matters(Part::FolderOrder) {
             causes.push(Part::FolderOrder.cause("depends on the order in which a folder lists its entries"));
         }
         if let Some(passing) = self.passing_time() {
@@ -250,14 +214,27 @@ impl Inquiry<'_> {
             causes.push(Part::Time.cause(words));
         }
 
+        // Until the clock is ruled out, the other parts may only have moved its readings.
+        if self.trials.is_stopped() {
+            let is_alone = causes.len() == 1;
+            causes.retain(|cause| is_alone && cause.part == Part::Time);
+            return causes;
+        }
+
         // The order of threads also decides which of them gets which random bytes.
         if causes.is_empty() && self.matters(Part::Threads) {
+            let or_time = if self.is_only_order() { "" } else { ", or on the time that they take" };
             causes.push(
                 Part::Threads
-                    .cause("depends on the order in which its threads or processes run, and needs no delay"),
+                    .cause(format!("depends on the order in which its threads or processes run{or_time}")),
             );
         }
-        if causes.is_empty() && !self.trials.is_stopped() {
+
+        let always_fails = |part| {
+            (0..OTHER_VALUES)
+                .all(|number| self.trials.fails(&varied(self.trials.best(), part, number)) == Some(true))
+        };
+        if causes.is_empty() && DRAWN.into_iter().all(always_fails) {
             causes.push(Part::Nothing.cause(
                 "also fails at other times, and with other random bytes and other orders of folders and threads",
             ));
@@ -276,7 +253,7 @@ impl Inquiry<'_> {
     /// A timeline that passes, and in which only `part` is different.
     fn passing_with_other(&self, part: Part) -> Option<CoreTimeline> {
         let mut others = (0..OTHER_VALUES).map(|number| varied(self.trials.best(), part, number));
-        others.find(|other| self.trials.fails(other) == Some(false))
+        others.find(|other| self.passes(other))
     }
 }
 
@@ -306,8 +283,9 @@ fn under_seed(timeline: &CoreTimeline, number: u64) -> CoreTimeline {
 fn drawn_anew(timeline: &CoreTimeline, number: u64) -> CoreTimeline {
     changed(&under_seed(timeline, number), |it| {
         // Consecutive seeds have different styles of delays.
-        *it =
+        let drawn =
             Circumstances::draw(timeline.seed.wrapping_add(number + 1), it.start.unwrap_or_default(), false);
+        *it = Circumstances { max_delay: it.max_delay, ..drawn };
     })
 }
 

@@ -1,8 +1,11 @@
 //! A campaign that repeats a command of the user. One run can fail several tests, so it counts every failure of a run.
 //!
 //! ```text
-//!   command ──record──► flags ──seeds──► Tally ──for each kind: the run with the fewest holds──► timeline file, report
+//!   command ──record──► flags ──seeds──► Tally ──for each kind: the run with the fewest holds──► timeline file, class, report
 //! ```
+
+mod saving;
+mod classes;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -10,21 +13,20 @@ use std::time::Duration;
 
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, FromArgMatches};
-use sim_io::simulation::Core;
+use sim_io::simulation::causes::FailureClass;
+use sim_io::test_results::NamedResult;
 use sim_io::{circumstances, holds};
 use sim_runner::campaign::FailedRun;
-use sim_runner::conclusion::Conclusion;
-use sim_runner::scenario::Scenario;
-use sim_runtime::check::{Check, State};
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
+use self::saving::Saver;
 use super::{Campaign, CampaignOptions};
-use crate::command::finds::Finds;
 use crate::command::options::HungAfter;
+use crate::command::report_files::{JUNIT, ReportFiles};
 use crate::command::time_limit::Deadline;
 use crate::configured::{Configured, given};
 use crate::files::outcome::{FailedTest, Outcome};
-use crate::files::timeline::Origin;
+use crate::files::verdict::Verdict;
 use crate::files::{Kind, Outputs, suspicion, write_json};
 use crate::invocation::{self, command_line, reproduce_file};
 use crate::numbers::{counted, grouped, rounded, seed_list};
@@ -42,17 +44,36 @@ const HOPELESS_RUNS: u64 = 10;
 /// Further kinds get one line and no timeline, which costs a run.
 const SAVED_KINDS: usize = 10;
 
+/// So many runs of each kind are candidates for its timeline.
+const KEPT_EXAMPLES: usize = 16;
+
 type Words = Vec<String>;
 type Keep = fn(&ArgMatches, &Failure) -> Result<Kept, String>;
 
 /// The flags of a timeline whose verdict is one failure.
 pub struct Kept {
     /// With all of the user's environment.
-    pub whole: Words,
+    pub whole: KeptFlags,
     /// With only the settings of tools. These are saved if the command does not need the others.
-    pub lean: Words,
+    pub lean: KeptFlags,
     /// The folder and the start of the name of its file.
     pub file: PathBuf,
+}
+
+/// Two lists of flags that give the same run.
+pub struct KeptFlags {
+    /// With these, it reports all its failures.
+    pub of_all: Words,
+    /// With these, it reports only the one.
+    pub of_failure: Words,
+}
+
+/// What the runs of a search have printed about their tests.
+pub struct Roster {
+    /// Those that have passed or were skipped in some run.
+    pub tests: Vec<NamedResult>,
+    /// What the search has not varied.
+    pub note: Option<String>,
 }
 
 /// The parts of such a campaign that depend on the executable.
@@ -64,6 +85,10 @@ pub struct Repetition {
     pub keep: Keep,
     /// The arguments of the command that decide its runs, with secrets masked.
     pub shown_arguments: fn(&ArgMatches) -> Words,
+    /// Called before the first seed, with whether the names of tests are needed.
+    pub begin_roster: fn(bool),
+    /// Called after the last seed, with the arguments of the command.
+    pub finish_roster: fn(&ArgMatches) -> Roster,
 }
 
 impl Repetition {
@@ -76,6 +101,12 @@ impl Repetition {
 
     /// Adds the options to `command`.
     pub(crate) fn with_options(command: clap::Command) -> clap::Command {
+        let reports = ReportFiles::augment_args(clap::Command::new("reports"));
+        Self::with_search_options(command)
+            .args(reports.get_arguments().filter(|option| option.get_id() == JUNIT))
+    }
+
+    fn with_search_options(command: clap::Command) -> clap::Command {
         let all = CampaignOptions::augment_args(clap::Command::new("campaign"));
         let options = all.get_arguments().filter(|option| OPTIONS.contains(&option.get_id().as_str()));
         command.args(options).mut_arg("seeds", |seeds| seeds.default_value("100"))
@@ -83,7 +114,7 @@ impl Repetition {
 
     /// The other options of a campaign have their defaults.
     pub(crate) fn options(matches: &ArgMatches) -> Result<CampaignOptions, clap::Error> {
-        let words = given(&Self::with_options(clap::Command::new("options")), matches);
+        let words = given(&Self::with_search_options(clap::Command::new("options")), matches);
         let all = CampaignOptions::augment_args(clap::Command::new("campaign").no_binary_name(true));
         let options = CampaignOptions::from_arg_matches(&all.try_get_matches_from(words)?)?;
         Ok(CampaignOptions { seeds: matches.get_one("seeds").cloned().expect("it has a default"), ..options })
@@ -93,6 +124,7 @@ impl Repetition {
     pub(crate) fn run(
         self,
         options: &CampaignOptions,
+        report_files: &ReportFiles,
         matches: &ArgMatches,
         program: &Configured<'_>,
         mut deadline: Deadline,
@@ -103,10 +135,12 @@ impl Repetition {
         watch::set_quiet(options.quiet);
         let mut outputs = Outputs::default();
         let file = outputs.open(options.result.json.as_deref(), Kind::Result)?;
+        let reports = report_files.open(&mut outputs)?;
         let simulation = watch::before_seeds(|| program.build(&mut outputs))?;
         let mut campaign = Campaign::new(options, simulation, program);
         campaign.test_arguments = Some((self.shown_arguments)(matches));
         let corpus = campaign.read_corpus(program)?;
+        report_files.create_unfinished();
         // They are long, and each failed run would repeat them.
         campaign.origin.arguments.clear();
         signals::install(&campaign.settings.stop)?;
@@ -119,31 +153,26 @@ impl Repetition {
         };
         deadline.end_preparation();
         let corpus = campaign.run_corpus(corpus)?;
+        (self.begin_roster)(report_files.paths().next().is_some());
         let (summary, outcome) = campaign.run_seeds(0, &[], None, Some(&mut is_enough));
+        let roster = (self.finish_roster)(matches);
         let mut outcome = Outcome { corpus, ..outcome };
         if let Some(failure) = tally.failed_start() {
             format!("error: {}", failure.evidence).lines().for_each(|line| print_error(&escaped(line)));
-            return Ok(Status::Unusable);
+            return reports.write_without_result(&failure.evidence).map(|()| Status::Unusable);
         }
         // A run that hangs has no report.
         for FailedRun { seed, first, .. } in &summary.failures {
             tally.count(first, Example { holds: u64::MAX, delays: 0, seed: *seed });
         }
         print_corpus(&outcome, out);
-        let mut saver = Saver {
-            keep: self.keep,
-            program,
-            corpus: options.corpus.as_deref(),
-            seen: tally.kinds.keys().copied().collect(),
-            is_lean_enough: None,
-        };
-        for (place, kind) in tally.into_kinds(outcome.runs).into_iter().enumerate() {
-            let saved = (place < SAVED_KINDS).then(|| saver.save_or_warn(&kind)).flatten();
-            kind.print(outcome.runs, place < SAVED_KINDS, saved.as_deref(), out);
-            kind.add_to(&mut outcome, saved);
-        }
+
+        let seen = tally.kinds.keys().copied().collect();
+        let mut saver = Saver::new(self.keep, program, options.corpus.as_deref(), seen);
+        let further_runs = report_kinds(tally, &campaign, &mut saver, &mut outcome, out)?;
         if !options.quiet {
-            print_totals(&outcome, out);
+            print_totals(&outcome, further_runs, out);
+            roster.note.iter().for_each(|note| say!(out, "note: {note}"));
         }
         if !outcome.abandoned_seeds.is_empty() {
             say!(out, "begun, but not finished: {}", seed_list(&outcome.abandoned_seeds));
@@ -153,96 +182,61 @@ impl Repetition {
         suspicion::explanation(&conclusion, &outcome.suspicious_runs, None)
             .iter()
             .for_each(|line| say!(out, "{line}"));
-        let (status, verdict) = conclude(&mut outcome);
+        let verdict = outcome.conclude(0);
+        reports.write_tests(&outcome, &verdict, &roster.tests)?;
+        let status = verdict.status;
         if !options.quiet || options.time.is_some() || status != Status::Clean {
-            say!(out, "{verdict}");
+            say!(out, "{}", last_line(&outcome, &verdict));
         }
         write_json(file, &outcome.to_json())?;
         Ok(status)
     }
 }
 
-/// Saves the timelines of one campaign.
-struct Saver<'a> {
-    keep: Keep,
-    program: &'a Configured<'a>,
-    corpus: Option<&'a Path>,
-    /// The fingerprints of all failures of the campaign.
-    seen: BTreeSet<u64>,
-    /// Whether a run without holds works with the lean flags. After a fix, a test goes on, and may need further variables.
-    is_lean_enough: Option<bool>,
+/// Saves, classifies and prints the kinds of failure. Returns the number of runs that this has taken.
+fn report_kinds(
+    tally: Tally,
+    campaign: &Campaign<'_>,
+    saver: &mut Saver<'_>,
+    outcome: &mut Outcome,
+    out: &mut Out,
+) -> Result<u64, Error> {
+    let mut kinds = tally.into_kinds(outcome.runs);
+    let count = kinds.len().min(SAVED_KINDS);
+    let budget = classes::budget(outcome.runs, campaign.settings.jobs, outcome.wall_ms);
+
+    share_seeds(&mut kinds[..count], outcome.runs);
+    let files = Vec::from_iter(
+        kinds[..count].iter().map(|kind| saver.save_or_warn(kind.example.seed, &kind.failure)),
+    );
+    let runs = classes::classify(campaign, outcome, &mut kinds, budget.saturating_sub(saver.runs()))?;
+
+    for (place, kind) in kinds.into_iter().enumerate() {
+        let file = files.get(place).cloned().flatten();
+        kind.print(outcome.runs, place < count, file.as_deref(), out);
+        kind.add_to(outcome, file);
+    }
+    Ok(saver.runs() + runs)
 }
 
-impl Saver<'_> {
-    /// The seed of a command that has no holds.
-    const UNDISTURBED_SEED: u64 = 1;
+/// Lets a kind take the seed of a rarer one, which saves runs.
+fn share_seeds(kinds: &mut [Tallied], runs: u64) {
+    // A run with more holds is harder to shrink. That is the price if a run for each kind would add much to the search.
+    let is_short_search = runs < 8 * kinds.len() as u64;
 
-    /// Returns the commands that repeat the saved runs, by seed.
-    fn save_suspicious(&mut self, conclusion: &Conclusion) -> BTreeMap<u64, String> {
-        let save = |(seed, failure)| {
-            let example = Example { holds: 0, delays: 0, seed };
-            let file = self.save_or_warn(&Tallied {
-                failure,
-                example,
-                seeds: BTreeSet::from([seed]),
-                is_suspicion: true,
-            })?;
-            Some((seed, reproduce_file(&file)))
+    let mut chosen = BTreeSet::new();
+    for kind in kinds.iter_mut().rev() {
+        let least = kind.example;
+        let fits = |other: &Example| {
+            let is_as_simple =
+                other.holds <= least.holds.saturating_mul(2) && other.delays <= 2 * least.delays;
+            chosen.contains(&other.seed) && (is_short_search || is_as_simple)
         };
-        suspicion::runs_to_save(conclusion).into_iter().filter_map(save).collect()
-    }
-
-    fn save_or_warn(&mut self, kind: &Tallied) -> Option<PathBuf> {
-        let warn = |error: &Error| print_error(&escaped(&format!("warning: no timeline is saved: {error}")));
-        self.save(kind).inspect_err(warn).ok()
-    }
-
-    fn save(&mut self, kind: &Tallied) -> Result<PathBuf, Error> {
-        let Configured { definition, words, .. } = self.program;
-        let flags = definition.clone().no_binary_name(true).try_get_matches_from(words);
-        let Kept { whole, lean, file } =
-            (self.keep)(&flags.expect("they were parsed"), &kind.failure).map_err(Error::Other)?;
-
-        let folder = self.corpus.or(file.parent()).unwrap_or(&file);
-        let name = format!("{}-{}.json", file.file_name().unwrap_or_default().display(), kind.example.seed);
-        let (simulation, origin) = match self.build(&lean) {
-            Ok((simulation, origin)) if self.fails_alike(&simulation, kind) => (simulation, origin),
-            _ => self.build(&whole)?,
-        };
-        Finds::new(&simulation, &origin, folder).keep(
-            &name,
-            &simulation.timeline(kind.example.seed),
-            &kind.failure,
-        )
-    }
-
-    fn build(&self, words: &[String]) -> Result<(Core, Origin), Error> {
-        let program = self.program.with_flags(words).expect("`keep` returns valid flags");
-        Ok((program.recipe.build().map_err(Error::Other)?, program.origin()))
-    }
-
-    fn fails_alike(&mut self, lean: &Core, kind: &Tallied) -> bool {
-        // A run that hangs would take this process with it.
-        let may_hang = kind.failure.category == Category::Hung;
-        if may_hang || !(kind.failure.category.is_failure() || kind.is_suspicion) {
-            return false;
+        if let Some((example, failure)) = kind.examples.iter().find(|(other, _)| fits(other)) {
+            kind.example = *example;
+            kind.failure = failure.clone();
         }
-        let is_enough = self.is_lean_enough.get_or_insert_with(|| {
-            let failures = lean.run_seed(Self::UNDISTURBED_SEED).findings.failures;
-            failures.iter().all(|failure| self.seen.contains(&failure.fingerprint()))
-        });
-        if !*is_enough {
-            return false;
-        }
-
-        let evidence = &kind.failure.evidence;
-        let findings = lean.run_seed(kind.example.seed).findings;
-        let has_same_doubt =
-            |check: &Check| matches!(&check.state, State::Undecided(_, why) if why.text == *evidence);
-        match findings.first() {
-            Some(failure) => failure.evidence == *evidence,
-            None => findings.checks().iter().any(has_same_doubt),
-        }
+        chosen.insert(kind.example.seed);
     }
 }
 
@@ -259,8 +253,9 @@ struct Tallied {
     failure: Failure,
     example: Example,
     seeds: BTreeSet<u64>,
-    /// Whether `failure` only stands for a suspicious check of a run that has not failed.
-    is_suspicion: bool,
+    /// The least ones, each with its form of the failure.
+    examples: BTreeMap<Example, Failure>,
+    class: FailureClass,
 }
 
 #[derive(Default)]
@@ -281,10 +276,19 @@ impl Tally {
     }
 
     fn count(&mut self, failure: &Failure, example: Example) {
-        let new =
-            || Tallied { failure: failure.clone(), example, seeds: Default::default(), is_suspicion: false };
+        let new = || Tallied {
+            failure: failure.clone(),
+            example,
+            seeds: Default::default(),
+            examples: BTreeMap::new(),
+            class: FailureClass::Unknown,
+        };
         let kind = self.kinds.entry(failure.fingerprint()).or_insert_with(new);
         kind.seeds.insert(example.seed);
+        kind.examples.insert(example, failure.clone());
+        if kind.examples.len() > KEPT_EXAMPLES {
+            kind.examples.pop_last();
+        }
         if example < kind.example {
             (kind.failure, kind.example) = (failure.clone(), example);
         }
@@ -323,6 +327,9 @@ impl Tallied {
         };
         let count = grouped(self.seeds.len() as u64);
         say!(out, "{count} of {}: {verdict}{}", counted(runs, "run"), escaped_lines(evidence));
+        if category.is_failure() && (is_whole || self.class != FailureClass::Unknown) {
+            say!(out, "  class: {}", self.class);
+        }
         if is_whole && runs > 1 && self.is_constant(runs) {
             say!(out, "  note: this occurs in every run; check whether it also does without the simulation");
         }
@@ -341,7 +348,13 @@ impl Tallied {
             failed.reproduce = timeline.as_deref().map(reproduce_file).unwrap_or_default();
         }
         let Failure { shape: name, evidence, .. } = self.failure;
-        outcome.tests.push(FailedTest { name, evidence, seeds: Vec::from_iter(self.seeds), timeline });
+        outcome.tests.push(FailedTest {
+            name,
+            evidence,
+            seeds: Vec::from_iter(self.seeds),
+            timeline,
+            class: self.class,
+        });
     }
 }
 
@@ -354,13 +367,16 @@ fn print_corpus(outcome: &Outcome, out: &mut Out) {
     summary::corpus_line(outcome).iter().for_each(|line| say!(out, "{line}"));
 }
 
-fn print_totals(outcome: &Outcome, out: &mut Out) {
+fn print_totals(outcome: &Outcome, further_runs: u64, out: &mut Out) {
     let coverage = &outcome.coverage;
     let time = rounded(Duration::from_millis(outcome.wall_ms));
     checks::print_table(&outcome.checks, out);
     let holds = counted(coverage.get(holds::COUNTER), "hold");
     let delays = counted(coverage.get(circumstances::COUNTER), "delay");
     say!(out, "{} in {time}, with {holds} of threads and {delays}", counted(outcome.runs, "run"));
+    if further_runs > 0 {
+        say!(out, "{} for timelines and classes", counted(further_runs, "further run"));
+    }
     if outcome.count(Category::Pass) > 0 && coverage.get(Repetition::CONCURRENT) == 0 {
         say!(out, "note: the command never had a second thread or process, so no race was tested");
     }
@@ -368,17 +384,15 @@ fn print_totals(outcome: &Outcome, out: &mut Out) {
     coverage.refused_calls_warning().iter().for_each(|warning| say!(out, "{}", escaped(warning)));
 }
 
-fn conclude(outcome: &mut Outcome) -> (Status, String) {
-    let verdict = outcome.conclude(0);
-    let status = verdict.status;
+fn last_line(outcome: &Outcome, verdict: &Verdict) -> String {
     let (failed, runs) = (outcome.failed(), outcome.runs);
     let stop = match outcome.share() {
         all if runs < all => format!("; stopped after {} of {}", grouped(runs), counted(all, "seed")),
         _ => String::new(),
     };
     match failed {
-        0 => (status, verdict.last_line()),
-        2.. if failed == runs => (status, format!("the command fails in every run{stop}")),
-        _ => (status, format!("{} of {} failed{stop}", grouped(failed), counted(runs, "run"))),
+        0 => verdict.last_line(),
+        2.. if failed == runs => format!("the command fails in every run{stop}"),
+        _ => format!("{} of {} failed{stop}", grouped(failed), counted(runs, "run")),
     }
 }

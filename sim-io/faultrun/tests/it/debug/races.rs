@@ -41,7 +41,7 @@ fn an_order_of_threads_names_the_call_that_made_another_fail() {
     let (_, text) = explained("--faults none ./races close");
     assert_in_order(
         &text,
-        &["needs no hold", "close(3", "races.c:10", "EBADF", "races.c:22", "After thread"],
+        &["After thread", "needs no hold", "close(3", "races.c:10", "EBADF", "races.c:22"],
     );
 }
 
@@ -96,7 +96,7 @@ fn the_cleanup_after_a_failed_test_is_not_blamed() {
 #[test]
 fn a_lock_on_a_removed_file_is_blamed_before_later_errors() {
     let text = explained_without_holds("fcntl.flock(file, fcntl.LOCK_EX)");
-    assert_in_order(&text, &["late.py:5", "After thread", "locks a removed file"]);
+    assert_in_order(&text, &["After thread", "locks a removed file", "late.py:5"]);
 }
 
 #[needs(gdb)]

@@ -1,6 +1,7 @@
 // Tests with one thread. The argument names what makes each flaky; `sound` is not.
 #define _GNU_SOURCE
 #include <dirent.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
@@ -21,6 +22,13 @@ static struct tm today(void) {
 static double five_naps(void) {
     double began = ms(CLOCK_MONOTONIC);
     for (int nap = 0; nap < 5; nap++) usleep(10000);
+    return ms(CLOCK_MONOTONIC) - began;
+}
+
+static double one_sync(void) {
+    int file = creat("synced", 0600);
+    double began = ms(CLOCK_MONOTONIC);
+    if (write(file, "1", 1) == 1) fsync(file);
     return ms(CLOCK_MONOTONIC) - began;
 }
 
@@ -47,6 +55,9 @@ int main(int count, char **words) {
     if (!strcmp(mode, "second")) return time(0) != time(0);
     if (!strcmp(mode, "day")) return today().tm_mday != today().tm_mday;
     if (!strcmp(mode, "month")) return today().tm_mon != today().tm_mon;
+    if (!strcmp(mode, "sync")) return one_sync() > 0.9;
+    if (!strcmp(mode, "either") && byte < 128) abort();
+    if (!strcmp(mode, "either")) return 1;
     if (!strcmp(mode, "always")) return 1;
 
     // No busy machine is late by half a second here, and no clock goes back.

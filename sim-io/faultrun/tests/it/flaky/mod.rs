@@ -2,6 +2,7 @@
 
 mod builds;
 mod causes;
+mod classes;
 mod fixes;
 mod holds;
 mod runners;

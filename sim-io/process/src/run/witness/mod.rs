@@ -17,7 +17,7 @@ use sim_runtime::Handle;
 use sim_runtime::remark::Topic;
 use syscalls::Sysno;
 
-use crate::inspect::Location;
+use crate::inspect::{Location, ProcessView};
 use crate::machine::Thread;
 use crate::machine::absence::Absence;
 use crate::machine::holds::Position;
@@ -34,10 +34,20 @@ fn step(thread: &Thread, kind: StepKind, text: String, frames: Vec<String>) -> S
         time_ns: world.now_ns(),
         node: world.owner().node,
         thread: thread.id().0.unsigned_abs(),
+        process: thread.process.id.0.unsigned_abs(),
+        command: command_of(thread),
         kind,
         text,
         frames,
     }
+}
+
+fn command_of(thread: &Thread) -> String {
+    let mut words = ProcessView(thread.process.clone()).command_line();
+    if let Some(program) = words.first_mut() {
+        *program = sim_io::holds::file_name(program).to_owned();
+    }
+    sim_runtime::secrets::current().masked(&words.join(" ")).into_owned()
 }
 
 fn note(thread: &Thread, kind: StepKind, text: String, frames: Vec<String>) {

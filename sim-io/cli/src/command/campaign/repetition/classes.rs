@@ -1,0 +1,96 @@
+//! Divides a budget of runs among the failed tests, to find their classes.
+//!
+//! Not here: how a class is found (`sim_io::simulation::causes`).
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use sim_io::simulation::causes::{Classifier, FailureClass, Sighting};
+use sim_runner::interruption::is_overdue;
+use sim_runner::isolation::as_repeat;
+use sim_runner::scenario::Scenario;
+use sim_runtime::verdict::Category;
+
+use super::{Campaign, Repetition, Tallied};
+use crate::background::Background;
+use crate::files::outcome::Outcome;
+use crate::status::Error;
+
+/// After the search, the command makes one run for so many of the search.
+const SEARCH_RUNS_PER_RUN: u64 = 4;
+/// No class is found with fewer runs.
+const LEAST_RUNS: u64 = 5;
+/// Most classes are found with so many.
+const USUAL_RUNS: u64 = 12;
+/// Beyond that, `shrink` is the better use of time.
+const MOST_RUNS: u64 = 60;
+/// Nobody notices this time, so a short search of a quick command also gets its classes.
+const FREE_MS: u64 = 500;
+
+/// The runs for timelines and classes after a search of so many `runs`. They are made one at a time.
+pub(super) fn budget(runs: u64, jobs: usize, wall_ms: u64) -> u64 {
+    let in_a_row = runs.div_ceil(jobs as u64);
+    let on_any_machine = USUAL_RUNS.min(runs / SEARCH_RUNS_PER_RUN);
+    (in_a_row / SEARCH_RUNS_PER_RUN).max(on_any_machine).max(in_a_row * FREE_MS / wall_ms.max(1))
+}
+
+/// Gives `kinds` their classes with at most `budget` runs, and returns the number of runs.
+pub(super) fn classify(
+    campaign: &Campaign<'_>,
+    outcome: &Outcome,
+    kinds: &mut [Tallied],
+    budget: u64,
+) -> Result<u64, Error> {
+    let may_have_class = |kind: &&mut Tallied| {
+        let repeats =
+            matches!(kind.failure.category, Category::Invariant | Category::Crash | Category::Stuck);
+        repeats && !kind.is_constant(outcome.runs)
+    };
+    let flaky = Vec::from_iter(kinds.iter_mut().filter(may_have_class));
+    let may_go_on = || !campaign.settings.stop.load(Ordering::Relaxed) && !is_overdue();
+
+    let classifier = Arc::new(Classifier::default());
+    let mut left = budget;
+    for (waiting, kind) in (1..=flaky.len() as u64).rev().zip(flaky) {
+        if budget < LEAST_RUNS || !may_go_on() {
+            break;
+        }
+
+        let share = (left / waiting).clamp(2 * USUAL_RUNS, MOST_RUNS).min(left);
+        let sighting = Sighting {
+            timeline: campaign.simulation.timeline(kind.example.seed),
+            kind: kind.failure.fingerprint(),
+            // Laplace's rule, since a short search says little about a rate.
+            rate: (kind.seeds.len() + 1) as f64 / (outcome.runs + 2) as f64,
+            is_concurrent: outcome.coverage.get(Repetition::CONCURRENT) > 0,
+        };
+
+        let classifier = classifier.clone();
+        let simulation = campaign.simulation.clone();
+        let work =
+            Background::start(move || as_repeat(|| classifier.classify(&simulation, &sighting, share)))?;
+        let (class, runs) =
+            if work.wait_while(may_go_on) { work.finish() } else { (FailureClass::Unknown, 0) };
+        kind.class = class;
+        left -= runs;
+    }
+    Ok(budget - left)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_budget_is_a_quarter_of_a_slow_search() {
+        for (runs, jobs, wall_ms, expected) in [
+            (100, 1, 60_000, 25),
+            (8, 1, 60_000, 2),
+            (1_000, 4, 60_000, 62),
+            (100, 16, 60_000, 12),
+            (20, 1, 100, 100),
+        ] {
+            assert_eq!(budget(runs, jobs, wall_ms), expected, "{runs} runs");
+        }
+    }
+}

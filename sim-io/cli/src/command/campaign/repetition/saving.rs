@@ -1,0 +1,156 @@
+//! Saves the timelines of failed tests. The tests of one seed share a run, since the choice of a failure changes nothing in it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use sim_io::simulation::Core;
+use sim_runner::conclusion::Conclusion;
+use sim_runner::scenario::Scenario;
+use sim_runtime::check::{Check, State};
+use sim_runtime::verdict::{Category, Failure, Findings};
+
+use super::{Keep, Kept, Words};
+use crate::background::unless_interrupted;
+use crate::command::finds::Finds;
+use crate::configured::Configured;
+use crate::files::suspicion;
+use crate::files::timeline::TracedRun;
+use crate::invocation::reproduce_file;
+use crate::out::{escaped, print_error};
+use crate::status::Error;
+
+/// The seed of a command that has no holds.
+const UNDISTURBED_SEED: u64 = 1;
+
+/// Saves the timelines of one campaign.
+pub(super) struct Saver<'a> {
+    keep: Keep,
+    program: &'a Configured<'a>,
+    corpus: Option<&'a Path>,
+    /// The fingerprints of all failures of the campaign.
+    seen: BTreeSet<u64>,
+    /// Whether the lean flags are still tried. `None` until the undisturbed seed has run with them.
+    is_lean_enough: Option<bool>,
+    /// By flags and seed. `None` stands for a run without a result.
+    runs: BTreeMap<(Words, u64), Option<Rc<TracedRun>>>,
+    simulations: BTreeMap<Words, Core>,
+}
+
+impl<'a> Saver<'a> {
+    pub(super) fn new(
+        keep: Keep,
+        program: &'a Configured<'a>,
+        corpus: Option<&'a Path>,
+        seen: BTreeSet<u64>,
+    ) -> Self {
+        Self {
+            keep,
+            program,
+            corpus,
+            seen,
+            is_lean_enough: None,
+            runs: BTreeMap::new(),
+            simulations: BTreeMap::new(),
+        }
+    }
+
+    /// The number of runs so far.
+    pub(super) fn runs(&self) -> u64 {
+        self.runs.len() as u64
+    }
+
+    /// Returns the commands that repeat the saved runs, by seed.
+    pub(super) fn save_suspicious(&mut self, conclusion: &Conclusion) -> BTreeMap<u64, String> {
+        let save = |(seed, failure)| Some((seed, reproduce_file(&self.save_or_warn(seed, &failure)?)));
+        suspicion::runs_to_save(conclusion).into_iter().filter_map(save).collect()
+    }
+
+    pub(super) fn save_or_warn(&mut self, seed: u64, failure: &Failure) -> Option<PathBuf> {
+        let warn = |error: &Error| print_error(&escaped(&format!("warning: no timeline is saved: {error}")));
+        self.save(seed, failure).inspect_err(warn).ok()
+    }
+
+    fn save(&mut self, seed: u64, failure: &Failure) -> Result<PathBuf, Error> {
+        let Configured { definition, words, .. } = self.program;
+        let matches = definition.clone().no_binary_name(true).try_get_matches_from(words);
+        let Kept { whole, lean, file } =
+            (self.keep)(&matches.expect("they were parsed"), failure).map_err(Error::Other)?;
+
+        // A run that hangs would take this process with it.
+        let may_run = failure.category != Category::Hung;
+        let flags = if may_run && self.fails_alike(&lean.of_all, seed, failure) { lean } else { whole };
+        let run = if may_run { self.run(&flags.of_all, seed)? } else { None };
+
+        let simulation = self.simulation(&flags.of_all)?;
+        let origin = self.program.with_flags(&flags.of_failure).expect("`keep` returns valid flags").origin();
+        let timeline = simulation.timeline(seed);
+        let mut saved = origin.file(&simulation, timeline.clone());
+        if let Some(run) = run {
+            saved = saved.with_run(&simulation, run.with_only(failure));
+        } else if !may_run {
+            saved = origin.file_of_failure(&simulation, timeline, failure)?.unwrap_or(saved);
+        }
+
+        let folder = self.corpus.or(file.parent()).unwrap_or(&file);
+        let name = format!("{}-{seed}.json", file.file_name().unwrap_or_default().display());
+        Finds::new(&simulation, &origin, folder).save(&name, &saved)
+    }
+
+    fn simulation(&mut self, flags: &Words) -> Result<Core, Error> {
+        if !self.simulations.contains_key(flags) {
+            let program = self.program.with_flags(flags).expect("`keep` returns valid flags");
+            self.simulations.insert(flags.clone(), program.recipe.build().map_err(Error::Other)?);
+        }
+        Ok(self.simulations[flags].clone())
+    }
+
+    /// `None` if a signal leaves no time for the run, or if it panics outside its world.
+    fn run(&mut self, flags: &Words, seed: u64) -> Result<Option<Rc<TracedRun>>, Error> {
+        let key = (flags.clone(), seed);
+        if let Some(run) = self.runs.get(&key) {
+            return Ok(run.clone());
+        }
+
+        let simulation = self.simulation(flags)?;
+        let watch = self.program.with_flags(flags).expect("`keep` returns valid flags").origin().watch;
+        let trace = move || TracedRun::of(&simulation, &simulation.timeline(seed), &watch);
+        let run =
+            unless_interrupted(move || catch_unwind(AssertUnwindSafe(trace)).ok())?.flatten().map(Rc::new);
+
+        self.runs.insert(key, run.clone());
+        Ok(run)
+    }
+
+    fn fails_alike(&mut self, lean: &Words, seed: u64, failure: &Failure) -> bool {
+        if self.is_lean_enough == Some(false) {
+            return false;
+        }
+
+        let run = self.run(lean, seed).ok().flatten();
+        if !run.is_some_and(|run| has_evidence(run.findings(), &failure.evidence)) {
+            // The variables move the holds of this command, so other seeds would also be run twice.
+            self.is_lean_enough = Some(false);
+            return false;
+        }
+
+        // After a fix, a test goes on, and may need further variables.
+        if self.is_lean_enough.is_none() {
+            let run = self.run(lean, UNDISTURBED_SEED).ok().flatten();
+            let is_seen = |failure: &Failure| self.seen.contains(&failure.fingerprint());
+            self.is_lean_enough = Some(run.is_some_and(|run| run.findings().failures.iter().all(is_seen)));
+        }
+        self.is_lean_enough == Some(true)
+    }
+}
+
+/// Whether a failure has this evidence, or else an undecided check.
+fn has_evidence(findings: &Findings, evidence: &str) -> bool {
+    let has_same_doubt =
+        |check: &Check| matches!(&check.state, State::Undecided(_, why) if why.text == evidence);
+    match &findings.failures[..] {
+        [] => findings.checks().iter().any(has_same_doubt),
+        failures => failures.iter().any(|failure| failure.evidence == evidence),
+    }
+}

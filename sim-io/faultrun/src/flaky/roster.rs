@@ -1,0 +1,55 @@
+//! Collects what the runs of `test` print about their tests, for its report. No run reads it.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use sim_cli::app::Roster;
+use sim_io::test_results::NamedResult;
+use sim_runtime::secrets::Secrets;
+
+use super::order::TestOrder;
+use crate::load::tests::runners::named_results;
+
+/// Names with a random part would otherwise grow with each run.
+const MOST_NAMES: usize = 100_000;
+
+/// It is `Some` only during a search.
+static COLLECTED: Mutex<Option<Collected>> = Mutex::new(None);
+
+#[derive(Default)]
+struct Collected {
+    order: TestOrder,
+    wants_names: bool,
+    tests: BTreeMap<String, NamedResult>,
+}
+
+fn collected() -> MutexGuard<'static, Option<Collected>> {
+    COLLECTED.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+pub(super) fn begin(wants_names: bool) {
+    *collected() = Some(Collected { wants_names, ..Collected::default() });
+}
+
+/// Reads the output of one step.
+pub(super) fn read(lines: &[&str], secrets: &Secrets) {
+    /// Runners introduce themselves first, and print their totals last.
+    const OUTER_LINES: usize = 40;
+
+    let Some(wants_names) = collected().as_ref().map(|all| all.wants_names) else { return };
+    let named = if wants_names { named_results(lines) } else { Vec::new() };
+
+    let Some(all) = &mut *collected() else { return };
+    all.order.read(&lines[..lines.len().min(OUTER_LINES)]);
+    all.order.read(&lines[lines.len().saturating_sub(OUTER_LINES)..]);
+
+    for result in named.into_iter().take(MOST_NAMES - all.tests.len()) {
+        let name = secrets.masked(&result.name).into_owned();
+        all.tests.entry(name.clone()).or_insert(NamedResult { name, ..result }).is_judged |= result.is_judged;
+    }
+}
+
+pub(super) fn finish(command: &[String]) -> Roster {
+    let all = collected().take().unwrap_or_default();
+    Roster { tests: all.tests.into_values().collect(), note: all.order.note(command) }
+}

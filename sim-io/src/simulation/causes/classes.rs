@@ -1,0 +1,285 @@
+//! Finds the class of a failed test with few runs.
+//!
+//! Any change to a run can hide a rare failure, so one run that passes without a part proves little. The failure must also stay while
+//! the other parts change, more often than its rate in the search explains.
+//!
+//! Invariant: a class is stated only if a run without that part has passed.
+
+use std::fmt;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use sim_runner::shrink::{Settings, Trials, Watch};
+
+use super::holds::FEW_HOLDS;
+use super::order::NO_TIME;
+use super::runs::{Observed, RunBudget, RunCache};
+use super::{DRAWN, Inquiry, OTHER_VALUES, Part, changed, varied, without_holds};
+use crate::circumstances::{Circumstances, Style};
+use crate::simulation::fewer_holds::with_longest;
+use crate::simulation::{Core, CoreTimeline};
+use crate::story::race::{HoldEffect, INTERPRETER_SWITCH, ORDER_ONLY};
+
+/// The accepted probability that runs agree with a wrong class.
+const COINCIDENCE: f64 = 0.01;
+
+/// What a test needs to fail.
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", tag = "name")]
+pub enum FailureClass {
+    /// An order of threads or processes.
+    Race,
+    /// A thread that is late.
+    Delay {
+        /// The shortest delay with which the test was seen to fail.
+        us: u64,
+        /// Whether it was seen not to fail with a slightly shorter one.
+        is_least: bool,
+    },
+    /// The time or the date at which it runs.
+    TimeOfDay,
+    /// Those of the system.
+    RandomBytes,
+    /// The order in which a folder lists its entries.
+    FolderOrder,
+    /// The runs have shown none of these.
+    #[default]
+    Unknown,
+}
+
+impl fmt::Display for FailureClass {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Self::Race => f.write_str("race"),
+            Self::Delay { us, is_least } => {
+                let tenths = us.div_ceil(100);
+                let bound = if is_least { "" } else { " or less" };
+                write!(f, "delay of {}.{} ms{bound}", tenths / 10, tenths % 10)
+            }
+            Self::TimeOfDay => f.write_str("time of day"),
+            Self::RandomBytes => f.write_str("random bytes"),
+            Self::FolderOrder => f.write_str("order of a folder"),
+            Self::Unknown => f.write_str("unknown"),
+        }
+    }
+}
+
+/// What a search knows about a failed test.
+#[derive(Clone, Debug)]
+pub struct Sighting {
+    /// A run in which it fails.
+    pub timeline: CoreTimeline,
+    /// The fingerprint of its failure.
+    pub kind: u64,
+    /// The share of runs in which it fails, above 0 and below 1.
+    pub rate: f64,
+    /// Whether the command has a second thread or process.
+    pub is_concurrent: bool,
+}
+
+/// Classifies the failed tests of one simulation, which share its runs.
+#[derive(Default)]
+pub struct Classifier(RunCache);
+
+impl Classifier {
+    /// Returns the class, and how many of `most_runs` it has taken.
+    pub fn classify(&self, core: &Core, sighting: &Sighting, most_runs: u64) -> (FailureClass, u64) {
+        if most_runs == 0 {
+            return (FailureClass::Unknown, 0);
+        }
+
+        // Further workers would spend the budget on candidates after the one that is kept.
+        let settings = Settings { jobs: 1, ..Settings::default() };
+        let budget = RunBudget { left: most_runs.into(), stop: &settings.stop };
+        let observed = Observed { core, cache: &self.0, kind: Some(sighting.kind), budget: Some(budget) };
+
+        let class = Trials::new(&observed, sighting.timeline.clone(), &settings, &Watch::default())
+            .and_then(|trials| Inquiry { observed: &observed, trials }.class(sighting));
+        (class.unwrap_or_default(), most_runs - observed.budget.map_or(0, |budget| budget.left.into_inner()))
+    }
+}
+
+fn undisturbed(timeline: &CoreTimeline) -> CoreTimeline {
+    changed(&without_holds(timeline), |it| it.lateness = None)
+}
+
+fn with_other(timeline: &CoreTimeline, parts: &[Part], number: u64) -> CoreTimeline {
+    parts.iter().fold(timeline.clone(), |timeline, part| varied(&timeline, *part, number))
+}
+
+impl Inquiry<'_> {
+    fn class(&mut self, sighting: &Sighting) -> Option<FailureClass> {
+        let plain = undisturbed(self.trials.best());
+        if self.trials.keep_first(std::slice::from_ref(&plain)) {
+            return self.class_without_pauses(sighting);
+        }
+        if !self.passes(&plain) {
+            return None;
+        }
+
+        let unheld = without_holds(self.trials.best());
+        let has_delays = !self.seen().delays.is_empty();
+        if has_delays && self.trials.keep_first(&[unheld]) {
+            return self.class_of_delays(sighting);
+        }
+        if has_delays && !self.trials.keep_first(&[self.changed(|it| it.lateness = None)]) {
+            return None;
+        }
+        self.class_of_holds(sighting)
+    }
+
+    fn class_without_pauses(&self, sighting: &Sighting) -> Option<FailureClass> {
+        let decides = |part: &Part| {
+            let others = Vec::from_iter(DRAWN.into_iter().filter(|other| other != part));
+            self.decides(*part, &others, sighting.rate)
+        };
+        match DRAWN.into_iter().find(decides)? {
+            Part::RandomBytes => Some(FailureClass::RandomBytes),
+            Part::Time => Some(FailureClass::TimeOfDay),
+            Part::FolderOrder => Some(FailureClass::FolderOrder),
+            _ => (sighting.is_concurrent && self.is_only_order()).then_some(FailureClass::Race),
+        }
+    }
+
+    /// Whether the test passes with another value of `part`, and the `others` make no difference.
+    fn decides(&self, part: Part, others: &[Part], rate: f64) -> bool {
+        let best = self.trials.best();
+        let still_fails = |number| self.trials.fails(&with_other(best, others, number)) == Some(true);
+
+        // The rarer result is the better evidence. These runs come first, since they soon rule out a wrong part.
+        let is_rare = rate <= 0.5;
+        let runs = runs_against_chance(rate);
+        if !(0..if is_rare { runs } else { 2 }).all(still_fails) {
+            return false;
+        }
+
+        let Some(passing) = self.passing_with_other(part) else { return false };
+        is_rare || (0..runs).all(|number| self.passes(&with_other(&passing, others, number)))
+    }
+
+    /// Whether the holds or delays do more than choose a random value or a reading of the clock.
+    fn pauses_decide(&self, rate: f64) -> bool {
+        let other = |number| with_other(self.trials.best(), &[Part::RandomBytes, Part::Time], number);
+
+        // Other random bytes can move a hold, so a few runs may pass. Each doubles the ways in which chance could agree.
+        let mut chance = 1.0;
+        let mut misses = 0;
+        for number in 0..2 * OTHER_VALUES {
+            let timeline = other(number);
+            match self.trials.fails(&timeline) {
+                Some(true) if rate <= 0.5 => chance *= rate,
+                Some(true) if self.passes(&undisturbed(&timeline)) => chance *= rate * (1.0 - rate),
+                Some(false) if misses < 2 => {
+                    misses += 1;
+                    chance *= 2.0;
+                }
+                _ => return false,
+            }
+            if number > misses && chance <= COINCIDENCE {
+                return true;
+            }
+        }
+        false
+    }
+
+    fn class_of_delays(&mut self, sighting: &Sighting) -> Option<FailureClass> {
+        // Unless they are pinned, delays depend on the time.
+        if !self.trials.keep_first(&[self.with_only(&self.pinned())]) {
+            return None;
+        }
+        if !self.pauses_decide(sighting.rate) {
+            let needs_time = self.decides(Part::Time, &[Part::RandomBytes, Part::FolderOrder], sighting.rate);
+            // A margin below a second can also depend on how the clock is rounded, or on the threads that a reading wakes.
+            return (needs_time && !sighting.is_concurrent).then_some(FailureClass::TimeOfDay);
+        }
+
+        if sighting.is_concurrent && self.keep_delays_of(ORDER_ONLY / 2) {
+            if !self.keep_delays_of(NO_TIME / 2) {
+                self.remove_delays();
+            }
+            return (self.effect()? == HoldEffect::Order).then_some(FailureClass::Race);
+        }
+        if sighting.is_concurrent && self.trials.is_stopped() {
+            return None;
+        }
+
+        self.remove_delays();
+        self.join_delays();
+        self.shorten_delay();
+        let class = self.as_delay();
+
+        // A thread that is late for a reading of the clock keeps the lock of its interpreter, so a race needs milliseconds, too.
+        let style = Circumstances::of(&self.trials.best().overrides).lateness?.style;
+        let may_be_switch = self.trials.is_stopped() || self.seen().paused() <= INTERPRETER_SWITCH;
+        if sighting.is_concurrent && style != Style::WakeUps && may_be_switch {
+            let is_order = self.effect() == Some(HoldEffect::Order);
+            return (!is_order && !self.trials.is_stopped()).then_some(class);
+        }
+        Some(class)
+    }
+
+    /// Makes the delays so short that their sum is `total`, if the test still fails then.
+    fn keep_delays_of(&mut self, total: Duration) -> bool {
+        let mut delays = self.pinned();
+        let each = total / delays.len().max(1) as u32;
+        delays.iter_mut().for_each(|(_, lasts)| *lasts = each.min(*lasts));
+        self.trials.keep_first(&[self.with_only(&delays)])
+    }
+
+    fn class_of_holds(&mut self, sighting: &Sighting) -> Option<FailureClass> {
+        self.keep_holds_of(1);
+        if self.seen().paused() > NO_TIME {
+            self.remove_most_holds();
+            self.shorten_holds();
+        }
+
+        let class = match self.effect()? {
+            HoldEffect::Order => FailureClass::Race,
+            HoldEffect::Time => self.as_delay(),
+        };
+        // The search for fewer holds may have changed the seed.
+        let are_needed = self.passes(&undisturbed(self.trials.best()));
+        (are_needed && self.pauses_decide(sighting.rate)).then_some(class)
+    }
+
+    /// Limits the length of each hold, if the test still fails then.
+    fn keep_holds_of(&mut self, longest_us: u64) -> bool {
+        self.trials.keep_first(&[with_longest(&self.with_holds(&self.seen().holds), longest_us)])
+    }
+
+    /// Bisects the logarithm of the length, to within a quarter.
+    fn shorten_holds(&mut self) {
+        if self.keep_holds_of(1) || self.seen().holds.len() > FEW_HOLDS {
+            return;
+        }
+
+        let mut passing_us = NO_TIME.as_micros() as u64;
+        let mut failing_us =
+            self.seen().holds.iter().map(|hold| hold.lasts.as_micros() as u64).max().unwrap_or(0);
+        while failing_us > passing_us + passing_us / 4 && !self.trials.is_stopped() {
+            let middle = (passing_us * failing_us).isqrt();
+            *(if self.keep_holds_of(middle) { &mut failing_us } else { &mut passing_us }) = middle;
+        }
+    }
+
+    fn effect(&self) -> Option<HoldEffect> {
+        let seen = self.seen();
+        let are_few = seen.holds.len() + seen.delays.len() <= FEW_HOLDS;
+        let can_tell = seen.paused() <= NO_TIME || (are_few && self.observed.may_run(1));
+        can_tell.then(|| self.observed.core.effect_of_holds(self.trials.best(), &seen))?
+    }
+
+    fn as_delay(&self) -> FailureClass {
+        let seen = self.seen();
+        let is_single = seen.holds.len() + seen.delays.len() == 1;
+        FailureClass::Delay {
+            us: seen.paused().as_micros() as u64,
+            is_least: is_single && !self.trials.is_stopped(),
+        }
+    }
+}
+
+/// So many runs in a row must have the rarer result of a test that fails at this rate.
+fn runs_against_chance(rate: f64) -> u64 {
+    COINCIDENCE.log(rate.min(1.0 - rate)).ceil().max(2.0) as u64
+}

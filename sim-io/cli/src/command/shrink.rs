@@ -11,6 +11,7 @@ use clap::Args;
 use serde_json::json;
 use sim_io::simulation::causes::Part;
 use sim_runner::overrun::{self, Cutoff};
+use sim_runtime::verdict::Category;
 
 use super::options::{ResultFile, Workers, heading};
 use super::shrinking::{Explained, Size, Target, USUAL_TIME, settings, shrink_to};
@@ -119,6 +120,12 @@ impl ShrinkOptions {
             }
             return Err(passes);
         };
+        let recorded = start.expected.as_ref().map(|expected| expected.verdict);
+        if shrunk.failure.category == Category::Hung && recorded.is_some_and(|it| it != Category::Hung) {
+            print_error("error: the run has hung, so the recorded failure was not shrunk");
+            print_error("help: if the machine is only busy, set SIM_HUNG_AFTER to more seconds");
+            return Ok(Status::NotAPass);
+        }
         let wall_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
         if let Some(story) = story {
             // The steps of threads say nothing about a time or a random value.

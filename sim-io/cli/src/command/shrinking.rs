@@ -13,6 +13,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
+use sim_io::circumstances::Circumstances;
 use sim_io::holds;
 use sim_io::nemesis::{Plan, PlannedCustomFault};
 use sim_io::simulation::causes::Cause;
@@ -23,7 +24,7 @@ use sim_io::story::{Limit, Story, Style};
 use sim_runner::interruption::is_overdue;
 use sim_runner::overrun::{self, Cutoff};
 use sim_runner::shrink::{Settings, Shrunk, Watch};
-use sim_runtime::verdict::Failure;
+use sim_runtime::verdict::{Category, Failure};
 use sim_runtime::words::counted;
 
 use super::time_limit;
@@ -189,7 +190,12 @@ pub(super) fn shrink_to(
         !is_overdue()
     });
     progress.finish();
-    let explained = is_explained.then(|| explaining.finish());
+    // A recorded run is slower, and can hang by real time where the others have not.
+    let explained = is_explained.then(|| explaining.finish()).filter(|(saved, report, _)| {
+        let verdicts = [saved.expected.as_ref().map(|it| it.verdict), Some(report.findings.category())];
+        shrunk.failure.category == Category::Hung || !verdicts.contains(&Some(Category::Hung))
+    });
+    let is_explained = explained.is_some();
     if let Some((saved, report, _)) = &explained {
         save(saved)?;
         shrunk.timeline = saved.timeline();
@@ -238,6 +244,12 @@ fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mu
     let Explained { shrunk, story, file, runs, evidence, also, holds: [holds_before, holds], causes } =
         result;
     say!(out, "seed {}: {}: {}", start.seed, shrunk.failure.category, escaped(&shrunk.failure.property));
+    for cause in causes {
+        say!(out, "  cause: the test {}", escaped(&cause.words));
+    }
+    if causes.is_empty() && Circumstances::of(&start.overrides).start.is_some() {
+        say!(out, "  cause: unknown");
+    }
     say!(out, "  {}", escaped_lines(evidence));
     print_further(also, out);
     say!(out, "  {}, {} of them for the explanation{cut_short}", counted(*runs, "run"), runs - shrunk.tried);
@@ -256,9 +268,6 @@ fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mu
     }
     if *holds_before > 0 {
         say!(out, "  from {} of threads to {holds}", counted(*holds_before, "hold"));
-    }
-    for cause in causes {
-        say!(out, "  cause: the test {}", escaped(&cause.words));
     }
     crate::report::run::print_reproduction(&reproduce_file(file), out);
     if shrunk.interrupted {

@@ -21,7 +21,7 @@ fn each_failed_test_has_its_class() {
     for (command, class) in [
         ("./causes minute", "time of day"),
         ("./causes bytes", "random bytes"),
-        ("--seeds 160 ./causes folder", "order of a folder"),
+        ("--seeds 10..110 ./causes folder", "order of a folder"),
         ("./causes late", "delay of 1"),
         ("./races update", "race"),
         ("./races timing", "delay of 2."),

@@ -205,6 +205,7 @@ pub(super) fn report_defect(defect: &Defect) {
 }
 
 pub(crate) fn watch(context: Context, world: &mut World) {
+    super::pairs::watch(&context, world);
     if context.run.parameters().requests.is_none() {
         return;
     }

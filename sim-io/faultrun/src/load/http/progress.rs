@@ -95,9 +95,9 @@ pub(super) async fn try_creates(store: &Store<'_>) {
             sleep(collection.latency).await;
         }
 
-        judge(store).await;
+        let is_stuck = judge(store).await;
         remove_items_from(store, before).await;
-        if Handle::current().has_failures() {
+        if is_stuck {
             return;
         }
     }
@@ -120,9 +120,10 @@ async fn remove_items_from(store: &Store<'_>, first: usize) {
 }
 
 /// Reports the items that keep their first value. An item whose create had no answer counts too, if it exists.
-pub(super) async fn judge(store: &Store<'_>) {
+/// Returns whether there are any.
+pub(super) async fn judge(store: &Store<'_>) -> bool {
     let Some(progress) = store.collection.progress.as_ref().filter(|_| !store.session.is_upgraded()) else {
-        return;
+        return false;
     };
     let context = store.session.context;
     let least = context.patience().max(SETTLE).max(store.collection.progress_within * 2);
@@ -134,7 +135,7 @@ pub(super) async fn judge(store: &Store<'_>) {
         Vec::from_iter(store.items.borrow().iter().filter(|item| item.writes.len() == 1).cloned());
     let stuck = loop {
         // Other checks judge whether the items can be read.
-        let Ok(stuck) = unsettled(store, &items, progress).await else { return };
+        let Ok(stuck) = unsettled(store, &items, progress).await else { return false };
         // A queue may be long, and the wait begins again with each item that leaves it.
         if stuck.len() < items.len() {
             waiting = Waiting::new(context, least, LONGEST_WAIT);
@@ -144,7 +145,7 @@ pub(super) async fn judge(store: &Store<'_>) {
             break stuck;
         }
     };
-    let Some((item, view)) = stuck.first() else { return };
+    let Some((item, view)) = stuck.first() else { return false };
 
     let shape = format!("{}: `{}` stays {:?}", store.collection.name, progress.field, progress.first);
     let sentence = format!(
@@ -159,6 +160,7 @@ pub(super) async fn judge(store: &Store<'_>) {
 
     scope::check_of_data(&store.collection).reports(PROPERTY);
     Handle::current().fail_with(Category::Invariant, PROPERTY, &shape, details);
+    true
 }
 
 /// Those of the `items` that have their first value, each with the request that shows it.

@@ -1,6 +1,6 @@
 //! Sends the requests of a pair for a new item: one after the other, or at once.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -19,8 +19,8 @@ const IF_MATCH: &str = "If-Match";
 /// A collection, with the servers that get the first and the second request of a pair.
 pub(super) struct Target<'a, 'b> {
     pub(super) stores: [&'b Store<'a>; 2],
-    /// Whether writes name the version that a read has just given.
-    uses_tags: bool,
+    /// Whether writes name the version that a read has just given. `None` before the first attempt.
+    uses_tags: Cell<Option<bool>>,
     /// The actions that a new item has refused. Their other pairs are not tried.
     pub(super) refused_actions: RefCell<Vec<Request>>,
 }
@@ -37,19 +37,22 @@ pub(super) struct Subject {
 
 impl<'a, 'b> Target<'a, 'b> {
     /// Locks within one process do not hold across replicas, so the second request goes to the `replica`.
-    pub(super) async fn new(store: &'b Store<'a>, replica: Option<&'b Store<'a>>) -> Self {
-        let mut target = Self {
+    pub(super) fn new(store: &'b Store<'a>, replica: Option<&'b Store<'a>>) -> Self {
+        Self {
             stores: [store, replica.unwrap_or(store)],
-            uses_tags: true,
+            uses_tags: Cell::new(None),
             refused_actions: RefCell::default(),
-        };
-        target.uses_tags = match &store.witness {
-            Some(item) if store.collection.takes_tags || target.needs_tags() => {
-                target.tag(item).await.is_some()
-            }
+        }
+    }
+
+    /// Finds out whether the server gives versions, unless that is known.
+    pub(super) async fn learn_tags(&self) {
+        let uses_tags = match &self.stores[0].witness {
+            _ if self.uses_tags.get().is_some() => return,
+            Some(item) if self.collection().takes_tags || self.needs_tags() => self.tag(item).await.is_some(),
             _ => false,
         };
-        target
+        self.uses_tags.set(Some(uses_tags));
     }
 
     pub(super) fn collection(&self) -> &'b Collection {
@@ -63,11 +66,11 @@ impl<'a, 'b> Target<'a, 'b> {
 
     /// Whether the server wants a version that the client cannot name. A lost update is then the fault of the client.
     pub(super) fn lacks_tags(&self) -> bool {
-        self.needs_tags() && !self.uses_tags
+        self.needs_tags() && self.uses_tags.get() == Some(false)
     }
 
     async fn tag(&self, item: &Item) -> Option<String> {
-        if !self.uses_tags {
+        if self.uses_tags.get() == Some(false) {
             return None;
         }
         let read = self.stores[0].read(item).await.ok()??;

@@ -10,14 +10,13 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use sim_io::time::sleep;
-use sim_runtime::Handle;
 use sim_runtime::check::Reason;
-use sim_runtime::rng::{Stream, hash_name, mix};
 
 use super::attempt::{Subject, Target};
 use super::moves::{Move, Pair, Role};
 use super::race::{Race, Sighted};
 use super::snapshot::{Key, Snapshot, is_of_server};
+use super::{offsets, reports};
 use crate::load::http::call::Call;
 use crate::load::http::final_reads::settling;
 use crate::load::http::store::Reading;
@@ -31,10 +30,6 @@ const BOTH_ORDERS: [Order; 2] = [&[0, 1], &[1, 0]];
 const CONTROLS: usize = 2;
 /// After so many outcomes that only seemed wrong, the pair costs more than it shows.
 const MOST_DOUBTS: u32 = 6;
-/// Multiples of this fraction spread evenly, however many there are.
-const GOLDEN_RATIO: f64 = 0.618_033_988_749_895;
-/// For two requests of one kind, every other offset is this much smaller, since their steps mostly meet when they begin together.
-const NARROWING: f64 = 6.0;
 
 pub(super) struct Contest<'a, 'b> {
     target: &'b Target<'a, 'b>,
@@ -80,6 +75,8 @@ enum Stage {
     /// This variant works in series.
     Racing(Rc<[Move; 2]>),
     Ended,
+    /// The client cannot send the pair as the server wants it.
+    Omitted,
 }
 
 /// What the requests do one after the other.
@@ -147,17 +144,18 @@ impl<'a, 'b> Contest<'a, 'b> {
     }
 
     pub(super) fn may_try(&self, most_tries: u32) -> bool {
-        self.tries < most_tries && !matches!(self.stage, Stage::Ended)
+        self.tries < most_tries && !matches!(self.stage, Stage::Ended | Stage::Omitted)
     }
 
     /// Lists the pair if it was never judged, or if its answers hide a lost write.
     pub(super) fn note_gaps(&self) {
-        if let Some(why) = &self.suspicion {
-            return super::check().undecided(Reason::Inconclusive, why.clone());
+        if self.suspicion.is_some() {
+            return;
         }
 
         let has_receipts = self.serial.receipts.iter().all(|receipts| !receipts.is_empty());
         let gap = match &self.stage {
+            Stage::Omitted => return,
             Stage::Untried => {
                 return note("a pair of requests was left to later seeds, to limit the time of one");
             }
@@ -188,7 +186,23 @@ impl<'a, 'b> Contest<'a, 'b> {
         }
     }
 
+    /// The run gets each result at once, since the server may exit at the next request.
+    fn confirm(&mut self, race: Race) {
+        reports::add(self.target.stores[0].session.context, &race);
+        self.races.push(race);
+    }
+
+    fn count_verdict(&mut self) {
+        self.judged += 1;
+        super::check().held(1, "pair");
+    }
+
     async fn choose_variant(&mut self) -> Stage {
+        self.target.learn_tags().await;
+        if self.roles() == [Role::Update; 2] && self.target.lacks_tags() {
+            return Stage::Omitted;
+        }
+
         for moves in self.pair.variants.clone() {
             if self.target.refused_actions.borrow().contains(&moves[0].request) {
                 continue;
@@ -256,25 +270,11 @@ impl<'a, 'b> Contest<'a, 'b> {
         Ok(subject)
     }
 
-    /// The delays of the two requests in the next try. One of them is zero, and the other is at most the time of its rival.
-    fn delays(&self) -> [Duration; 2] {
-        let mut stream = Stream::derive(mix(Handle::current().seed(), hash_name(self.name())), "offsets");
-        let start = stream.below(1_000) as f64 / 1_000.0;
-
-        let are_alike = self.has_alike_requests();
-        let step = if are_alike { self.tries / 2 } else { self.tries };
-        let share = (start + f64::from(step) * GOLDEN_RATIO).fract();
-
-        // From the end of the second request at the start of the first, to the reverse.
-        let [first, second] = self.serial.latencies.map(|latency| latency.as_secs_f64());
-        let offset = share * (first + second) - second;
-        let offset = if are_alike && self.tries.is_multiple_of(2) { offset / NARROWING } else { offset };
-        [-offset, offset].map(|delay| Duration::from_secs_f64(delay.max(0.0)))
-    }
-
     async fn race(&mut self, moves: &[Move; 2]) -> Result<(), Unusable> {
         let mut subject = self.prepare(moves).await?;
-        let calls = self.target.at_once(&mut subject, moves, self.delays()).await;
+        let delays =
+            offsets::delays(self.name(), self.has_alike_requests(), self.serial.latencies, self.tries);
+        let calls = self.target.at_once(&mut subject, moves, delays).await;
         self.tries += 1;
 
         let sighted = Sighted {
@@ -304,14 +304,14 @@ impl<'a, 'b> Contest<'a, 'b> {
                     // Either these requests also fail in series, or the race has left the server broken.
                     let store = self.target.stores[0];
                     let view = super::lasting_failure(store).await.ok_or(Unusable)?;
-                    self.races.push(sighted.with_failing_view(store, &view));
+                    self.confirm(sighted.with_failing_view(store, &view));
                     return Ok(());
                 };
                 self.target.clean_up(control).await;
             }
-            self.races.push(race);
+            self.confirm(race);
         }
-        self.judged += 1;
+        self.count_verdict();
         Ok(())
     }
 
@@ -345,7 +345,7 @@ impl<'a, 'b> Contest<'a, 'b> {
         } else if !has_succeeded_twice {
             None
         } else if let Some(race) = sighted.with_two_results(store) {
-            self.races.push(race);
+            self.confirm(race);
             None
         } else {
             self.late_difference(sighted, &orders).await?
@@ -353,18 +353,20 @@ impl<'a, 'b> Contest<'a, 'b> {
 
         match difference {
             None => {}
-            Some(Err(call)) => self.races.push(sighted.with_failing_view(store, &call)),
+            Some(Err(call)) => self.confirm(sighted.with_failing_view(store, &call)),
             Some(Ok(state)) => {
                 let expected = Vec::from_iter(orders.iter().map(|order| self.expected(order, &state)));
                 if matches!(self.effects, Effects::Counted) {
                     self.suspicion = sighted.lost_count(&state, &expected[0]);
                 }
-                if self.suspicion.is_none() {
-                    self.races.push(sighted.with_state(store, &state, &expected, has_succeeded_twice));
+                if let Some(why) = &self.suspicion {
+                    super::check().undecided(Reason::Inconclusive, why.clone());
+                } else {
+                    self.confirm(sighted.with_state(store, &state, &expected, has_succeeded_twice));
                 }
             }
         }
-        self.judged += 1;
+        self.count_verdict();
         Ok(())
     }
 

@@ -9,8 +9,10 @@
 //! | `moves` | the pairs of a collection |
 //! | `attempt` | sends a pair for a new item, in series or at once |
 //! | `snapshot` | what the views show of that item afterwards |
-//! | `contest` | compares the two for one pair |
+//! | `offsets` | the time between the two requests |
+//! | `contest` | compares the outcomes in series and at once, for one pair |
 //! | `race` | what is wrong, in words |
+//! | `reports` | the failures of the run, and their order |
 //! | `schedule` | the order of the attempts |
 //!
 //! Invariant: nothing is expected of two requests that the application has not done in series, in the same run.
@@ -18,8 +20,10 @@
 mod moves;
 mod attempt;
 mod snapshot;
+mod offsets;
 mod contest;
 mod race;
+mod reports;
 mod schedule;
 
 use std::rc::Rc;
@@ -33,10 +37,11 @@ use super::session::Session;
 use super::store::Store;
 use super::{progress, replicas};
 use crate::load::Context;
+use crate::model::choices::Part;
 use crate::model::parameters::Pairs;
 use attempt::Target;
 use contest::Contest;
-use race::Race;
+pub(super) use reports::watch;
 
 /// The name of the check, and the property of its failures.
 pub(crate) const PROPERTY: &str = "concurrent requests";
@@ -60,29 +65,34 @@ pub(super) async fn run<'a>(
     let mut targets = Vec::new();
     for (store, mirrors) in stores.iter().zip(&mirrors) {
         let replica = mirrors.iter().find(|mirror| mirror.takes_writes).map(|mirror| &mirror.store);
-        targets.push(Target::new(store, replica).await);
+        targets.push(Target::new(store, replica));
     }
 
     // Holds become shorter in the course of a run, and a job that overtakes its request needs a long one. But items that
     // cannot be deleted would leave no room for those of the pairs.
-    for store in stores.iter().filter(|store| plan.only.is_none() && store.collection.delete.is_some()) {
+    let begins_with_jobs = |store: &Store<'_>| has_holds(context) && store.collection.delete.is_some();
+    for store in stores.iter().filter(|store| plan.only.is_none() && begins_with_jobs(store)) {
         progress::try_creates(store).await;
     }
 
     let mut contests = Vec::new();
     for target in &targets {
-        contests.extend(moves::pairs_of(target).into_iter().map(|pair| Contest::new(target, pair)));
+        contests
+            .extend(moves::pairs_of(target.collection()).into_iter().map(|pair| Contest::new(target, pair)));
     }
     if let Some(kind) = &plan.only {
         contests.retain(|contest| race::is_of_pair(kind, contest.name()));
     }
+    if !contests.is_empty() {
+        check().need(Need::Requested);
+    }
 
     schedule::try_all(&mut contests, plan).await;
     let has_races = contests.iter().any(|contest| !contest.races.is_empty());
-    report(context, contests, plan);
+    note_gaps(&contests, plan);
 
     for store in stores.iter().filter(|_| plan.only.is_none()) {
-        if store.collection.delete.is_none() {
+        if !begins_with_jobs(store) {
             progress::try_creates(store).await;
         }
         if !has_races && let Some(call) = lasting_failure(store).await {
@@ -109,25 +119,18 @@ async fn lasting_failure(store: &Store<'_>) -> Option<Rc<Call>> {
     }
 }
 
-fn report(context: &Context, contests: Vec<Contest<'_, '_>>, plan: &Pairs) {
-    let judged: u64 = contests.iter().map(|contest| contest.judged).sum();
-    for contest in &contests {
-        contest.note_gaps();
-    }
-    if !contests.is_empty() {
-        check().need(Need::Requested);
-    }
-    match judged {
-        0 if plan.only.is_some() => {
-            check().undecided(Reason::Incomplete, "the pair of the timeline does not work any more")
-        }
-        0 => check().not_applicable("no pair of requests has worked one after the other"),
-        _ => check().held(judged, "pair"),
+fn has_holds(context: &Context) -> bool {
+    context.run.parameters().choices.as_ref().is_some_and(|choices| choices.has(Part::Holds))
+}
+
+fn note_gaps(contests: &[Contest<'_, '_>], plan: &Pairs) {
+    contests.iter().for_each(Contest::note_gaps);
+    if contests.iter().any(|contest| contest.judged > 0) {
+        return;
     }
 
-    let mut races: Vec<Race> = contests.into_iter().flat_map(|contest| contest.races).collect();
-    races.sort_by_key(|race| (Some(&race.shape) != plan.only.as_ref(), !race.has_wrong_data));
-    for race in races {
-        race.report(context, plan);
+    match plan.only {
+        Some(_) => check().undecided(Reason::Incomplete, "the pair of the timeline does not work any more"),
+        None => check().not_applicable("no pair of requests has worked one after the other"),
     }
 }

@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 
-use super::attempt::Target;
 use crate::load::http::call::without_secrets;
 use crate::load::http::scope::with_plain_keys;
+use crate::model::http::plan::Collection;
 use crate::model::http::request::{Body, MARKER, Request, VALUE, filled_json};
 
 /// What the two updates of a pair write. These are as long as any other value.
@@ -57,8 +57,7 @@ impl Pair {
     }
 }
 
-pub(super) fn pairs_of(target: &Target<'_, '_>) -> Vec<Pair> {
-    let collection = target.collection();
+pub(super) fn pairs_of(collection: &Collection) -> Vec<Pair> {
     let with_role = |role, request: &Request| Move { role, request: request.clone() };
     let create = with_role(Role::Create, &collection.create.request);
     let update = collection.update.as_ref().map(|change| with_role(Role::Update, &change.request));
@@ -67,7 +66,7 @@ pub(super) fn pairs_of(target: &Target<'_, '_>) -> Vec<Pair> {
     let list = collection.list.as_ref().map(|view| with_role(Role::List, &view.request));
 
     let mut pairs = vec![Pair::of(&create, &create)];
-    if let Some(update) = update.as_ref().filter(|_| !target.lacks_tags()) {
+    if let Some(update) = &update {
         pairs.push(Pair { variants: two_updates(&update.request), ..Pair::of(update, update) });
     }
     // A read that fills a cache can put an old value back.

@@ -2,26 +2,19 @@
 
 use std::rc::Rc;
 
-use sim_io::Category;
 use sim_runtime::details::Details;
+use sim_runtime::secrets;
 use sim_runtime::words::counted;
-use sim_runtime::{Handle, secrets};
 
-use super::PROPERTY;
 use super::attempt::Subject;
 use super::moves::{Move, Role};
 use super::snapshot::{Aspect, Key, Snapshot, View, is_of_server};
-use crate::load::Context;
 use crate::load::http::call::Call;
 use crate::load::http::record::Record;
 use crate::load::http::store::Store;
-use crate::model::choices::Part;
 use crate::model::http::request::MARKER;
 use crate::model::http::{has_word, is_secret};
-use crate::model::parameters::Pairs;
 
-/// A shrunk run has only one pair, and so can afford to try it at many more offsets.
-const TRIES_WHEN_SHRUNK: u32 = 200;
 const TWICE: &str = "the action takes effect twice";
 
 pub(super) struct Race {
@@ -31,7 +24,7 @@ pub(super) struct Race {
     pub(super) has_wrong_data: bool,
     /// The server may stay broken, so the pair is not sent again.
     pub(super) is_lasting: bool,
-    details: Details,
+    pub(super) details: Details,
 }
 
 /// One attempt at once.
@@ -175,25 +168,5 @@ impl Sighted<'_> {
             .advice([recipe]);
         details.overlap_from_ns = Some(at_once[0].sent_ns);
         Race { shape, has_wrong_data: true, is_lasting: false, details }
-    }
-}
-
-impl Race {
-    pub(super) fn report(self, context: &Context, plan: &Pairs) {
-        let mut parameters = context.run.parameters().clone();
-        let has_holds = parameters.choices.as_ref().is_some_and(|choices| choices.has(Part::Holds));
-        let opening = match has_holds {
-            false => "no fault is needed: the two requests only overlap",
-            true => {
-                "no fault is needed: the two requests overlap, and threads may have been held for some milliseconds"
-            }
-        };
-        parameters.pairs =
-            Some(Pairs { tries: TRIES_WHEN_SHRUNK, only: Some(self.shape.clone()), ..plan.clone() });
-
-        let mut details = self.details;
-        details.notes.insert(0, opening.to_owned());
-        details.simpler_parameters = Some(serde_json::Value::from(parameters).to_string());
-        Handle::current().fail_with(Category::Invariant, PROPERTY, &self.shape, details);
     }
 }

@@ -1,13 +1,14 @@
 //! The order in which the pairs get their attempts, if the budget of a seed does not suffice for all.
 //!
 //! ```text
-//!   first seed    each pair once ──► each pair again ──► ...
+//!   first seed    the likeliest pairs of the first collection ──► each pair once ──► each pair again ──► ...
 //!   later seeds   all attempts of one pair ──► all of the next ──► ...      (each seed goes on where the last has ended)
 //! ```
 
 use std::collections::BTreeMap;
 
 use super::contest::Contest;
+use super::moves::Role;
 use crate::model::parameters::Pairs;
 use crate::services::state::effort_of_run;
 
@@ -15,12 +16,36 @@ use crate::services::state::effort_of_run;
 const SHARE_OF_ALIKE: u32 = 4;
 /// In a later seed, one attempt may cost about this part of the budget. A create can be a hundred times as dear as a read.
 const SHARE_OF_ATTEMPT: u64 = 200;
+/// Learning a pair costs as much as two attempts, so one attempt alone would be poor value for a likely pair.
+const OPENING_TRIES: u32 = 3;
+/// The opening may cost this part of the budget.
+const SHARE_OF_OPENING: u64 = 8;
 
 pub(super) async fn try_all(contests: &mut [Contest<'_, '_>], plan: &Pairs) {
     let end_of_budget = effort_of_run() + plan.calls;
+    if plan.skipped.is_none() && plan.only.is_none() {
+        opening(contests, plan).await;
+    }
+
     match plan.skipped.filter(|_| plan.only.is_none()) {
         None => in_turns(contests, plan, end_of_budget).await,
         Some(skipped) => one_by_one(contests, plan, skipped, end_of_budget).await,
+    }
+}
+
+/// Tries two writes of one item of the first collection, since most races are between those.
+async fn opening(contests: &mut [Contest<'_, '_>], plan: &Pairs) {
+    let end_of_share = effort_of_run() + plan.calls / SHARE_OF_OPENING;
+    let main = contests.first().map(Contest::collection);
+
+    for contest in contests.iter_mut().filter(|contest| Some(contest.collection()) == main) {
+        let [second, first] = contest.roles();
+        let is_likely = first == second || first == Role::Update;
+        let tries = if is_likely { OPENING_TRIES.min(plan.tries) } else { 0 };
+
+        while contest.may_try(tries) && contest.races.is_empty() && effort_of_run() < end_of_share {
+            contest.try_once().await;
+        }
     }
 }
 

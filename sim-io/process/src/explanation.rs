@@ -30,6 +30,8 @@ pub struct Explanation {
     pub hidden_files: Option<HiddenFiles>,
     /// The reason that it printed.
     pub cause: Option<Cause>,
+    /// The innermost frame of the trace that it printed with that reason.
+    pub frame: Option<String>,
     pub(crate) formerly_quoted: String,
 }
 

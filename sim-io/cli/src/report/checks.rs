@@ -80,8 +80,20 @@ pub(super) fn table_lines(checks: &CheckTable) -> Vec<String> {
     Grid::of(checks).map(|grid| grid.lines()).unwrap_or_default()
 }
 
+/// If a failure has ended the runs before several checks, one line stands for their rows.
 pub(crate) fn print_table(checks: &CheckTable, out: &mut Out) {
-    table_lines(checks).iter().for_each(|line| out.verbatim(line));
+    let Some(mut grid) = Grid::of(checks) else { return };
+    let is_unreached = |row: &CheckRow| row.judged() == 0 && !is_unchecked(row);
+    let unreached = grid.rows.iter().filter(|(row, _)| is_unreached(row)).count();
+
+    let is_folded = unreached > 1 && checks.rows().iter().any(|row| row.broken > 0);
+    if is_folded {
+        grid.rows.retain(|(row, _)| !is_unreached(row));
+    }
+    grid.lines().iter().for_each(|line| out.verbatim(line));
+    if is_folded {
+        say!(out, "  ({unreached} other checks were not reached)");
+    }
 }
 
 /// A check that has judged nothing.

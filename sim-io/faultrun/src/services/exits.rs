@@ -15,9 +15,10 @@ use super::exit_rules::{Check, Ending, Facts, FaultFacts, Peers, Phase, Reason, 
 use super::host::{Duty, Program, Trouble};
 use super::launch::error_text;
 use super::peers::{self, Miss};
+use super::requests::LastRequests;
 use super::sparing::how_to_spare;
 use super::state::{Services, since};
-use super::{give_up, output};
+use super::{exit_report, give_up, output};
 use crate::model::cluster::{Host, Restart, Service};
 
 /// The pilot run, and a thorough seed, watch the services for at least this time. Scripts wait up to a minute for other services.
@@ -47,6 +48,7 @@ pub(super) struct Exit<'a> {
     has_lost_process: bool,
     /// It was failing to reach another host.
     miss: Option<Miss>,
+    requests: LastRequests,
 }
 
 impl<'a> Exit<'a> {
@@ -59,6 +61,7 @@ impl<'a> Exit<'a> {
     ) -> Self {
         let node = host.node;
         let miss = peers::miss(services, node);
+        let requests = LastRequests::of(services, node, lifetime);
         let explanation =
             error.map_or_else(|| Explanation::of_success(&output::last_lines(services, node)), error_text);
         let status = error.map_or(Some(0), ProcessError::status);
@@ -68,7 +71,17 @@ impl<'a> Exit<'a> {
             let has_lost_process = state.lost_process.take() == Some(Handle::current().incarnation(node));
             state.program = Program::Exited;
             state.trouble = Some(Trouble::Exit(explanation.clone()));
-            Self { services, host, explanation, lifetime, status, has_come_up, has_lost_process, miss }
+            Self {
+                services,
+                host,
+                explanation,
+                lifetime,
+                status,
+                has_come_up,
+                has_lost_process,
+                miss,
+                requests,
+            }
         })
     }
 
@@ -153,10 +166,19 @@ impl<'a> Exit<'a> {
         }
     }
 
+    /// A seed with pairs of requests may hold threads, as any busy machine does.
+    fn needs_no_fault(&self) -> bool {
+        self.services.run.parameters().pairs.is_some() || peers::end_of_faults(self.services).is_none()
+    }
+
     fn advice(&self) -> Option<String> {
         let text = match (self.status, self.service().restart) {
             _ if self.services.is_starting_anew(self.host) => return None,
             _ if signal_of(self.status, &CRASHES).is_some() => return None,
+            // A restart is no cure for a request that ends the server.
+            (status, _) if status != Some(0) && self.needs_no_fault() && !self.requests.is_empty() => {
+                return None;
+            }
             (Some(0), _) if self.has_lost_process => {
                 "a fault has killed one of its processes, and `restart: on-failure` needs another status"
             }
@@ -202,13 +224,26 @@ impl<'a> Exit<'a> {
             .map(|cause| format!("{}: {cause}", self.service().name));
         let peer =
             self.miss.map(|miss| format!("it was failing to reach {}", services.cluster.name_of(miss.peer)));
-        let sparing = how_to_spare(services, host).filter(|_| peer.is_none());
-        let details = (self.explanation.to_details(format!("{} {verb}", host.name)).on(host.node))
+        let sparing = how_to_spare(services, host).filter(|_| peer.is_none() && !self.needs_no_fault());
+
+        let sentence = format!("{} {verb}", host.name);
+        let whole = self.explanation.to_details(sentence.clone());
+        let former_evidence = whole.to_string();
+        // Before the cluster is ready, the user may need all output to get it running.
+        let is_brief = property == EXITED && self.needs_no_fault() && services.ready_ns().is_some();
+        let mut details = if is_brief { exit_report::brief(&self.explanation, sentence) } else { whole };
+        exit_report::remove_colours(&mut details);
+        exit_report::name_requests(&mut details, &self.requests);
+
+        let details = details
+            .on(host.node)
             .notes(peer)
             .advice([advice, sparing].into_iter().flatten())
             .formerly(Category::Crash, property, &former)
             // Health checks came at other times.
-            .formerly(Category::Crash, if property == EXITED { RESTART } else { EXITED }, &former);
+            .formerly(Category::Crash, if property == EXITED { RESTART } else { EXITED }, &former)
+            // A user's pattern may quote any line that the evidence used to have.
+            .formerly(Category::Crash, property, &former_evidence);
         give_up(Category::Crash, property, &shape, details);
     }
 

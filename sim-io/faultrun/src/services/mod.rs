@@ -10,6 +10,7 @@
 //! | `supervisor` | the life of a host: dependencies, start, exit, restart |
 //! | `health`, `ports` | whether a program is healthy |
 //! | `peers`, `output`, `exit_rules`, `exits` | whether it has reached the others, what it has printed, and what its exit means |
+//! | `requests`, `exit_report` | the requests that were under way at an exit, and its evidence |
 //! | `restarts` | when it starts again |
 //! | `deploy` | stopping hosts, and replacing their containers |
 //! | `sparing`, `dead_calls`, `status`, `at_end` | notes and advice for failures |
@@ -31,6 +32,8 @@ mod health;
 pub(crate) mod ports;
 pub(crate) mod peers;
 pub(crate) mod output;
+pub(crate) mod requests;
+mod exit_report;
 mod exit_rules;
 pub(crate) mod exits;
 mod restarts;

@@ -40,9 +40,12 @@ fn raise(why: &str) -> String {
 #[test]
 fn the_advice_for_an_exit_has_only_its_cause() {
     let key = r#"known: ["a server exited: s: OSError no lock (exit status 3)"]"#;
-    let report = [key, "if this exit is intended", "\n        raise OSError(why)\n"];
+    let report = [key, "if this exit is intended", "it printed:\n    OSError: no lock 7\n"];
     exiting(&raise("no lock 7"), "").run("campaign --seeds 1").expect(1, &report);
     exiting(&raise("no lock 8"), key).run("replay 1").expect(1, &["marked as known"]);
+    exiting(&raise("no lock"), "known: ['raise OSError(why)']")
+        .run("replay 1")
+        .expect(1, &["marked as known"]);
     exiting(&raise("no lock table"), key).run("replay 1").expect(1, &["to mark it as known"]);
 }
 

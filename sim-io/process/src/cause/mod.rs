@@ -9,6 +9,7 @@
 //! | `traces` | joins the lines of a trace of Python, Java, Node, PHP, Go or Rust |
 //! | `message` | one message, from plain text, JSON or logfmt; how much it says |
 //! | `words` | a text without its values |
+//! | `frame` | the place in the source at which the program has failed |
 //!
 //! Invariant: if several messages could be the cause, all of them enter it. One cause may then have two kinds, which costs a second
 //! pattern. Two causes in one kind would hide a bug.
@@ -16,6 +17,7 @@
 mod traces;
 mod message;
 mod words;
+pub(crate) mod frame;
 #[cfg(test)]
 mod tests;
 

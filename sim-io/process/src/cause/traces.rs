@@ -90,7 +90,7 @@ pub(super) fn messages<'a>(lines: &[&'a Line]) -> Vec<Message<'a>> {
 }
 
 /// `#0 /app/index.php(7): run()`, or `#1 {main}`.
-fn php_frame(text: &str) -> Option<&str> {
+pub(super) fn php_frame(text: &str) -> Option<&str> {
     let (number, frame) = text.strip_prefix('#')?.split_once(' ')?;
     let is_frame = frame == "{main}" || frame.contains("): ") || frame.starts_with("[internal function]");
     (number.parse::<u32>().is_ok() && is_frame).then_some(frame)

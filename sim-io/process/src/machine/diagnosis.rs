@@ -51,6 +51,7 @@ pub(crate) fn error_of(ended: &Ended, machine: &Machine, launch: &Launch) -> Opt
     }
     let world = Handle::current();
     error.cause = cause_of(ended, output.lines());
+    error.frame = error.cause.as_ref().and_then(|_| cause::frame::of_exit(output.lines()));
     error.start_error = launch.start_error.take();
     if let Ended::Killed(signal) = ended {
         error.signal = Some(*signal);

@@ -11,6 +11,7 @@ use super::answer::{Answer, Silence};
 use super::curl;
 use crate::model::http::is_secret;
 use crate::model::http::request::{Body, Field, Request};
+use crate::services::requests::{Fate, Shown};
 
 const EXCERPT_CHARS: usize = 200;
 pub(super) const MASK: &str = "***";
@@ -114,6 +115,25 @@ impl Call {
         let follow = if is_redirected { " -L" } else { "" };
         let command = curl::command(&without_secrets(&self.shown));
         format!("at {sent}: {command}{follow}\n    {}{colon}{excerpt}", self.result())
+    }
+}
+
+impl Shown for Request {
+    fn line(&self) -> String {
+        without_secrets(self).to_string()
+    }
+
+    fn command(&self) -> String {
+        curl::command(&without_secrets(self))
+    }
+}
+
+pub(super) fn fate_of(outcome: &Result<Answer, Silence>) -> Fate {
+    match outcome {
+        Ok(answer) => Fate::Answered(answer.status),
+        Err(Silence::Refused | Silence::Invalid(_)) => Fate::NotDelivered,
+        Err(Silence::TimedOut(_) | Silence::TooLarge) => Fate::Abandoned,
+        Err(_) => Fate::Dropped,
     }
 }
 

@@ -12,7 +12,7 @@ use sim_runtime::check::Why;
 use sim_runtime::words::shortened;
 
 use super::answer::{Answer, Silence};
-use super::call::{Call, MASK};
+use super::call::{Call, MASK, fate_of};
 use super::cookies::Cookies;
 use super::html::{resolve, without_query};
 use super::{account, note, tokens, wire};
@@ -22,6 +22,7 @@ use crate::model::http::request::{Body, Headers, Method, Request, Values};
 use crate::model::http::{Http, Login, Server, has_word};
 use crate::services::deploy::Stage;
 use crate::services::peers;
+use crate::services::requests::Sent;
 use crate::services::state::{since, work};
 
 /// Of a request while no faults occur. The first one can make an application load or connect.
@@ -383,8 +384,10 @@ impl<'a> Session<'a> {
         let limit = self.leaves_after.take().unwrap_or(limit);
         let address = (cluster.address_of(self.server.node), self.server.port).into();
         let before = work(self.context.run.processes());
+        let logged = Sent::begin(&self.context.services, self.server.node, Box::new(shown.clone()));
         let outcome =
             timeout(limit, wire::exchange(address, &sent)).await.unwrap_or(Err(Silence::TimedOut(limit)));
+        logged.end(fate_of(&outcome));
         if let Ok(answer) = &outcome {
             self.cookies.borrow_mut().keep_from(answer);
             tokens::mask_issued(sent.method, answer);

@@ -83,11 +83,25 @@ def listing():
     return 200, cache["orders"]
 
 
+def fail(key):
+    import traceback  # Other styles start faster without it.
+
+    print("\x1b[33mWARN\x1b[39m no mail server\n" * 9, flush=True)
+    time.sleep(1)
+    try:
+        raise LookupError(f"no order {key}")
+    except LookupError:
+        traceback.print_exc()
+    os._exit(1)
+
+
 def update(key, body, tag):
     # An optimistic lock protects only the clients that name a version.
     is_unprotected = STYLE == "optimistic" and not tag
     with contextlib.nullcontext() if is_unprotected else unless("loses-updates"):
         order = load(key) or (STYLE == "upsert" and new(key, {}))
+        if not order and "exits" in DEFECTS:
+            fail(key)
         if not order:
             return MISSING
         if tag and tag != f'"{order["version"]}"':

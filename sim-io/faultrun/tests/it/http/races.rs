@@ -177,3 +177,26 @@ fn slow_a_later_seed_holds_threads_during_its_pairs() {
     project.run("replay 8 --plan").expect(0, &["\"pairs\"", "hold_threads"]);
     project.run("replay 8").expect(0, &[" pairs"]);
 }
+
+#[needs(python3)]
+#[test]
+fn the_report_of_an_exit_begins_with_its_request_its_error_and_its_frame() {
+    let project = orders("row-locks exits", "").edited("[none]", "[kill]");
+    let ended =
+        project.run("campaign --seeds 3..4").expect(1, &[" pairs", "with status 200: curl -X DELETE"]);
+    assert_lacks(&ended, &["restart", "is not what you test", "1b}"]);
+
+    let report = Vec::from_iter(ended.stdout.lines().skip_while(|line| !line.starts_with("FAIL")));
+    let first =
+        ["a server exited", "during PATCH /orders/", "LookupError: no order", ", in fail", "curl -X PATCH"];
+    assert!((first.len()..=20).contains(&report.len()), "{}", ended.stdout);
+    assert!(report.iter().zip(first).all(|(line, part)| line.contains(part)), "{}", ended.stdout);
+}
+
+#[needs(python3)]
+#[test]
+fn an_exit_keeps_the_races_before_it() {
+    orders("row-locks duplicates exits", "")
+        .run("campaign --seeds 3..4")
+        .expect(1, &[&format!("FAIL  seed 3: {DUPLICATE}"), "a server exited: during PATCH /orders/"]);
+}

@@ -45,6 +45,7 @@
 //! | `causes` | shrinks the failure of a test command, and names its cause |
 //! | `nearby` | similar timelines, for checking a fix |
 //! | `broken_check` | whether a run has made the check that a stored failure broke |
+//! | `attempts` | failures that one run looks for many times |
 //! | `snapshot` | the disks at one moment of a run |
 //! | `scenario` | many runs: what campaigns, shrinking and searches ask |
 //! | `search` | shortcuts for searches and checks of determinism |
@@ -89,6 +90,8 @@ pub mod struck;
 pub mod broken_check;
 #[doc(hidden)]
 pub mod recurrence;
+#[doc(hidden)]
+pub mod attempts;
 mod scenario;
 #[cfg(unix)]
 mod snapshot;

@@ -115,6 +115,7 @@ impl Configured<'_> {
     pub(crate) fn origin(&self) -> Origin {
         let (inputs, secrets) = (self.recipe.inputs(), self.recipe.secrets());
         Origin {
+            lead: None,
             arguments: self.words.clone(),
             inputs: Inputs::read(&inputs, &secrets).with_images(self.recipe.images()),
             watch: Watch::new(self.recipe.tracer(), inputs.iter().chain(&secrets)),
@@ -147,7 +148,8 @@ impl Configured<'_> {
                 outputs.spare(path)?;
                 let (simulation, saved, program) = self.read_with(path, &self.words)?;
                 program.spare_inputs(outputs)?;
-                Ok((simulation, saved, program.origin()))
+                let origin = Origin { lead: saved.lead(), ..program.origin() };
+                Ok((simulation, saved, origin))
             }
         }
     }

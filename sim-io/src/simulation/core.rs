@@ -23,6 +23,7 @@ use sim_runtime::verdict::Failure;
 use sim_runtime::waiting_loops::FoundLoops;
 use sim_runtime::{NodeId, World};
 
+use super::attempts::Attempts;
 use super::custom_fault::Definitions;
 use super::scripts::HostScript;
 use super::{
@@ -87,6 +88,7 @@ pub struct Core {
     pub(super) premises_fail: bool,
     /// Whether a run takes seconds.
     pub(super) is_costly: bool,
+    pub(super) attempts: Option<Arc<dyn Attempts>>,
     /// Whether it runs as a Rust test, which has no report in which to list the faults that never struck.
     pub(super) is_test: bool,
     pub(super) enabled_faults: Option<Vec<String>>,
@@ -138,6 +140,7 @@ impl Core {
             panic_ends_run: true,
             premises_fail: false,
             is_costly: false,
+            attempts: None,
             is_test: false,
             enabled_faults: None,
             start_time: None,

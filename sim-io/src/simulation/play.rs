@@ -261,6 +261,7 @@ impl Core {
         }
         idle::judge(&mut report, config.processes.saturating_add(config.workloads));
         self.known.mark(&mut report, run.phase() == Phase::End);
+        self.remember_lead(timeline, &report);
         let faults = || {
             let mut all = struck.clone();
             all.faults.extend(scripted);

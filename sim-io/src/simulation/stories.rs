@@ -9,14 +9,15 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
-use sim_runner::isolation::as_repeat;
+use sim_runner::isolation::{as_repeat, isolated};
 use sim_runner::shrink;
 use sim_runtime::decision::DecisionKind;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure, RunReport};
-use sim_runtime::{Handle, NodeId};
+use sim_runtime::{Handle, NodeId, World};
 
 use super::core::TellState;
+use super::struck::Struck;
 use super::{
     Core, CoreConfig, CoreRecorded, CoreTimeline, Parameters, Recorded, Simulation, SimulationConfig,
     SimulationTimeline, erase_timeline, typed_timeline,
@@ -160,6 +161,20 @@ impl Core {
         })
     }
 
+    /// [`Core::run_with_strikes`], with the story of the same run. This is for a shrunk timeline that has no fault to leave out.
+    pub fn tell_with_strikes(
+        &self,
+        timeline: &CoreTimeline,
+        observe: Box<dyn FnOnce(&mut World) + Send + '_>,
+    ) -> (RunReport, Struck, Story) {
+        let (told, struck) = isolated(|context| {
+            let (recorded, struck) = self.play_with_strikes(timeline, &context, true, observe);
+            (Told { removable: Vec::new(), ..self.told(recorded, true) }, struck)
+        });
+        let (_, report, story) = told.explained(self, |other| self.read_run(other, true).into());
+        (report, struck, story)
+    }
+
     /// Runs a timeline in `context`, and outlines its failure if it has one. This makes no further run.
     pub fn run_outlined(
         &self,
@@ -219,19 +234,21 @@ impl Core {
     }
 
     fn read_run(&self, timeline: &CoreTimeline, is_shrunk: bool) -> Told {
-        self.record(timeline, |recorded| {
-            let subject = self.subject(timeline, is_shrunk);
-            let (recorded, mut story) = self.read(recorded, subject);
-            story.operations = recorded.run.shared::<KeptOperations>().timed();
-            let Recorded { timeline, report, tape, .. } = recorded;
-            let before = |end: u64| removable_from(&timeline, end, &tape, &|node| story.entries.name(node));
-            // Faults between a violation and the check that finds it explain nothing, but a shrunk run should lose them.
-            let removable = report.findings.first().map_or_else(Vec::new, |failure| {
-                let all = is_shrunk.then(|| before(failure.record)).filter(|all| !all.is_empty());
-                all.unwrap_or_else(|| before(story.proof.noticed.unwrap_or(failure.record)))
-            });
-            Told { timeline, report, tape, subject, story, removable }
-        })
+        self.record(timeline, |recorded| self.told(recorded, is_shrunk))
+    }
+
+    fn told(&self, recorded: CoreRecorded, is_shrunk: bool) -> Told {
+        let subject = self.subject(&recorded.timeline, is_shrunk);
+        let (recorded, mut story) = self.read(recorded, subject);
+        story.operations = recorded.run.shared::<KeptOperations>().timed();
+        let Recorded { timeline, report, tape, .. } = recorded;
+        let before = |end: u64| removable_from(&timeline, end, &tape, &|node| story.entries.name(node));
+        // Faults between a violation and the check that finds it explain nothing, but a shrunk run should lose them.
+        let removable = report.findings.first().map_or_else(Vec::new, |failure| {
+            let all = is_shrunk.then(|| before(failure.record)).filter(|all| !all.is_empty());
+            all.unwrap_or_else(|| before(story.proof.noticed.unwrap_or(failure.record)))
+        });
+        Told { timeline, report, tape, subject, story, removable }
     }
 
     /// See [`Simulation::record`].

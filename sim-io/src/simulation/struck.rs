@@ -1,10 +1,12 @@
 //! Which faults of a timeline strike in a run, and at which lines its threads are held.
 
 use sim_runner::isolation::isolated;
+use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::RunReport;
 use sim_runtime::{NodeId, World};
 
-use super::{Core, CoreTimeline};
+use super::attempts::AttemptCount;
+use super::{Core, CoreRecorded, CoreTimeline};
 use crate::holds::{HOLD_THREADS, HeldLine, Holds};
 use crate::plan::{self, Action, Entry, FullPlan};
 use crate::test_results::{TestLog, TestResults};
@@ -27,6 +29,8 @@ pub struct Struck {
     pub are_lines_telling: bool,
     /// What the test commands of the run have reported.
     pub tests: Vec<TestResults>,
+    /// The attempts of the run, if its timeline is narrowed.
+    pub attempts: AttemptCount,
 }
 
 /// One fault of a timeline.
@@ -48,36 +52,48 @@ impl Core {
         observe: Box<dyn FnOnce(&mut World) + Send + '_>,
     ) -> (RunReport, Struck) {
         isolated(|context| {
-            let mut holds = None;
-            let mut tests = None;
-            let observe = |world: &mut World| {
-                holds.insert(Holds::of(&world.handle())).lookups_left.set(MOST_LOOKUPS);
-                tests = Some(TestLog::request(&world.handle()));
-                observe(world);
-            };
-            let played = self.play(timeline, &context, false, Box::new(observe));
-            let holds = holds.expect("the function was called");
-            let tests = tests.expect("the function was called").commands.take();
-
-            let plan = FullPlan::of(timeline);
-            let name = |node: NodeId| played.run.node_name(node);
-            let outcome = |fault: &Entry| StruckFault {
-                id: fault.id,
-                words: plan::describe(fault, &name)
-                    .unwrap_or_else(|| self.custom_faults.table.kind_of(&fault.action).name().to_owned()),
-                has_struck: played.struck.faults.iter().any(|begun| begun.id == fault.id),
-            };
-            let faults = plan.faults.iter().filter(|fault| must_strike(fault)).map(outcome).collect();
-
-            let lines = holds.lines.take();
-            let count = holds.all.borrow().len();
-            // Many holds and no line mean that the program's own frames cannot be read, as in Node.
-            let are_lines_telling =
-                !holds.lacks_lines.get() && if lines.is_empty() { count } else { lines.len() } <= MOST_LINES;
-
-            let holds = plan.faults.iter().any(is_hold).then_some(count as u64);
-            (played.report, Struck { faults, holds, lines, are_lines_telling, tests })
+            let (played, struck) = self.play_with_strikes(timeline, &context, false, observe);
+            (played.report, struck)
         })
+    }
+
+    pub(super) fn play_with_strikes(
+        &self,
+        timeline: &CoreTimeline,
+        context: &RunContext,
+        is_recorded: bool,
+        observe: Box<dyn FnOnce(&mut World) + '_>,
+    ) -> (CoreRecorded, Struck) {
+        let mut holds = None;
+        let mut tests = None;
+        let observe = |world: &mut World| {
+            holds.insert(Holds::of(&world.handle())).lookups_left.set(MOST_LOOKUPS);
+            tests = Some(TestLog::request(&world.handle()));
+            observe(world);
+        };
+        let played = self.play(timeline, context, is_recorded, Box::new(observe));
+        let holds = holds.expect("the function was called");
+        let tests = tests.expect("the function was called").commands.take();
+
+        let plan = FullPlan::of(timeline);
+        let name = |node: NodeId| played.run.node_name(node);
+        let outcome = |fault: &Entry| StruckFault {
+            id: fault.id,
+            words: plan::describe(fault, &name)
+                .unwrap_or_else(|| self.custom_faults.table.kind_of(&fault.action).name().to_owned()),
+            has_struck: played.struck.faults.iter().any(|begun| begun.id == fault.id),
+        };
+        let faults = plan.faults.iter().filter(|fault| must_strike(fault)).map(outcome).collect();
+
+        let lines = holds.lines.take();
+        let count = holds.all.borrow().len();
+        // Many holds and no line mean that the program's own frames cannot be read, as in Node.
+        let are_lines_telling =
+            !holds.lacks_lines.get() && if lines.is_empty() { count } else { lines.len() } <= MOST_LINES;
+
+        let holds = plan.faults.iter().any(is_hold).then_some(count as u64);
+        let attempts = self.count_attempts(timeline, &played.report);
+        (played, Struck { faults, holds, lines, are_lines_telling, tests, attempts })
     }
 }
 

@@ -6,6 +6,7 @@
 //! | `finds` | prints and saves the failures of a search when it finds them |
 //! | `time_limit` | makes `--time` cover the whole command |
 //! | `recurrence` | searches around a stored failure, for `replay --nearby` and for a corpus |
+//! | `narrowing`, `attempt_search` | the short ways to shrink a race between requests, and to check its fix |
 //! | `shrinking` | shrinks and saves one failure, for every command that does |
 //! | `report_files` | the reports of `campaign` and `merge` |
 //! | the others | the commands of these names, with their options |
@@ -16,7 +17,9 @@
 pub(crate) mod options;
 mod finds;
 pub(crate) mod time_limit;
+mod attempt_search;
 mod recurrence;
+mod narrowing;
 mod shrinking;
 pub(crate) mod report_files;
 pub(crate) mod campaign;

@@ -22,6 +22,7 @@ use sim_runner::conclusion::{Conclusion, Evidence};
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, RunReport};
 
+use super::attempt_search::AttemptSearch;
 use crate::files::timeline::{CoreFile, Origin, free_path};
 use crate::files::{Kind, save};
 use crate::numbers::{counted, grouped};
@@ -58,6 +59,8 @@ pub(super) struct Recurrence {
     /// The runs with another failure that is known.
     pub(super) known: u64,
     pub(super) conclusion: Conclusion,
+    /// Is set if the search has counted attempts instead of runs.
+    pub(super) attempts: Option<AttemptSearch>,
 }
 
 /// The runs that count as evidence.
@@ -79,8 +82,18 @@ impl Stored<'_> {
             simulation.look_for_test(test, &timeline, &struck.tests, (&was.property, was.fingerprint));
         }
 
+        let replay = struck.filter(|_| count.is_none());
+        let mut attempts =
+            replay.and_then(|replay| AttemptSearch::after_replay(simulation, &timeline, replay));
+        let planned = attempts.as_ref().map_or(count.unwrap_or(USUAL_RUNS), AttemptSearch::runs);
+        let rest =
+            attempts.as_ref().and_then(|it| simulation.with_number_of_attempts(&timeline, it.missing()));
+        let timeline = rest.unwrap_or(timeline);
+
         let search = Arc::new(simulation.search_around(&timeline, file.held_lines.as_deref(), struck, check));
-        let (mut summary, RunNumbers { mut reached, held }) = self.run_all(&search, count, settings);
+        let (mut summary, RunNumbers { mut reached, held }) =
+            self.run_all(&search, planned, count.is_some(), settings);
+        attempts.iter_mut().for_each(|attempts| attempts.add(simulation, &summary));
 
         let is_alike = |run: &FailedRun| Some(run.first.fingerprint()) == kind;
         // A known failure counts only if it is the one in question.
@@ -99,7 +112,6 @@ impl Stored<'_> {
         failed.sort_by_key(|run| (!is_alike(run), run.first.category.rank()));
 
         let reached = reached.len() as u64;
-        let planned = count.unwrap_or(USUAL_RUNS);
         let enough = ENOUGH_REACHED.min(planned.div_ceil(4));
         let held = held.len() as u64;
         let lacks_check = failed.is_empty() && summary.runs == planned && held < enough;
@@ -110,6 +122,8 @@ impl Stored<'_> {
             None
         } else if summary.runs < planned {
             Some(format!("only {} of {} ended in time", summary.runs, counted(planned, "run")))
+        } else if let Some(attempts) = &attempts {
+            attempts.gap()
         } else if lacks_check {
             let check = escaped(&search.check().to_string());
             Some(format!("only {} showed that {check} was judged and held", grouped(held)))
@@ -122,7 +136,8 @@ impl Stored<'_> {
             (reached < enough).then(|| format!("only {} reached the place of the failure", grouped(reached)))
         };
         let evidence = Evidence {
-            runs: summary.runs,
+            // The attempts of the replay count too.
+            runs: summary.runs.max(attempts.is_some().into()),
             has_failure: !failed.is_empty(),
             is_one_timeline: true,
             // A shifted fault can keep a short run from doing anything. Such a run has not reached the place.
@@ -143,6 +158,7 @@ impl Stored<'_> {
             failed_alike,
             known: known.len() as u64,
             conclusion,
+            attempts,
         }
     }
 
@@ -150,7 +166,8 @@ impl Stored<'_> {
     fn run_all(
         &self,
         search: &Arc<Search>,
-        count: Option<u64>,
+        planned: u64,
+        goes_on_after_failure: bool,
         settings: &Settings,
     ) -> (Summary, RunNumbers) {
         let simulation = self.simulation.clone();
@@ -187,8 +204,8 @@ impl Stored<'_> {
             RunReport { seed: number, ..report }
         };
 
-        let planned = count.unwrap_or(USUAL_RUNS);
-        let numbers = (0..planned).take_while(move |_| count.is_some() || !is_over.load(Ordering::Relaxed));
+        let numbers =
+            (0..planned).take_while(move |_| goes_on_after_failure || !is_over.load(Ordering::Relaxed));
         let settings = Settings { failed: Arc::default(), ..settings.clone() };
         let mut progress = Progress::of_seeds(planned, false);
         let summary = campaign::run_confirmed(run_one, numbers, &settings, |_, summary| {

@@ -27,6 +27,7 @@ use sim_runner::shrink::{Settings, Shrunk, Watch};
 use sim_runtime::verdict::{Category, Failure};
 use sim_runtime::words::counted;
 
+use super::narrowing::{NarrowedRun, Narrower, Narrowing};
 use super::time_limit;
 use crate::background::Background;
 use crate::files::failed::FirstRule;
@@ -120,6 +121,18 @@ pub(super) fn shrink_to(
 ) -> Result<Option<Explained>, Error> {
     // Announcements would be about runs that the user cannot repeat.
     crate::watch::set_quiet(true);
+    if simulation.makes_attempts(start) {
+        let runs = Arc::<AtomicU64>::default();
+        match narrow(simulation.counting_runs(runs.clone()), (origin, start), quiet)? {
+            Some(Narrowing::Done(run)) => {
+                return save_narrowed(simulation, start, *run, runs.load(Ordering::Relaxed), target, out)
+                    .map(Some);
+            }
+            Some(Narrowing::Passes) | None => return Ok(None),
+            Some(Narrowing::Impossible) => {}
+        }
+    }
+
     // The last quarter of the command's time is for the explanation.
     let time = time.into_iter().chain(time_limit::time_left().map(|left| left - left / 4)).min();
     let file = &target.file(simulation, &|_| false);
@@ -181,7 +194,8 @@ pub(super) fn shrink_to(
         let (timeline, origin) = (shrunk.timeline.clone(), origin.clone());
         Background::start(move || {
             let (timeline, report, story) = simulation.tell_shrunk(&timeline);
-            (origin.file(&simulation, timeline).surveyed(&simulation, &origin.watch), report, story)
+            let saved = origin.file(&simulation, timeline).surveyed(&simulation, &origin.watch);
+            (saved.without_refuted_lead(&simulation), report, story)
         })?
     };
     let is_explained = explaining.wait_while(|| {
@@ -238,6 +252,58 @@ pub(super) fn shrink_to(
         say!(out, "  explain: {} --trace", reproduce_file(file));
     }
     Ok(Some(result))
+}
+
+/// `None` if a signal leaves no time for it.
+fn narrow(
+    simulation: Core,
+    (origin, start): (&Origin, &CoreTimeline),
+    quiet: bool,
+) -> Result<Option<Narrowing>, Error> {
+    let narrower = Narrower { simulation, origin: origin.clone(), start: start.clone() };
+    let narrowing = Background::start(move || narrower.narrow())?;
+
+    let mut progress = Progress::endless(quiet);
+    let has_ended = narrowing.wait_while(|| {
+        let line = || "repeating the pair of requests that has failed".to_owned();
+        progress.show(0, line, line);
+        !is_overdue()
+    });
+    progress.finish();
+    Ok(has_ended.then(|| narrowing.finish()))
+}
+
+fn save_narrowed(
+    simulation: &Core,
+    start: &CoreTimeline,
+    NarrowedRun { saved, report, story, .. }: NarrowedRun,
+    runs: u64,
+    target: Target<'_>,
+    out: &mut Out,
+) -> Result<Explained, Error> {
+    let timeline = saved.timeline();
+    let file = target.file(simulation, &|old| old.timeline() == timeline);
+    files::save(&file, Kind::Timeline, &saved.to_text())?;
+
+    let failure = report.findings.first().expect("the narrowed run has failed").clone();
+    let also = further_failures(&report.findings);
+    say!(out, "seed {}: {}: {}", start.seed, failure.category, escaped(&failure.property));
+    say!(out, "  {}", escaped_lines(&failure.evidence));
+    print_further(&also, out);
+    say!(out, "  shrunk to one pair of requests in {}", counted(runs, "run"));
+    crate::report::run::print_reproduction(&reproduce_file(&file), out);
+    say!(out, "  check a fix: {} --nearby", reproduce_file(&file));
+
+    Ok(Explained {
+        evidence: failure.evidence.clone(),
+        shrunk: Shrunk { timeline, failure, tried: runs, steps: 1, interrupted: false },
+        story: Some(story),
+        file,
+        runs,
+        also,
+        holds: [0; 2],
+        causes: Vec::new(),
+    })
 }
 
 fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mut Out) {

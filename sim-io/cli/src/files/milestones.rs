@@ -17,6 +17,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use serde::{Deserialize, Serialize};
 use sim_io::simulation::struck::Struck;
 use sim_io::simulation::{Core, CoreTimeline};
+use sim_io::story::Story;
 use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::trace::Kind;
 use sim_runtime::verdict::{Findings, RunReport};
@@ -146,6 +147,15 @@ pub(crate) fn survey(simulation: &Core, timeline: &CoreTimeline) -> Survey {
         simulation.run_with_strikes(timeline, Box::new(|world| world.attach(surveyor.clone())));
     let milestones = surveyor.0.lock().unwrap_or_else(PoisonError::into_inner).clone();
     Survey { report, milestones, struck }
+}
+
+/// The same with the story of that run, for a timeline without faults.
+pub(crate) fn survey_with_story(simulation: &Core, timeline: &CoreTimeline) -> (Survey, Story) {
+    let surveyor = Surveyor::default();
+    let (report, struck, story) =
+        simulation.tell_with_strikes(timeline, Box::new(|world| world.attach(surveyor.clone())));
+    let milestones = surveyor.0.lock().unwrap_or_else(PoisonError::into_inner).clone();
+    (Survey { report, milestones, struck }, story)
 }
 
 /// Records milestones during a run, and changes nothing in it: it looks when others do.

@@ -17,6 +17,7 @@ use std::sync::OnceLock;
 use serde::{Deserialize, Serialize};
 use sim_io::holds::HeldLine;
 use sim_io::nemesis::{Plan, PlannedCustomFault};
+use sim_io::simulation::attempts::Lead;
 use sim_io::simulation::broken_check::BrokenCheck;
 use sim_io::simulation::{
     AnyParameters, Core, CoreTimeline, Parameters, SimulationConfig, SimulationTimeline,
@@ -265,6 +266,19 @@ impl CoreFile {
         Ok(Self { config: timeline.config, ..self })
     }
 
+    /// The narrowed run that the recorded failure has proposed.
+    pub(crate) fn lead(&self) -> Option<Lead> {
+        Some(Lead { kind: self.expected.as_ref()?.fingerprint, parameters: self.search_parameters.clone()? })
+    }
+
+    /// For the result of shrinking. If that is not narrowed, the proposed run lacks the failure, and would pass without a fix.
+    pub(crate) fn without_refuted_lead(mut self, simulation: &Core) -> Self {
+        let timeline = self.timeline();
+        self.search_parameters
+            .take_if(|_| simulation.makes_attempts(&timeline) && simulation.demand(&timeline).is_none());
+        self
+    }
+
     /// The timeline around which a search is made.
     pub(crate) fn timeline_for_search(&self, simulation: &Core) -> CoreTimeline {
         let mut simpler = self.timeline();
@@ -302,7 +316,7 @@ impl CoreFile {
         .with_report(&report, milestones);
 
         // The parameters in the name of a test can quote a secret, as the evidence can.
-        let broken_check = simulation.broken_check(&timeline, &report, &struck.tests, !file.has_secrets());
+        let broken_check = simulation.broken_check(&file.timeline(), &report, &struck.tests, !file.has_secrets());
         Self { broken_check, ..file }
     }
 
@@ -326,6 +340,16 @@ pub(crate) struct TracedRun {
 
 impl TracedRun {
     pub(crate) fn of(simulation: &Core, timeline: &CoreTimeline, watch: &Watch) -> Self {
+        Self::made_by(simulation, timeline, watch, &mut survey)
+    }
+
+    /// The same with another function for the run.
+    pub(crate) fn made_by(
+        simulation: &Core,
+        timeline: &CoreTimeline,
+        watch: &Watch,
+        survey: &mut dyn FnMut(&Core, &CoreTimeline) -> Survey,
+    ) -> Self {
         let mut surveyed = None;
         let loops = simulation.found_loops();
         let mut run = || surveyed = Some(loops.until_known(timeline.seed, || survey(simulation, timeline)));
@@ -358,6 +382,8 @@ pub(crate) struct Origin {
     pub(crate) inputs: Inputs,
     pub(crate) watch: Watch,
     pub(crate) processor: Option<Processor>,
+    /// The lead in the timeline file that the command was given.
+    pub(crate) lead: Option<Lead>,
 }
 
 impl Origin {

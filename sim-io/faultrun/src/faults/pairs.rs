@@ -42,7 +42,7 @@ impl Planner for Pairs {
 
         plan.config.operations = 0;
         plan.config.parameters.pairs =
-            Some(parameters::Pairs { tries: TRIES, calls: CALLS, skipped, only: None });
+            Some(parameters::Pairs { tries: TRIES, calls: CALLS, skipped, only: None, showed_within: None });
         plan
     }
 }

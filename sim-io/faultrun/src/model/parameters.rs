@@ -77,6 +77,9 @@ pub(crate) struct Pairs {
     pub(crate) skipped: Option<u64>,
     /// A kind of failure. Only its pair is sent, and only until it occurs.
     pub(crate) only: Option<String>,
+    /// The most attempts that a run has needed for that failure. Timelines of release 89ce7dbb do not say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) showed_within: Option<u32>,
 }
 
 const PAIRS: &str = "pairs";

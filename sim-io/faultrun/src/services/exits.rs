@@ -29,7 +29,7 @@ const CRASHES: [&str; 4] = ["ILL", "BUS", "FPE", "SEGV"];
 
 pub(super) const START: &str = "a server cannot start";
 const RESTART: &str = "a server cannot restart";
-const EXITED: &str = "a server exited";
+pub(crate) const EXITED: &str = "a server exited";
 /// The properties of exits outside a deploy.
 pub(crate) const PROPERTIES: [&str; 3] = [START, RESTART, EXITED];
 

@@ -1,6 +1,7 @@
 //! The runs that precede a campaign: `prepare`, the first start, and the pilot. Their results are kept in the cache.
 
 pub(crate) mod saved;
+mod leads;
 mod simulation;
 mod prepare;
 mod survey;

@@ -41,6 +41,7 @@ pub(super) fn whole(
         .at_phase(move |run, phase| deadlines::at_phase(at_phase(run), phase))
         .asserting_in(antithesis::ORIGIN)
         .without_premises()
+        .with_attempts(super::leads::PairAttempts(cluster.clone()))
         .with_costly_runs();
     if let Some(workload) = test.load.workload() {
         simulation = simulation

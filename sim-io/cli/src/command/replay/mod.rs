@@ -28,7 +28,7 @@ use super::finds;
 use super::recurrence::Stored;
 use crate::configured::Configured;
 use crate::files::files_read::Files;
-use crate::files::milestones::survey;
+use crate::files::milestones::{Survey, survey};
 use crate::files::timeline::{CoreFile, Origin, program_version};
 use crate::files::{Destination, Kind, Outputs, write_json, write_text};
 use crate::invocation::{command_line, reproduce, reproduce_file_with};
@@ -68,9 +68,20 @@ pub(crate) fn run(
         return program.check_preparation_of(what).map(|()| Status::Clean);
     }
     let (simulation, timeline) = (Arc::new(simulation), saved.timeline());
+    // The replay of attempts is most of the check of a fix, so it is made only once.
+    let checks_attempts = nearby.nearby.is_some() && simulation.makes_attempts(&timeline);
+    let mut surveyed = None;
     let (report, files) = watch::during("replay", || {
         let told = tell(options, &simulation, &timeline, page, trace_events, out)?;
-        let (report, files) = play(&simulation, &saved, &origin, told);
+        let (report, files) = if checks_attempts {
+            let (survey, files) = play_surveyed(&simulation, &saved, &origin);
+            (surveyed.insert(survey).report.clone(), files)
+        } else {
+            play(&simulation, &saved, &origin, told)
+        };
+        if checks_attempts && recorded_failure_occurs(&saved, &report) == Some(true) {
+            return Ok((report, files));
+        }
         // The second run will take as long.
         if let Some(first) =
             report.findings.first().filter(|first| first.category.is_failure() && watch::is_slow())
@@ -103,7 +114,7 @@ pub(crate) fn run(
         matches!(what, SeedOrFile::File(_)) && saved.expected.is_none() && nearby.nearby.is_some();
     let lacks_failure = may_have_failed || recorded_failure_occurs(&saved, &report) == Some(false);
     let is_gone = lacks_failure && !report.findings.has_new_failure();
-    let survey = is_gone.then(|| survey(&simulation, &timeline));
+    let survey = is_gone.then(|| surveyed.unwrap_or_else(|| survey(&simulation, &timeline)));
     let comparison = Comparison::new(survey.as_ref(), &saved, &origin, &changes, &report);
     for line in &comparison.lines {
         say!(out, "  {line}");
@@ -147,6 +158,19 @@ fn play(simulation: &Core, saved: &CoreFile, origin: &Origin, told: Option<RunRe
     }
     let files = origin.watch.during(&mut || report = Some(simulation.replay(&timeline)));
     (told.or(report).expect("the function was called"), files)
+}
+
+/// [`play`] with a survey of the same run.
+fn play_surveyed(simulation: &Core, saved: &CoreFile, origin: &Origin) -> (Survey, Files) {
+    let timeline = saved.timeline();
+    let mut surveyed = None;
+    let files = origin.watch.during(&mut || {
+        surveyed =
+            Some(simulation.found_loops().until_known(timeline.seed, || survey(simulation, &timeline)));
+    });
+
+    let files = if saved.files_read.is_empty() { Files::default() } else { files };
+    (surveyed.expect("the function was called"), files)
 }
 
 /// Runs the timeline and tells its story, if that was asked for in any form.

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use sim_runner::campaign::Settings;
 use sim_runner::conclusion::Ending;
 
+use crate::command::attempt_search::AttemptSearch;
 use crate::command::options::Workers;
 use crate::command::recurrence::{Recurrence, Stored, renewed_name};
 use crate::files::check_folder;
@@ -73,13 +74,21 @@ impl NearbyArgs {
             _ if stored.struck.is_none() => {}
             Ending::Failed if result.failed_alike > 0 || stored.kind.is_none() => say!(out, "still fails"),
             Ending::Failed => say!(out, "still fails, but with another failure than the file records"),
-            Ending::Passed => {
-                say!(out, "not found in {} that reached the place", counted(result.reached, "run"))
-            }
+            Ending::Passed => match &result.attempts {
+                Some(attempts) => {
+                    say!(out, "not found in {} of the pair", counted(attempts.count.held, "attempt"))
+                }
+                None => say!(out, "not found in {} that reached the place", counted(result.reached, "run")),
+            },
             Ending::NotAPass => {
                 say!(out, "undecided: this search does not show that the defect is fixed");
                 let more_runs = if result.reached > 0 { ", or give `--nearby` a higher number" } else { "" };
-                if result.lacks_check {
+                if result.attempts.is_some() {
+                    say!(
+                        out,
+                        "  help: make both requests work one after the other, or check the fix with a campaign"
+                    );
+                } else if result.lacks_check {
                     say!(out, "  help: {}", result.search.check().cure());
                 } else {
                     say!(out, "  help: check the fix with a campaign{more_runs}");
@@ -87,7 +96,7 @@ impl NearbyArgs {
             }
         }
 
-        let value = json!({
+        let mut value = json!({
             "runs": summary.runs,
             "reached": result.reached,
             "failed": result.failed.len(),
@@ -98,6 +107,9 @@ impl NearbyArgs {
             "checks": summary.checks(),
             "file": file,
         });
+        if let Some(attempts) = &result.attempts {
+            value["attempts"] = json!({ "needed": attempts.demand.attempts, "held": attempts.count.held });
+        }
         Ok(Some((Status::of(conclusion.ending), value)))
     }
 }
@@ -111,7 +123,14 @@ fn print_counts(result: &Recurrence, has_kind: bool, out: &mut Out) {
     let gaps = result.conclusion.gaps.iter().map(|gap| format!("; {gap}"));
     let remarks: String = remarks.into_iter().flatten().chain(gaps).collect();
 
-    say!(out, "nearby timelines: {} of {} fail{remarks}", grouped(failed), grouped(result.summary.runs));
+    if let Some(AttemptSearch { demand, .. }) = &result.attempts {
+        say!(out, "a fix must pass {}: {}", counted(demand.attempts, "attempt"), demand.reason);
+    }
+    if result.attempts.is_some() && result.summary.runs == 0 {
+        result.conclusion.gaps.iter().for_each(|gap| say!(out, "  {gap}"));
+    } else {
+        say!(out, "nearby timelines: {} of {} fail{remarks}", grouped(failed), grouped(result.summary.runs));
+    }
     result.conclusion.explanation(None).iter().for_each(|line| say!(out, "  {line}"));
 }
 

@@ -60,10 +60,21 @@ def new(key, body):
 
 
 def create(body):
+    if "refuses-creates" in DEFECTS:
+        return 403, {}
     with unless("duplicates"):
         is_taken = any(order["name"] == body.get("name") for order in list(orders.values()))
         if is_taken and STYLE != "no-unique-key":
             return 409, {"detail": "the name is taken"}
+        if "checks-again" in DEFECTS or "unique-index" in DEFECTS:
+            time.sleep(0.001)
+            if any(order["name"] == body.get("name") for order in list(orders.values())):
+                return (500 if "unique-index" in DEFECTS else 409), {}
+            order = new(next(ids), body)
+            if "checks-again" in DEFECTS:
+                time.sleep(0.0001)
+            orders[order["id"]] = order
+            return 201, order
         order = save(new(next(ids), body))
     return 201, order
 

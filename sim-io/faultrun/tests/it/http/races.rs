@@ -116,8 +116,9 @@ fn slow_the_search_around_a_whole_seed_tries_the_pair_that_has_failed() {
     let found = project.path("found").read_dir().unwrap().next().unwrap().unwrap().path();
 
     let project = project.edited(" duplicates", "");
-    project.run(&format!("replay {} --nearby 1 --json result.json", found.display())).expect(0, &[]);
-    assert!(project.read("result.json").contains("\"amount\": 200"), "{}", project.read("result.json"));
+    project
+        .run(&format!("replay {} --nearby", found.display()))
+        .expect(0, &["0 of 1 fail", "not found in 120 attempts"]);
 }
 
 #[needs(python3)]
@@ -157,8 +158,10 @@ fn slow_a_known_race_hides_no_other_and_the_later_seeds_run() {
 fn slow_shrinking_leaves_one_pair_and_shows_its_requests_side_by_side() {
     let project = orders("row-locks duplicates read-fails", "");
     let ended = project.run("shrink 3 --html race.html");
-    let ended =
-        ended.expect(1, &[DUPLICATE, "│ first request ", "│ second request", "│ write to /data/journal"]);
+    let ended = ended.expect(
+        1,
+        &[DUPLICATE, "in 2 runs", "│ first request ", "│ second request", "│ write to /data/journal"],
+    );
     assert_eq!(ended.stdout.matches("│ answers 201 ").count(), 2, "{}", ended.stdout);
 
     let page = std::fs::read_to_string(project.path("race.html")).unwrap();
@@ -199,4 +202,25 @@ fn an_exit_keeps_the_races_before_it() {
     orders("row-locks duplicates exits", "")
         .run("campaign --seeds 3..4")
         .expect(1, &[&format!("FAIL  seed 3: {DUPLICATE}"), "a server exited: during PATCH /orders/"]);
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_a_found_race_is_shrunk_in_one_run_and_its_fix_is_judged_by_attempts() {
+    let mut project = orders("row-locks duplicates exits", "");
+    project.run("campaign --seeds 3..4").expect(1, &[DUPLICATE]);
+    project.run("shrink 3").expect(1, &[DUPLICATE, "one pair of requests in 1 run"]);
+
+    let mut defects = "duplicates exits";
+    for (edited, status, says) in [
+        ("duplicates checks-again", 1, "the recorded failure still occurs"),
+        ("duplicates unique-index", 1, "a write gets status 500"),
+        ("refuses-creates", 3, "only 0 of 120 attempts"),
+        ("", 0, "in 95 % of checks\nnot found in 120 attempts"),
+    ] {
+        project = project.edited(defects, edited);
+        project.run("replay shrunk-3.json --nearby").expect(status, &[says]);
+        defects = edited;
+    }
 }

@@ -30,6 +30,8 @@ const BOTH_ORDERS: [Order; 2] = [&[0, 1], &[1, 0]];
 const CONTROLS: usize = 2;
 /// After so many outcomes that only seemed wrong, the pair costs more than it shows.
 const MOST_DOUBTS: u32 = 6;
+/// The check of a fix gives up on a pair that has a verdict less often.
+const TRIES_PER_VERDICT: u32 = 4;
 
 pub(super) struct Contest<'a, 'b> {
     target: &'b Target<'a, 'b>,
@@ -173,7 +175,20 @@ impl<'a, 'b> Contest<'a, 'b> {
         note(&format!("{gap}: {}", self.name()));
     }
 
+    /// Whether attempts without a verdict, as with status 503, have left fewer than `wanted` with one.
+    pub(super) fn lacks_verdicts(&self, wanted: u32) -> bool {
+        let is_clean = self.races.is_empty() && self.suspicion.is_none();
+        is_clean && self.judged < wanted.into() && self.may_try(wanted.saturating_mul(TRIES_PER_VERDICT))
+    }
+
     pub(super) async fn try_once(&mut self) {
+        let context = self.target.stores[0].session.context;
+        reports::note_current(context, Some((self.name().to_owned(), self.tries + 1)));
+        self.attempt().await;
+        reports::note_current(context, None);
+    }
+
+    async fn attempt(&mut self) {
         if let Stage::Untried = self.stage {
             self.stage = self.choose_variant().await;
         }
@@ -188,7 +203,7 @@ impl<'a, 'b> Contest<'a, 'b> {
 
     /// The run gets each result at once, since the server may exit at the next request.
     fn confirm(&mut self, race: Race) {
-        reports::add(self.target.stores[0].session.context, &race);
+        reports::add(self.target.stores[0].session.context, &race, self.tries);
         self.races.push(race);
     }
 

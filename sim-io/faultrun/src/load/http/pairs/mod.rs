@@ -12,6 +12,7 @@
 //! | `offsets` | the time between the two requests |
 //! | `contest` | compares the outcomes in series and at once, for one pair |
 //! | `race` | what is wrong, in words |
+//! | `proof` | the number of attempts that a fix must pass |
 //! | `reports` | the failures of the run, and their order |
 //! | `schedule` | the order of the attempts |
 //!
@@ -23,6 +24,7 @@ mod snapshot;
 mod offsets;
 mod contest;
 mod race;
+pub(crate) mod proof;
 mod reports;
 mod schedule;
 

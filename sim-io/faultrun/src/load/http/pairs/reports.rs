@@ -2,24 +2,32 @@
 
 use std::cell::RefCell;
 
+use sim_io::simulation::attempts::note_verdict;
 use sim_io::{Category, Findings};
 use sim_runtime::verdict::Failure;
 use sim_runtime::{Handle, World};
 
-use super::PROPERTY;
 use super::race::Race;
+use super::{PROPERTY, proof};
 use crate::load::Context;
 use crate::model::parameters::Pairs;
 use crate::services::at_end::AtEnd;
-
-/// A shrunk run has only one pair, and so can afford to try it at many more offsets.
-const TRIES_WHEN_SHRUNK: u32 = 200;
+use crate::services::exits::EXITED;
 
 /// The shapes of the races in which a request has only failed.
 #[derive(Default)]
 struct MereErrors(RefCell<Vec<String>>);
 
-pub(super) fn add(context: &Context, race: &Race) {
+/// The name of the pair that is being sent, and the number of its attempt.
+#[derive(Default)]
+struct CurrentPair(RefCell<Option<(String, u32)>>);
+
+pub(super) fn note_current(context: &Context, attempt: Option<(String, u32)>) {
+    context.run.shared::<CurrentPair>().0.replace(attempt);
+}
+
+/// Reports a `race` that has taken so many `tries`.
+pub(super) fn add(context: &Context, race: &Race, tries: u32) {
     let opening = match super::has_holds(context) {
         false => "no fault is needed: the two requests only overlap",
         true => {
@@ -28,19 +36,29 @@ pub(super) fn add(context: &Context, race: &Race) {
     };
     let mut details = race.details.clone();
     details.notes.insert(0, opening.to_owned());
-    details.simpler_parameters = Some(with_one_pair(context, &race.shape));
+    details.simpler_parameters = Some(with_one_pair(context, &race.shape, tries));
 
-    if !race.has_wrong_data {
-        context.run.shared::<MereErrors>().0.borrow_mut().push(race.shape.clone());
+    let failure = Failure {
+        category: Category::Invariant,
+        property: PROPERTY.to_owned(),
+        shape: race.shape.clone(),
+        evidence: details.to_string(),
+        time_ns: 0,
+        record: 0,
+    };
+    Handle::current().fail_with(failure.category, PROPERTY, &race.shape, details);
+
+    if race.has_wrong_data {
+        note_verdict(&context.run, &failure);
+    } else {
+        context.run.shared::<MereErrors>().0.borrow_mut().push(failure.shape);
     }
-    Handle::current().fail_with(Category::Invariant, PROPERTY, &race.shape, details);
 }
 
 /// The parameters, as JSON, of a run that only looks for the failure with this `shape`.
-fn with_one_pair(context: &Context, shape: &str) -> String {
+fn with_one_pair(context: &Context, shape: &str, tries: u32) -> String {
     let mut parameters = context.run.parameters().clone();
-    parameters.pairs =
-        parameters.pairs.map(|plan| Pairs { tries: TRIES_WHEN_SHRUNK, only: Some(shape.to_owned()), ..plan });
+    parameters.pairs = parameters.pairs.map(|plan| proof::narrowed(&plan, shape, tries));
     serde_json::Value::from(parameters).to_string()
 }
 
@@ -49,8 +67,20 @@ pub(crate) fn watch(context: &Context, world: &mut World) {
     let context = context.clone();
 
     world.attach(AtEnd(PROPERTY, move |found: &mut Findings| {
+        propose_for_exit(&context, found);
         put_in_order(&context, &plan, found);
     }));
+}
+
+/// An exit that has ended the run during a pair probably needs only that pair.
+fn propose_for_exit(context: &Context, found: &mut Findings) {
+    let Some((name, tries)) = context.run.shared::<CurrentPair>().0.take() else { return };
+    let Some(exit) = found.failures.iter().position(|failure| failure.property == EXITED) else { return };
+
+    found.amend(exit, |mut details| {
+        details.simpler_parameters = Some(with_one_pair(context, &format!("{name}: {EXITED}"), tries));
+        details
+    });
 }
 
 /// The race that the plan looks for comes first, and then wrong data. Otherwise the earlier failure stays ahead.

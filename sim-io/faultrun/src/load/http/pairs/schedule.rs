@@ -54,7 +54,8 @@ async fn in_turns(contests: &mut [Contest<'_, '_>], plan: &Pairs, end_of_budget:
     let mut costs = BTreeMap::<&str, u64>::new();
 
     while effort_of_run() < end_of_budget {
-        let open = contests.iter_mut().filter(|contest| contest.may_try(plan.tries));
+        let is_owed = |contest: &Contest<'_, '_>| plan.only.is_some() && contest.lacks_verdicts(plan.tries);
+        let open = contests.iter_mut().filter(|contest| contest.may_try(plan.tries) || is_owed(contest));
         let rank = |contest: &&mut Contest<'_, '_>| (costs.get(contest.collection()).copied(), contest.tries);
         let Some(next) = open.min_by_key(rank) else { return };
 

@@ -1,12 +1,13 @@
 //! Two HTTP requests that have overlapped, with the statements and the changes of files that each has made.
 //!
 //! ```text
-//!   the two requests ──► what their servers did meanwhile ──► a request for each step (`owners`) ──► rows (`words`)
+//!   the two requests ──► what their servers did meanwhile ──► a request for each step (`owners`) ──► rows (`conflicts`, `words`)
 //! ```
 //!
 //! Not here: drawing the rows (`side_by_side`).
 
 mod owners;
+mod conflicts;
 mod words;
 
 use std::ops::Range;
@@ -61,9 +62,13 @@ pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
 
     let owned = steps.iter().zip(owners).filter_map(|(step, owner)| Some((step, owner?)));
     let which = if is_named { "The two requests" } else { "The last two requests that have overlapped" };
+    let (rows, legend) = words::rows(case, &pair, owned);
     diagnosis.overlap = Some(SideBySide {
-        heading: format!("{which}, from their arrival at {}. {method}", case.when(pair[0].during.start)),
-        rows: words::rows(case, &pair, owned),
+        heading: format!(
+            "{which}, from their arrival at {}. {method}{legend}",
+            case.when(pair[0].during.start)
+        ),
+        rows,
         is_whole_story: is_named,
     });
 }

@@ -1,15 +1,17 @@
-//! The rows for two requests: their steps in few words, and of many steps those that can conflict.
+//! The rows for two requests: their steps in few words, without those that have no part in their race.
 
 use sim_ordered::CompactSort;
+use sim_runtime::words::counted;
 
 use super::super::calls::without_ids;
+use super::conflicts::{self, Relevance, Statement};
 use super::{Case, Served, Step, first_line};
 use crate::story::description::without_middle;
 use crate::story::side_by_side::Row;
 use crate::story::sql::{one_line, without_columns};
 use crate::story::traffic::Message;
 
-/// With more rows, the statements that only read other tables are left out.
+/// With more rows, the statements that only read other tables are left out even if none conflicts.
 const MANY_ROWS: usize = 20;
 const MOST_ROWS: usize = 30;
 const LONGEST_REQUEST: usize = 240;
@@ -22,17 +24,18 @@ struct Entry {
     at: u64,
     side: usize,
     text: String,
-    /// Its statements in lower case, if it is SQL and not essential.
+    /// Its statements in lower case, if it is SQL.
     sql: Option<String>,
     /// Whether it is a request, its answer, or a statement that has failed or waited.
     is_essential: bool,
 }
 
+/// Returns the rows, and a legend that goes on from another sentence.
 pub(super) fn rows<'a>(
     case: &Case<'_>,
     pair: &[Served<'_>; 2],
     steps: impl Iterator<Item = (&'a Step<'a>, usize)>,
-) -> Vec<Row> {
+) -> (Vec<Row>, String) {
     let mut entries = Vec::new();
     for (side, served) in pair.iter().enumerate() {
         let request = http(served.request, LONGEST_REQUEST);
@@ -54,13 +57,11 @@ pub(super) fn rows<'a>(
 
     entries.compact_sort_by_key(|entry| entry.at);
     entries.dedup_by(|later, earlier| (later.side, &later.text) == (earlier.side, &earlier.text));
-    if entries.len() > MANY_ROWS {
-        keep_conflicting(&mut entries);
-    }
+    let legend = mark_conflicts(&mut entries, pair);
 
     let from_ns = case.entries[pair[0].during.start].time_ns;
     let row = |Entry { at, side, text, .. }| Row { after_ns: case.entries[at].time_ns - from_ns, side, text };
-    without_middle_rows(entries).into_iter().map(row).collect()
+    (without_middle_rows(entries).into_iter().map(row).collect(), legend)
 }
 
 /// Of too many entries: the first and the last ones, and all that are no plain statement or change.
@@ -105,11 +106,14 @@ fn of_call(case: &Case<'_>, call: &Message<'_>, side: usize) -> Vec<Entry> {
     let waited =
         answers.first().filter(|it| case.entries[it.at].time_ns > case.entries[at].time_ns + WAITED_NS);
     let is_essential = error.is_some() || waited.is_some();
-    let sql = (call.is_sql_request() && !is_essential).then(|| call.decoded.to_lowercase());
+    let sql = call.is_sql_request().then(|| call.decoded.to_lowercase());
     let entry = |at, text| Entry { at, side, text, sql: sql.clone(), is_essential };
 
     match waited {
-        Some(first) => vec![entry(at, format!("{text} [waits]")), entry(first.at, format!("⇒ {answer}"))],
+        Some(first) => vec![
+            entry(at, format!("{text} [waits]")),
+            Entry { sql: None, ..entry(first.at, format!("⇒ {answer}")) },
+        ],
         // The statement comes again when it is executed.
         None if text.starts_with("prepares ") && !is_essential => Vec::new(),
         // As for `BEGIN` and `COMMIT`.
@@ -118,49 +122,45 @@ fn of_call(case: &Case<'_>, call: &Message<'_>, side: usize) -> Vec<Entry> {
     }
 }
 
-fn words_of(sql: &str) -> impl Iterator<Item = &str> {
-    sql.split(|letter: char| !letter.is_alphanumeric() && letter != '_').filter(|word| !word.is_empty())
-}
+/// Marks the statements that conflict, and removes those that are unrelated. Returns the sentences that say so.
+fn mark_conflicts(entries: &mut Vec<Entry>, pair: &[Served<'_>; 2]) -> String {
+    // A step that is no statement may put what was read into a cache.
+    let needs_last_reads = [0, 1].map(|side| {
+        let has_succeeded = pair[side].answer.is_some_and(|answer| is_success(answer));
+        let last_step = entries.iter().rfind(|entry| entry.side == side && !entry.is_essential);
+        !has_succeeded || last_step.is_some_and(|step| step.sql.is_none())
+    });
+    let statements = entries.iter().filter_map(|it| Some(Statement { side: it.side, sql: it.sql.as_ref()? }));
+    let ratings = conflicts::rate(&Vec::from_iter(statements), needs_last_reads);
 
-/// The tables that `sql` changes.
-fn changed_tables(sql: &str) -> Vec<String> {
-    let words = Vec::from_iter(words_of(sql).filter(|word| !["public", "only"].contains(word)));
-    let table = |at: usize| match words[at..] {
-        ["insert", "into", table, ..] | ["delete", "from", table, ..] => Some(table),
-        // `for update` locks, and `do update set` belongs to an insert.
-        ["update", table, ..] if at == 0 || !["for", "do", "key"].contains(&words[at - 1]) => Some(table),
-        _ => None,
-    };
-    (0..words.len()).filter_map(table).map(str::to_owned).collect()
-}
-
-/// Removes the statements that concern no table which one of the requests changes, and neither end a transaction nor take a lock.
-fn keep_conflicting(entries: &mut Vec<Entry>) {
-    let tables = Vec::from_iter(entries.iter().flat_map(|entry| changed_tables(&entry.text.to_lowercase())));
-    let matters = |word: &str| {
-        ["begin", "commit", "rollback"].contains(&word)
-            || word.contains("_lock")
-            || tables.iter().any(|table| table == word)
-    };
-    entries.retain(|entry| entry.sql.as_ref().is_none_or(|sql| words_of(sql).any(matters)));
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_writes_change_tables() {
-        for (sql, tables) in [
-            ("begin; update public.\"team\" set name = 1", &["team"][..]),
-            (
-                "with gone as (delete from a) insert into b values (1) on conflict do update set c = 1",
-                &["a", "b"],
-            ),
-            ("select * from a for update nowait", &[]),
-            ("update", &[]),
-        ] {
-            assert_eq!(changed_tables(sql), tables, "{sql}");
-        }
+    // Without a conflict, the race may be in a view or a trigger, and any statement may matter.
+    let has_conflicts = ratings.contains(&Relevance::Conflicts);
+    let before = entries.len();
+    if !has_conflicts && before <= MANY_ROWS {
+        return String::new();
     }
+
+    let mut ratings = ratings.into_iter();
+    entries.retain_mut(|entry| {
+        let rating = entry.sql.as_ref().and_then(|_| ratings.next());
+        if rating == Some(Relevance::Conflicts) {
+            entry.text.insert_str(0, "* ");
+        }
+        entry.is_essential || rating != Some(Relevance::Unrelated)
+    });
+
+    let legend = if has_conflicts {
+        " * marks a conflict: both requests use that table, and at least one changes it."
+    } else {
+        ""
+    };
+    match before - entries.len() {
+        0 => legend.to_owned(),
+        removed => format!("{legend} Not shown: {}.", counted(removed as u64, "unrelated statement")),
+    }
+}
+
+fn is_success(answer: &Message<'_>) -> bool {
+    let status = first_line(answer).split(|byte| *byte == b' ').nth(1);
+    matches!(status, Some([b'2' | b'3', ..]))
 }

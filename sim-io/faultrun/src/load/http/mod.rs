@@ -175,8 +175,9 @@ impl<'a> Client<'a> {
         let checks = self.context.services.run.parameters().checks(seed);
         let first = checks.first_collection(COLLECTIONS_PER_RUN, chosen.len());
         chosen.rotate_left(first);
-        if self.context.run.parameters().pairs.is_none() {
-            chosen.truncate(COLLECTIONS_PER_RUN);
+        match &self.context.run.parameters().pairs {
+            Some(plan) => chosen.retain(|collection| pairs::uses(plan, collection)),
+            None => chosen.truncate(COLLECTIONS_PER_RUN),
         }
         for (site, session) in plan.sites.iter().zip(&self.sessions) {
             for lookup in

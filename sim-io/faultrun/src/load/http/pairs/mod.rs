@@ -40,6 +40,7 @@ use super::store::Store;
 use super::{progress, replicas};
 use crate::load::Context;
 use crate::model::choices::Part;
+use crate::model::http::plan::Collection;
 use crate::model::parameters::Pairs;
 use attempt::Target;
 use contest::Contest;
@@ -54,6 +55,12 @@ pub(super) fn check() -> CheckHandle {
 
 pub(super) fn declare(world: &Handle) {
     world.check(PROPERTY).scope("two requests at once end as they do one after the other");
+}
+
+/// Whether `plan` sends a pair of `collection`.
+pub(super) fn uses(plan: &Pairs, collection: &Collection) -> bool {
+    let has_pair = |kind| moves::pairs_of(collection).iter().any(|pair| race::is_of_pair(kind, &pair.name));
+    plan.only.as_deref().is_none_or(has_pair)
 }
 
 /// `stores` have their first items. `sessions` has one for each site of the plan.

@@ -80,7 +80,7 @@ pub(super) fn table_lines(checks: &CheckTable) -> Vec<String> {
     Grid::of(checks).map(|grid| grid.lines()).unwrap_or_default()
 }
 
-/// If a failure has ended the runs before several checks, one line stands for their rows.
+/// If a failure has ended the runs before several checks, one line stands for their rows. A single run then needs no table.
 pub(crate) fn print_table(checks: &CheckTable, out: &mut Out) {
     let Some(mut grid) = Grid::of(checks) else { return };
     let is_unreached = |row: &CheckRow| row.judged() == 0 && !is_unchecked(row);
@@ -90,10 +90,24 @@ pub(crate) fn print_table(checks: &CheckTable, out: &mut Out) {
     if is_folded {
         grid.rows.retain(|(row, _)| !is_unreached(row));
     }
+
+    let is_of_one_run = |row: &CheckRow| row.judged() == 1 && row.undecided == 0 && row.not_applicable == 0;
+    if is_folded && grid.rows.iter().all(|(row, _)| is_of_one_run(row)) {
+        let results = Vec::from_iter(grid.rows.iter().map(|(row, _)| result_in_one_run(row)));
+        say!(out, "{}; {unreached} other checks were not reached", escaped(&results.join("; ")));
+        return;
+    }
+
     grid.lines().iter().for_each(|line| out.verbatim(line));
     if is_folded {
         say!(out, "  ({unreached} other checks were not reached)");
     }
+}
+
+fn result_in_one_run(row: &CheckRow) -> String {
+    let state = if row.broken > 0 { "broken" } else { "held" };
+    let amount = row.unit.as_ref().map(|unit| format!(" ({})", counted(row.amount, unit)));
+    format!("{state}: {}{}", row.name, amount.unwrap_or_default())
 }
 
 /// A check that has judged nothing.

@@ -11,7 +11,7 @@ use sim_io::simulation::attempts::Lead;
 use sim_io::simulation::{Core, CoreTimeline};
 use sim_io::story::Story;
 use sim_runner::scenario::Scenario;
-use sim_runtime::verdict::{Failure, RunReport};
+use sim_runtime::verdict::{Category, Failure, RunReport};
 
 use crate::files::milestones::survey_with_story;
 use crate::files::timeline::{CoreFile, Origin};
@@ -42,10 +42,11 @@ impl Narrower {
         let Self { simulation, start, .. } = self;
         if simulation.demand(start).is_some() {
             let run = self.run(start.clone());
-            return match run.report.findings.category().is_failure() {
-                false => Narrowing::Passes,
-                true if run.has_compiled_holds => Narrowing::Impossible,
-                true => Narrowing::Done(run),
+            return match run.report.findings.category() {
+                verdict if !verdict.is_failure() => Narrowing::Passes,
+                // A recorded run is slower, and can hang by real time where another would not.
+                verdict if verdict == Category::Hung || run.has_compiled_holds => Narrowing::Impossible,
+                _ => Narrowing::Done(run),
             };
         }
 

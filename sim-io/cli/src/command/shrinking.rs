@@ -265,7 +265,7 @@ fn narrow(
 
     let mut progress = Progress::endless(quiet);
     let has_ended = narrowing.wait_while(|| {
-        let line = || "repeating the pair of requests that has failed".to_owned();
+        let line = || "shrinking to one pair of requests".to_owned();
         progress.show(0, line, line);
         !is_overdue()
     });

@@ -24,7 +24,9 @@ pub(super) fn delays(pair: &str, are_alike: bool, latencies: [Duration; 2], numb
 
     let offset = match (are_alike, number % 4) {
         // Equal requests that begin together reach each step together, however short it is.
-        (true, 0) => 0.0,
+        (true, 0) if number.is_multiple_of(8) => 0.0,
+        // The server may start one of them a little later.
+        (true, 0) => spread(number / 8) / (NARROWING * NARROWING),
         (true, 2) => spread(number / 4) / NARROWING,
         (true, _) => spread(number / 2),
         (false, _) if number == 0 => first * BEFORE_WRITE - second,

@@ -126,7 +126,7 @@ fn of_call(case: &Case<'_>, call: &Message<'_>, side: usize) -> Vec<Entry> {
 fn mark_conflicts(entries: &mut Vec<Entry>, pair: &[Served<'_>; 2]) -> String {
     // A step that is no statement may put what was read into a cache.
     let needs_last_reads = [0, 1].map(|side| {
-        let has_succeeded = pair[side].answer.is_some_and(|answer| is_success(answer));
+        let has_succeeded = pair[side].answer.is_some_and(is_success);
         let last_step = entries.iter().rfind(|entry| entry.side == side && !entry.is_essential);
         !has_succeeded || last_step.is_some_and(|step| step.sql.is_none())
     });

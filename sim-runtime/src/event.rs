@@ -125,10 +125,10 @@ impl Event {
     #[doc(hidden)]
     pub fn mask(&mut self, secrets: &crate::secrets::Secrets) {
         for (_, value) in &mut self.fields {
-            if let Value::Text(text) = value {
-                if let std::borrow::Cow::Owned(masked) = secrets.masked_output(text) {
-                    *text = masked;
-                }
+            if let Value::Text(text) = value
+                && let std::borrow::Cow::Owned(masked) = secrets.masked_output(text)
+            {
+                *text = masked;
             }
         }
     }

@@ -199,7 +199,14 @@ impl Subject {
             let flags = self.flags(None).no_binary_name(true).try_get_matches_from(&words);
             let program = flags.and_then(|flags| self.configured(None, words, &flags));
             repetition
-                .run(&options, &reports, matches, &program.expect("`record` returns valid flags"), deadline, out)
+                .run(
+                    &options,
+                    &reports,
+                    matches,
+                    &program.expect("`record` returns valid flags"),
+                    deadline,
+                    out,
+                )
                 .map(ExitCode::from)
         }))
     }

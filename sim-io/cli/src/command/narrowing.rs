@@ -14,7 +14,7 @@ use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
 use crate::files::milestones::survey_with_story;
-use crate::files::timeline::{CoreFile, Origin};
+use crate::files::timeline::{CoreFile, Origin, TracedRun};
 
 pub(super) enum Narrowing {
     Done(Box<NarrowedRun>),
@@ -91,7 +91,7 @@ impl Narrower {
             seen = Some((survey.report.clone(), story, survey.struck.has_compiled_holds()));
             survey
         };
-        let run = TracedRun::made_by(simulation, timeline, &origin.watch, &mut survey);
+        let run = TracedRun::made_by(simulation, &timeline, &origin.watch, &mut survey);
         let saved = origin.file(simulation, timeline).with_run(simulation, run);
 
         let (report, story, has_compiled_holds) = seen.expect("the function was called");

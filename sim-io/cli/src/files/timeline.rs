@@ -316,7 +316,8 @@ impl CoreFile {
         .with_report(&report, milestones);
 
         // The parameters in the name of a test can quote a secret, as the evidence can.
-        let broken_check = simulation.broken_check(&file.timeline(), &report, &struck.tests, !file.has_secrets());
+        let broken_check =
+            simulation.broken_check(&file.timeline(), &report, &struck.tests, !file.has_secrets());
         Self { broken_check, ..file }
     }
 

@@ -93,7 +93,10 @@ pub(crate) fn subject() -> Subject {
             relocate: Some(relocate),
             inspect_with: &["logs", "debug"],
         })
-        .repeating_command(command, Repetition { record, keep, shown_arguments, begin_roster: roster::begin, finish_roster })
+        .repeating_command(
+            command,
+            Repetition { record, keep, shown_arguments, begin_roster: roster::begin, finish_roster },
+        )
 }
 
 impl TestFlags {
@@ -194,6 +197,7 @@ fn shown_arguments(matches: &ArgMatches) -> Words {
     let mut shown =
         Vec::from_iter((settings.faults != HOLDS).then(|| format!("--faults={}", settings.faults)));
     shown.extend(settings.reads.iter().map(|path| format!("--reads={}", path.display())));
+    shown.extend(settings.max_delay.map(|delay| format!("--max-delay={}ms", delay.as_millis())));
     shown.push("--".to_owned());
 
     let secrets = secrets_of(&variables::of_shell());

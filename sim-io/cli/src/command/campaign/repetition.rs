@@ -33,7 +33,7 @@ use crate::numbers::{counted, grouped, rounded, seed_list};
 use crate::out::{Out, escaped, escaped_lines, print_error};
 use crate::report::{checks, notes, summary};
 use crate::status::{Error, Status};
-use crate::{say, signals, watch};
+use crate::{progress, say, signals, watch};
 
 /// The options of `campaign` that it has.
 const OPTIONS: [&str; 8] = ["seeds", "jobs", "time", "fail_fast", "hung_after_s", "corpus", "json", "quiet"];
@@ -206,10 +206,12 @@ fn report_kinds(
     let budget = classes::budget(outcome.runs, campaign.settings.jobs, outcome.wall_ms);
 
     share_seeds(&mut kinds[..count], outcome.runs);
-    let files = Vec::from_iter(
-        kinds[..count].iter().map(|kind| saver.save_or_warn(kind.example.seed, &kind.failure)),
-    );
-    let runs = classes::classify(campaign, outcome, &mut kinds, budget.saturating_sub(saver.runs()))?;
+    let files = progress::during("saving the timelines", watch::is_quiet(), || {
+        Vec::from_iter(kinds[..count].iter().map(|kind| saver.save_or_warn(kind.example.seed, &kind.failure)))
+    });
+    let runs = progress::during("finding the classes of the failures", watch::is_quiet(), || {
+        classes::classify(campaign, outcome, &mut kinds, budget.saturating_sub(saver.runs()))
+    })?;
 
     for (place, kind) in kinds.into_iter().enumerate() {
         let file = files.get(place).cloned().flatten();

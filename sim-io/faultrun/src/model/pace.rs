@@ -46,6 +46,8 @@ pub(crate) struct Pace {
     pub(crate) has_stalled: bool,
     /// The services were healthy again after that kill, and a workload was served.
     pub(crate) has_recovered: bool,
+    /// No host was killed, and `recovery` is the time of a start from saved disks.
+    pub(crate) is_from_second_start: bool,
     pub(crate) lasting: Lasting,
     /// Of all hosts, during an upgrade without faults.
     pub(crate) syncs_of_upgrade: u64,
@@ -196,6 +198,8 @@ impl Pace {
         };
         let recovery = if self.has_stalled {
             "no write is acknowledged after a kill of all hosts".to_owned()
+        } else if self.is_from_second_start {
+            format!("starts again within about {recovery:.2} s")
         } else if !self.has_recovered {
             "no recovery from a kill was seen".to_owned()
         } else {

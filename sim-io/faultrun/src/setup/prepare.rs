@@ -31,6 +31,8 @@ struct Preparation {
 }
 
 impl Outcome for Preparation {
+    const USES_CLIENT: bool = false;
+
     fn save(&self, cache: &Cache, trees: &mut Vec<Tree>) -> Option<Value> {
         Some(json!({ "disks": self.disks.save(cache, trees)?, "notes": self.notes }))
     }

@@ -1,7 +1,7 @@
 //! Takes the start of a pilot run from saved disks as its measurement of a restart.
 //!
-//! Killing a large application and starting it once more costs up to a third of the time before the first seed. The result only sets
-//! the scale of the faults. No limit for a recovery depends on it.
+//! Killing a large application and starting it once more costs up to a third of the time before the first seed. The result sets the
+//! scale of the faults. The limit for a recovery is `recovery_timeout` in any case.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -44,7 +44,7 @@ impl Restart {
     pub(super) fn add_to(self, pace: &mut Pace, test: &Test) {
         pace.recovery = Duration::from_secs(self.time.as_secs()).max(SHORTEST_RECOVERY);
         pace.duration = duration(test, pace.recovery).max(Duration::from_millis(10));
-        pace.has_recovered = true;
+        pace.is_from_second_start = true;
         pace.costs.restarts = self.calls;
     }
 }

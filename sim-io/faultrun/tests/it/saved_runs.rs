@@ -138,3 +138,23 @@ fn the_pilot_run_survives_unrelated_files_and_other_faults() {
         assert_eq!(saved(&project) == before, is_kept, "{file}");
     }
 }
+
+#[test]
+fn known_failures_keep_all_results_and_settings_of_requests_keep_that_of_prepare() {
+    const CLUSTER: &str = "
+services: {app: {command: sleep 1d}}
+x-faultrun: {faults: none, prepare: {app: touch made}, known: [first]}";
+
+    let project = Project::new(CLUSTER);
+    project.run("replay 1 --plan").expect(0, &[]);
+    let results = saved(&project);
+    assert_eq!(results.len(), 2);
+
+    // The login has no server, so its first start fails, and is not saved.
+    let mut project = project;
+    for (old, new) in [("first", "second"), ("known:", "http: {login: {basic: 'ann:Zq7pw4Kx9v'}}, known:")] {
+        project = project.edited(old, new);
+        project.run("replay 1 --plan").expect(0, &[]);
+        assert_eq!(saved(&project), results, "{new}");
+    }
+}

@@ -27,6 +27,8 @@ pub(super) struct Call {
     pub(super) is_preliminary: bool,
     pub(super) sent_ns: u64,
     pub(super) latency: Duration,
+    /// The system calls of all hosts meanwhile.
+    pub(super) cost: u64,
     /// The hosts that other hosts have asked meanwhile.
     pub(super) reached: BTreeSet<NodeId>,
 }

@@ -12,6 +12,7 @@ use super::call::Call;
 use super::item::{Item, Sighting, State};
 use super::store::Store;
 use super::trial::{MOST_REPAIRS, rule_gap, waiting_after};
+use super::waiting::Waiting;
 use super::{learning, repairs, server_errors};
 use crate::model::http::Candidate;
 use crate::model::http::gaps::Gap;
@@ -42,7 +43,8 @@ type Views = [Option<Sighting>; 2];
 
 /// Updates the item `first`, and deletes `second`.
 pub(super) async fn run(store: &mut Store<'_>, candidate: &Candidate, first: &Item, second: &Item) -> Tried {
-    let mut changes = Changes { store, tried: Tried::default(), conflicts: Vec::new() };
+    let budget = Waiting::endless(store.session.context);
+    let mut changes = Changes { store, budget, tried: Tried::default(), conflicts: Vec::new() };
     let deletes = Vec::from_iter(candidate.delete.clone());
     let update = changes.try_all(first, &candidate.updates, State::Updated).await;
     let delete = changes.try_all(second, &deletes, State::Absent).await;
@@ -65,6 +67,8 @@ pub(super) async fn run(store: &mut Store<'_>, candidate: &Candidate, first: &It
 
 struct Changes<'a, 'b> {
     store: &'b mut Store<'a>,
+    /// All guesses of one write share it. A server can accept many, and ignore each.
+    budget: Waiting<'a>,
     tried: Tried,
     /// The effects of the writes that have not worked, and have got status 409 or 423.
     conflicts: Vec<State>,
@@ -73,6 +77,8 @@ struct Changes<'a, 'b> {
 impl Changes<'_, '_> {
     async fn try_all(&mut self, item: &Item, requests: &[Request], effect: State) -> Option<Change> {
         let is_declared = self.store.collection.is_declared;
+        self.budget = Waiting::endless(self.store.session.context);
+
         let mut reasons = Vec::new();
         for mut request in self.spellings(item, requests) {
             for _ in 0..=MOST_REPAIRS {
@@ -241,7 +247,10 @@ impl Changes<'_, '_> {
 
     /// What the read and the list show of `item`, when both show the `effect` of `call` or the time is over.
     async fn views_after(&mut self, item: &Item, call: &Call, effect: State) -> Views {
-        let usual = waiting_after(self.store, call, false);
+        let mut usual = waiting_after(self.store, call, false);
+        if self.store.collection.lag.is_zero() {
+            usual = usual.sharing_budget(&self.budget);
+        }
         let for_cache = waiting_after(self.store, call, true);
         let mut lag = Duration::ZERO;
         let mut before = None;

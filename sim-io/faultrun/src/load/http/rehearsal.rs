@@ -232,7 +232,12 @@ async fn trials<'a>(
         for candidate in &batch {
             site.lookups.extend(look_up_parents(session, candidate, &offered_lookups).await);
         }
-        let results = join_all(batch.iter().map(|candidate| Trial::run(session, candidate.clone()))).await;
+        // The main collections are checked at any cost.
+        let trial = |candidate: &Candidate| {
+            let is_minor = !candidate.is_declared && stores.len() >= COLLECTIONS_PER_RUN;
+            Trial::run(session, candidate.clone(), if is_minor { CALLS_OF_OPERATIONS } else { u64::MAX })
+        };
+        let results = join_all(batch.iter().map(trial)).await;
         for (Candidate { name, key, is_declared, .. }, result) in batch.into_iter().zip(results) {
             tried.push(key);
             match result {

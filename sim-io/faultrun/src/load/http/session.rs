@@ -388,12 +388,13 @@ impl<'a> Session<'a> {
         let outcome =
             timeout(limit, wire::exchange(address, &sent)).await.unwrap_or(Err(Silence::TimedOut(limit)));
         logged.end(fate_of(&outcome));
+        let cost = work(self.context.run.processes()).saturating_sub(before);
         if let Ok(answer) = &outcome {
             self.cookies.borrow_mut().keep_from(answer);
             tokens::mask_issued(sent.method, answer);
-            self.context.study().count_request(work(self.context.run.processes()).saturating_sub(before));
+            self.context.study().count_request(cost);
         }
-        let call = self.call(shown, outcome, sent_ns);
+        let call = Call { cost, ..self.call(shown, outcome, sent_ns) };
         tracing::info!(server = self.name(), request = call.sentence(), "http");
         self.note_error_in_deploy(&call);
         call
@@ -422,7 +423,16 @@ impl<'a> Session<'a> {
 
     fn call(&self, shown: Request, outcome: Result<Answer, Silence>, sent_ns: u64) -> Call {
         let reached = peers::asked_since(&self.context.services, self.server.node, sent_ns);
-        Call { shown, outcome, flaw: None, is_preliminary: false, sent_ns, latency: since(sent_ns), reached }
+        Call {
+            shown,
+            outcome,
+            flaw: None,
+            is_preliminary: false,
+            sent_ns,
+            latency: since(sent_ns),
+            cost: 0,
+            reached,
+        }
     }
 }
 

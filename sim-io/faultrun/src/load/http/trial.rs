@@ -78,12 +78,17 @@ pub(super) fn rule_gap(rule: &str, collection: &Collection, cause: impl ToString
 }
 
 impl<'a> Trial<'a> {
-    pub(super) async fn run(session: &Rc<Session<'a>>, candidate: Candidate) -> Result<Self, Rejection> {
+    /// Gives up if a create costs more than `most_cost` system calls.
+    pub(super) async fn run(
+        session: &Rc<Session<'a>>,
+        candidate: Candidate,
+        most_cost: u64,
+    ) -> Result<Self, Rejection> {
         let offered = Box::new(candidate.clone());
         let mut trial = Self::new(session, candidate.clone());
         trial.check_placeholders()?;
         _ = trial.store.listing(Some(&[])).await;
-        let body = trial.try_creates().await?;
+        let body = trial.try_creates(most_cost).await?;
 
         if let Err(first) = trial.try_views().await {
             // An optional field of the fullest body may hide the item.
@@ -94,7 +99,7 @@ impl<'a> Trial<'a> {
                 return Err(first);
             }
             trial = Self::new(session, Candidate { creates: plainer, ..candidate });
-            if trial.try_creates().await.is_err() || trial.try_views().await.is_err() {
+            if trial.try_creates(most_cost).await.is_err() || trial.try_views().await.is_err() {
                 return Err(first);
             }
         }
@@ -163,11 +168,15 @@ impl<'a> Trial<'a> {
     }
 
     /// Finds a body that is accepted three times. Returns its index among the creates.
-    async fn try_creates(&mut self) -> Result<usize, Rejection> {
+    async fn try_creates(&mut self, most_cost: u64) -> Result<usize, Rejection> {
         let mut refused = None;
         'bodies: for (index, mut request) in self.candidate.creates.clone().into_iter().enumerate() {
             for _ in 0..=MOST_REPAIRS {
-                let Err(call) = self.try_create(&request).await else { return Ok(index) };
+                let Err(call) = self.try_create(&request, most_cost).await else { return Ok(index) };
+                if call.is_accepted() {
+                    return Err(rejection("one create costs as much as the other requests of a seed", None));
+                }
+
                 // A body that passes the validation and then fails says more than one that does not pass it.
                 refused.take_if(|first: &mut Rc<Call>| call.is_server_error() && !first.is_server_error());
                 refused.get_or_insert(call.clone());
@@ -187,12 +196,13 @@ impl<'a> Trial<'a> {
         Err(rejection(format!("a create gets {result}"), refused))
     }
 
-    async fn try_create(&mut self, request: &Request) -> Result<(), Rc<Call>> {
+    /// The error is a create that was refused, or has cost too much.
+    async fn try_create(&mut self, request: &Request, most_cost: u64) -> Result<(), Rc<Call>> {
         self.store.collection.create.request = request.clone();
         self.store.items.borrow_mut().clear();
         for _ in 0..3 {
             let call = self.store.create(0).await.writes.remove(0).call;
-            if !call.is_accepted() {
+            if !call.is_accepted() || call.cost > most_cost {
                 return Err(call);
             }
         }

@@ -34,6 +34,11 @@ impl<'a> Waiting<'a> {
         Self::new(context, Duration::MAX, Duration::MAX)
     }
 
+    /// Counts the cost from the beginning of an `earlier` wait.
+    pub(super) fn sharing_budget(self, earlier: &Self) -> Self {
+        Self { calls_before: earlier.calls_before, ..self }
+    }
+
     pub(super) fn is_cheap(&self) -> bool {
         work(self.context.run.processes()) < self.calls_before + AFFORDABLE_CALLS
     }

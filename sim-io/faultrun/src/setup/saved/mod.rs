@@ -26,12 +26,15 @@ use sim_images::{Cache, Digest, Saved, Tree};
 use sim_runtime::rng::{hash_name, mix};
 use sim_runtime::verdict::{Category, RunReport};
 
-use crate::model::cluster::Cluster;
+use crate::model::cluster::{Cluster, Load};
 use inputs::Inputs;
 pub(crate) use inputs::opened_by;
 
 /// The result of a step.
 pub(crate) trait Outcome: Sized {
+    /// Whether the HTTP client takes part in the step. Otherwise a new login leaves the result valid.
+    const USES_CLIENT: bool = true;
+
     /// Its data. It puts its files into `cache`, and adds their trees to `trees`.
     fn save(&self, cache: &Cache, trees: &mut Vec<Tree>) -> Option<Value>;
     /// The reverse.
@@ -56,6 +59,8 @@ impl Runs {
 /// The steps of one cluster. Each depends on all earlier ones.
 pub(crate) struct Steps {
     description: String,
+    /// The same without the settings of the HTTP client.
+    description_of_hosts: String,
     /// With the inputs of the steps so far. `None` without a cache, and after a step that may not repeat.
     cache: Mutex<Option<(Cache, Inputs)>>,
 }
@@ -68,7 +73,19 @@ impl Steps {
         let description = format!("{program:?} {} {cluster:?}", machine());
         let description =
             description.replace(&format!("{:?}", cluster.test.faults), &effect_of_faults(cluster));
-        Self { description, cache: Mutex::new(cache.map(|cache| (cache, Inputs::default()))) }
+        let description = description.replace(&format!(" known: {:?}", cluster.test.known), "");
+
+        let mut description_of_hosts = description.clone();
+        if let Load::Http(http) = &cluster.test.load {
+            for part in [format!("{http:?}"), format!(" masked: {:?}", cluster.masked)] {
+                description_of_hosts = description_of_hosts.replace(&part, "");
+            }
+        }
+        Self {
+            description,
+            description_of_hosts,
+            cache: Mutex::new(cache.map(|cache| (cache, Inputs::default()))),
+        }
     }
 
     /// The result of `step`, from the cache or from `run`.
@@ -82,7 +99,8 @@ impl Steps {
         let (mut state, mut runs) =
             (self.cache.lock().unwrap_or_else(PoisonError::into_inner), Runs::default());
         let Some((cache, earlier)) = state.take() else { return run(&mut runs) };
-        let key = Digest::of(format!("{step} {}", self.description).as_bytes());
+        let description = if T::USES_CLIENT { &self.description } else { &self.description_of_hosts };
+        let key = Digest::of(format!("{step} {description}").as_bytes());
         if let Ok(Some(Saved { data, trees, .. })) = cache.saved(key)
             && let Some(inputs) = Inputs::unchanged(&data["inputs"], &cluster.folder)
             && let Some(result) = T::load(&data["result"], &trees, cluster)

@@ -14,6 +14,7 @@ mod races;
 pub mod reasons;
 mod server_errors;
 mod settings;
+mod short_start;
 mod suites;
 mod upgrades;
 

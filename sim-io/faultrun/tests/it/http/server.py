@@ -25,6 +25,15 @@ def words_of(name):
     return set(re.split("[/-]", name))
 
 
+def make_many_calls():
+    for _ in range(31_000):
+        os.stat("/")
+
+
+if "large" in OPTIONS:
+    make_many_calls()
+
+
 def apply(name, key, item):
     items = collections.setdefault(name, {})
     if item:
@@ -183,6 +192,8 @@ def write(request, name, key):
     if "busy" in words and has_crashed and count % 3 == 0:
         return 200, {"error": "try again"}
     if key is None:
+        if "costly" in words:
+            make_many_calls()
         return create(request, name)
     if not item:
         return 404, {"error": "no such item"}

@@ -7,6 +7,7 @@ from argparse import Namespace
 from . import measured, software, timelines
 from .faultrun import FAILED, NOT_A_PASS, Faultrun, Outcome, matches
 from .hunt import hunt
+from .loop import loop
 from .manifest import CASES, Case, CaseError
 from .speed import first_race, lap, speed
 
@@ -186,5 +187,6 @@ JOBS = [
     (data, lambda case: case.table in ("documents", "frameworks"), ["--faultrun", "--record"]),
     (races, lambda case: case.table in ("web", "documents", "frameworks"), ["--faultrun", "--seconds", "--record"]),
     (first_race, lambda case: case.table in ("web", "documents", "frameworks"), ["--faultrun"]),
+    (loop, lambda case: case.fixes, ["--faultrun"]),
     (twice, lambda case: case.table == "twice", ["--faultrun", "--seeds", "--record"]),
 ]

@@ -35,6 +35,7 @@ class Case:
     prints: str = ""
     control: dict = field(default_factory=dict)
     still_broken: dict = field(default_factory=dict)
+    fixes: dict[str, str] = field(default_factory=dict)
     other_defect: str = ""
     native: str = ""
     sweep: str = ""

@@ -61,12 +61,16 @@ def lap(faultrun: Faultrun, _options: Namespace) -> dict:
 
 
 def first_race(faultrun: Faultrun, _options: Namespace) -> dict:
+    with TemporaryDirectory() as cache:
+        os.environ["XDG_CACHE_HOME"] = cache
+        return until_first_race(faultrun)
+
+
+def until_first_race(faultrun: Faultrun) -> dict:
     """The CPU time of a campaign until its first seed begins, and until it names a race."""
     faultrun.folder.mkdir(parents=True)
     words = [str(faultrun.executable), "campaign", *faultrun.flags, "--jobs=1", "--hung-after-s=120", "--seeds=20"]
-    with TemporaryDirectory() as cache:
-        os.environ["XDG_CACHE_HOME"] = cache
-        lines = stopwatch.lines_until(words, faultrun.folder, RACE)
+    lines = stopwatch.lines_until(words, faultrun.folder, RACE)
 
     found = re.search(RACE, lines[-1].text)
     if not found:

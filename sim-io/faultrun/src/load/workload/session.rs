@@ -66,7 +66,7 @@ pub(super) enum Outcome {
 /// Why a request has no answer.
 pub(super) enum Silence {
     Closed,
-    Ended(Explanation),
+    Ended(Box<Explanation>),
     TimedOut(Duration),
 }
 
@@ -207,7 +207,7 @@ impl Session {
             line = program.answers.recv() => (line.ok_or(Silence::Closed), true),
             ended = &mut program.process => {
                 let error = ended.err().map_or(Explanation::of_success(&[]), |error| error_text(&error));
-                (program.answers.try_recv().ok_or(Silence::Ended(error)), false)
+                (program.answers.try_recv().ok_or(Silence::Ended(error.into())), false)
             },
             () = timer => (Err(Silence::TimedOut(limit)), false),
         };

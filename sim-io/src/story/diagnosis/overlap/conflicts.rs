@@ -2,6 +2,11 @@
 //!
 //! Two statements conflict if they are of different requests, name the same table, and one of them changes it. Rows are not compared.
 
+/// A lost update has four.
+const MANY_CONFLICTS: usize = 12;
+/// Shorter words, such as `false` and small numbers, are in many statements.
+const SHORTEST_VALUE: usize = 6;
+
 /// A statement, or several that were sent together.
 pub(super) struct Statement<'a> {
     /// 0 for the first request, and 1 for the second.
@@ -20,8 +25,40 @@ pub(super) enum Relevance {
 
 /// Rates each of the `statements`, which are in the order of the run. For each request, `needs_last_reads` says whether a read after
 /// its last write can have done harm. Usually such a read only fills the answer.
-pub(super) fn rate(statements: &[Statement<'_>], needs_last_reads: [bool; 2]) -> Vec<Relevance> {
-    let changed = Vec::from_iter(statements.iter().map(|statement| changed_tables(statement.sql)));
+///
+/// If many statements conflict, only the tables count that are given a value from the `bodies` of the requests. The others usually
+/// hold permissions, times and history.
+pub(super) fn rate(
+    statements: &[Statement<'_>],
+    needs_last_reads: [bool; 2],
+    bodies: &str,
+) -> Vec<Relevance> {
+    let of_all = rate_tables(statements, needs_last_reads, &|_| true);
+    if of_all.iter().filter(|rating| **rating == Relevance::Conflicts).count() <= MANY_CONFLICTS {
+        return of_all;
+    }
+
+    let values = Vec::from_iter(values_of(bodies));
+    let storing = statements.iter().filter(|it| words_of(it.sql).any(|word| values.contains(&word)));
+    let tables = Vec::from_iter(storing.flat_map(|statement| changed_tables(statement.sql)));
+
+    let of_item = rate_tables(statements, needs_last_reads, &|table| tables.contains(table));
+    if of_item.contains(&Relevance::Conflicts) { of_item } else { of_all }
+}
+
+/// The words of JSON or of a form that are no names of fields.
+fn values_of(body: &str) -> impl Iterator<Item = &str> {
+    let fields = body.split([',', '&', '\n']).filter_map(|field| field.rsplit([':', '=']).next());
+    fields.flat_map(words_of).filter(|word| word.len() >= SHORTEST_VALUE)
+}
+
+fn rate_tables(
+    statements: &[Statement<'_>],
+    needs_last_reads: [bool; 2],
+    counts: &dyn Fn(&String) -> bool,
+) -> Vec<Relevance> {
+    let mut changed = Vec::from_iter(statements.iter().map(|statement| changed_tables(statement.sql)));
+    changed.iter_mut().for_each(|tables| tables.retain(counts));
     let places_of = |side: usize| (0..statements.len()).filter(move |at| statements[*at].side == side);
 
     let last_writes = [0, 1].map(|side| places_of(side).rfind(|at| !changed[*at].is_empty()));
@@ -111,6 +148,21 @@ mod tests {
     }
 
     #[test]
+    fn of_many_conflicts_those_of_the_item_stay() {
+        let request = [
+            &["select * from books", "update books set summary = 'frq17west'"][..],
+            &["update times set summary = 1"; 5],
+        ]
+        .concat();
+        let both = Vec::from_iter(request.iter().flat_map(|sql| [0, 1].map(|side| Statement { side, sql })));
+
+        for (body, conflicts) in [(r#"{"summary":"frq17west"}"#, 4), ("summary=frq17west&a=1", 4), ("", 14)] {
+            let ratings = rate(&both, [false; 2], body);
+            assert_eq!(ratings.iter().filter(|it| **it == Relevance::Conflicts).count(), conflicts, "{body}");
+        }
+    }
+
+    #[test]
     fn a_lost_update_keeps_its_reads_and_writes_but_not_its_login_or_its_answer() {
         use Relevance::{Conflicts, Context, Unrelated};
         let request = [
@@ -126,9 +178,9 @@ mod tests {
         ];
         let both =
             Vec::from_iter(request.iter().flat_map(|(sql, _)| [0, 1].map(|side| Statement { side, sql })));
-        assert_eq!(rate(&both, [false; 2]), Vec::from_iter(request.iter().flat_map(|(_, it)| [*it; 2])));
+        assert_eq!(rate(&both, [false; 2], ""), Vec::from_iter(request.iter().flat_map(|(_, it)| [*it; 2])));
 
         // The last read of a request that has failed may have missed its row.
-        assert_eq!(rate(&both, [true, false])[14..], [Conflicts, Unrelated, Context, Unrelated]);
+        assert_eq!(rate(&both, [true, false], "")[14..], [Conflicts, Unrelated, Context, Unrelated]);
     }
 }

@@ -85,9 +85,12 @@ fn http(message: &Message<'_>, longest: usize) -> String {
     let line = one_line(first_line(message));
     let line = Vec::from_iter(line.split(' ').filter(|word| !word.starts_with("HTTP/"))).join(" ");
 
+    without_middle(format!("{line} {}", one_line(body_of(message).as_bytes())).trim_end(), longest)
+}
+
+fn body_of(message: &Message<'_>) -> String {
     let text = String::from_utf8_lossy(message.bytes);
-    let body = text.split_once("\r\n\r\n").map_or("", |(_, body)| body);
-    without_middle(format!("{line} {}", one_line(body.as_bytes())).trim_end(), longest)
+    text.split_once("\r\n\r\n").map_or("", |(_, body)| body).to_owned()
 }
 
 /// A statement stands where it reaches its database, since that order decides a race.
@@ -131,7 +134,8 @@ fn mark_conflicts(entries: &mut Vec<Entry>, pair: &[Served<'_>; 2]) -> String {
         !has_succeeded || last_step.is_some_and(|step| step.sql.is_none())
     });
     let statements = entries.iter().filter_map(|it| Some(Statement { side: it.side, sql: it.sql.as_ref()? }));
-    let ratings = conflicts::rate(&Vec::from_iter(statements), needs_last_reads);
+    let bodies = pair.each_ref().map(|served| body_of(served.request).to_lowercase()).join("\n");
+    let ratings = conflicts::rate(&Vec::from_iter(statements), needs_last_reads, &bodies);
 
     // Without a conflict, the race may be in a view or a trigger, and any statement may matter.
     let has_conflicts = ratings.contains(&Relevance::Conflicts);

@@ -42,6 +42,14 @@ impl<P: Parameters> Simulation<P> {
 }
 
 impl Core {
+    /// The same simulation with a further pattern, which is not blank.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_known(mut self, pattern: &str) -> Self {
+        self.known.add(pattern).expect("the pattern is not blank");
+        self
+    }
+
     /// The patterns of [`Simulation::known_failure`].
     pub fn known(&self) -> &KnownFailures {
         &self.known

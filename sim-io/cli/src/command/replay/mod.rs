@@ -67,7 +67,10 @@ pub(crate) fn run(
         out.verbatim(file.to_text().trim_end());
         return program.check_preparation_of(what).map(|()| Status::Clean);
     }
-    let (simulation, timeline) = (Arc::new(simulation), saved.timeline());
+
+    let unrelated = nearby.unrelated_failures(&saved);
+    let simulation = Arc::new(unrelated.as_deref().into_iter().fold(simulation, Core::with_known));
+    let timeline = saved.timeline();
     // The replay of attempts is most of the check of a fix, so it is made only once.
     let checks_attempts = nearby.nearby.is_some() && simulation.makes_attempts(&timeline);
     let mut surveyed = None;
@@ -79,7 +82,9 @@ pub(crate) fn run(
         } else {
             play(&simulation, &saved, &origin, told)
         };
-        if checks_attempts && recorded_failure_occurs(&saved, &report) == Some(true) {
+        let is_expected =
+            recorded_failure_occurs(&saved, &report) == Some(true) || report.findings.are_all_known();
+        if checks_attempts && is_expected {
             return Ok((report, files));
         }
         // The second run will take as long.
@@ -103,7 +108,12 @@ pub(crate) fn run(
     conclusion.explanation(program.conventions.marking).iter().for_each(|line| say!(out, "  {line}"));
     print_next_commands(options, verdict, &program.words, out);
     let pattern = report.findings.first().and_then(|first| simulation.known().matching(first));
-    if let Some(pattern) = pattern {
+    if pattern.is_some() && pattern == unrelated.as_deref() {
+        say!(
+            out,
+            "  an operation that always fails is a matter of its own, and does not count against this fix"
+        );
+    } else if let Some(pattern) = pattern {
         say!(out, "  the failure is marked as known by `{}`, so it fails no campaign", escaped(pattern));
     } else if let Some(advice) = report.findings.first().and_then(|first| program.conventions.advice(first)) {
         say!(out, "{}", known::advice_line(&advice));

@@ -7,14 +7,16 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::{Value, json};
+use sim_io::test_results::SERVER_ERROR;
 use sim_runner::campaign::Settings;
 use sim_runner::conclusion::Ending;
+use sim_runtime::verdict::Category;
 
 use crate::command::attempt_search::AttemptSearch;
 use crate::command::options::Workers;
 use crate::command::recurrence::{Recurrence, Stored, renewed_name};
 use crate::files::check_folder;
-use crate::files::timeline::Origin;
+use crate::files::timeline::{CoreFile, Origin};
 use crate::invocation::reproduce_file;
 use crate::numbers::{counted, grouped};
 use crate::out::{Out, escaped, escaped_lines};
@@ -41,6 +43,13 @@ impl NearbyArgs {
     /// Checks that a failing timeline can be saved, before the work begins.
     pub(crate) fn check(&self) -> Result<(), Error> {
         self.nearby.map_or(Ok(()), |_| check_folder(".".as_ref()))
+    }
+
+    /// The pattern of the failures that every run of an application has, whatever its timeline. They would fail the check of each fix.
+    /// The failure in question counts even if it matches.
+    pub(super) fn unrelated_failures(&self, saved: &CoreFile) -> Option<String> {
+        let checks_fix = self.nearby.is_some() && saved.is_failure();
+        checks_fix.then(|| format!("{}: {SERVER_ERROR}: ", Category::Stuck))
     }
 
     /// Searches around `stored`, if that was asked for, and prints the result. Returns the status and the result as data.

@@ -51,7 +51,10 @@ fn a_worse_failure_comes_first_and_is_not_fixed_by_removing_its_page() {
     let saved = project.path("found").read_dir().unwrap().next().unwrap().unwrap().file_name();
     let check = format!("replay found/{} --nearby 1", saved.display());
 
-    let project = project.edited("breaks:/about fails:/api/orders", "drops:/about");
+    let project = project.edited("breaks:/about", "drops:/about");
     project.run(&check).expect(3, &["page /about"]);
-    project.edited("drops:/about", "").run(&check).expect(0, &["not found"]);
+    project
+        .edited("drops:/about", "")
+        .run(&check)
+        .expect(0, &["does not count against this fix", "not found"]);
 }

@@ -14,9 +14,9 @@ use crate::model::prepared::Prepared;
 pub(super) fn forecast(cluster: &Prepared, pace: &Pace) -> Forecast {
     let of_workload = u64::from(cluster.test.clients) * u64::from(cluster.test.operations);
     let operations = cluster.test.load.workload().map_or(cluster.plan.operations, |_| of_workload);
-    let first_seed = cluster.has_pairs().then(faults::first_seed_with_pairs);
+    let (first_seed, seeds_for_pairs) = faults::opening_seeds(cluster, pace).unzip();
     // A race does not keep a campaign from its first faults.
-    let first_lap = faults::seeds_to_strike_all(cluster, pace).max(first_seed.unwrap_or(0));
+    let first_lap = faults::seeds_to_strike_all(cluster, pace).max(seeds_for_pairs.unwrap_or(0));
     let (cluster, before_s) = (cluster.cluster.clone(), cpu_seconds());
     time_shares::take();
     let account = move || {

@@ -213,9 +213,11 @@ pub(super) fn seeds_with_rounds(turns: u64) -> u64 {
     (1..).find(|seed| is_last(Wish::of_seed(*seed, 0, false))).expect("each turn comes")
 }
 
-/// Seeds 1 and 2 keep their faults, since a campaign of one or two seeds is meant to test those.
-pub(crate) fn first_seed_with_pairs() -> u64 {
-    (1..).find(|seed| Wish::of_seed(*seed, 0, false).strategy == MIXED).expect("the first lap has one")
+/// Returns the seed with pairs that comes after `turn` others. Seeds 1 and 2 keep their faults, since a campaign of one or two seeds is
+/// meant to test those.
+pub(super) fn seed_with_pairs(turn: u64) -> u64 {
+    let is_due = |wish: Wish| wish.strategy == MIXED && wish.turn == turn * MIXED_PER_PAIRS;
+    (1..).find(|seed| is_due(Wish::of_seed(*seed, 0, false))).expect("each turn comes")
 }
 
 impl Strategy {
@@ -451,7 +453,8 @@ mod tests {
         let chooser = with_collections();
         let has_pairs = |seed: &u64| chooser.of_seed(*seed).strategy == PAIRS;
 
-        assert_eq!((1..).find(has_pairs), Some(first_seed_with_pairs()));
+        assert_eq!((1..).find(has_pairs), Some(seed_with_pairs(0)));
+        assert!(has_pairs(&seed_with_pairs(1)) && chooser.of_seed(seed_with_pairs(1)).has(Holds));
         assert_eq!((1..=600).filter(has_pairs).count(), 100);
         assert!(
             (1..=40).filter(|seed| !has_pairs(seed)).all(|seed| chooser.of_seed(seed) == usual.of_seed(seed))

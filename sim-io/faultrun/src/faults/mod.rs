@@ -55,8 +55,8 @@ use crate::model::pace::Pace;
 use crate::model::prepared::Prepared;
 use crate::services::Services;
 
-pub(crate) use choices::first_seed_with_pairs;
 pub(crate) use focus::seeds_to_strike_all;
+pub(crate) use pairs::opening_seeds;
 
 pub(crate) fn add(
     cluster: &Arc<Prepared>,

@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use super::planner::{Plan, Planner, Seed, Timeline};
+use super::{choices, holds};
 use crate::model::pace::Pace;
 use crate::model::parameters;
 use crate::model::prepared::Prepared;
@@ -18,6 +19,18 @@ const CALLS: u64 = 350_000;
 const REQUESTS_PER_ATTEMPT: u64 = 5;
 /// The client ends the run when it is done. Rate limits and caches can take much virtual time.
 pub(super) const LONGEST_RUN: Duration = Duration::from_secs(6 * 3_600);
+
+/// The seed with which a campaign begins, and the number of seeds that it has run when it has tried all pairs.
+pub(crate) fn opening_seeds(cluster: &Prepared, pace: &Pace) -> Option<(u64, u64)> {
+    let [plain, with_holds] = [0, 1].map(choices::seed_with_pairs);
+
+    // A server that asks no other host seldom waits within a request, so only a hold lets another request overtake.
+    let stores_by_itself = cluster.plan.collections().all(|collection| collection.reached.is_empty());
+    // A small server is through both seeds in seconds, and a race without holds is the easier one to explain.
+    let prefers_holds = stores_by_itself && pace.costs.has_large_start() && !holds::hosts(cluster).is_empty();
+
+    cluster.has_pairs().then_some(if prefers_holds { (with_holds, plain + 1) } else { (plain, plain) })
+}
 
 pub(super) struct Pairs;
 

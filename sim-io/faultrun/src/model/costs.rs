@@ -8,6 +8,8 @@ use sim_io::NodeId;
 
 /// A seed may spend so much, however quick its boot is. That is about a second.
 const LEAST_BUDGET: u64 = 25_000;
+/// A start of so many takes more than a CPU second.
+pub(crate) const CALLS_OF_LARGE_START: u64 = 30_000;
 /// The idle time of a cluster whose pilot run has ended early.
 const UNMEASURED: Duration = Duration::from_secs(30);
 
@@ -26,6 +28,10 @@ pub(crate) struct Costs {
 }
 
 impl Costs {
+    pub(crate) fn has_large_start(&self) -> bool {
+        self.boot >= CALLS_OF_LARGE_START
+    }
+
     /// For the rounds of a seed.
     pub(crate) fn budget_of_rounds(&self) -> u64 {
         self.boot.max(LEAST_BUDGET) * 3 / 2

@@ -10,11 +10,10 @@ use sim_io::NodeId;
 
 use crate::load::Context;
 use crate::model::cluster::{Load, Test};
+use crate::model::costs::CALLS_OF_LARGE_START;
 use crate::model::pace::{Pace, SHORTEST_RECOVERY, duration};
 use crate::services::state::{effort, effort_of_run, since};
 
-/// A start of so many system calls takes more than a CPU second. A cheaper one is worth repeating.
-const CALLS_OF_LARGE_START: u64 = 30_000;
 /// Hosts wait for their dependencies in a start, but not after a kill. In a longer start, the two times can differ too much.
 const LONGEST_START: Duration = Duration::from_secs(10);
 

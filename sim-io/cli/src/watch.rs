@@ -137,7 +137,17 @@ pub fn during<T>(name: &str, work: impl FnOnce() -> T) -> T {
     work()
 }
 
-/// The same for the steps before the first seed of a campaign. After a signal, the exit status is that of an interrupted campaign.
+/// Gives the present activity, if there is one, this `name` during `work`, which makes no runs.
+pub fn renamed<T>(name: &str, work: impl FnOnce() -> T) -> T {
+    let rename = |name: String| Some(std::mem::replace(&mut activities().last_mut()?.name, name));
+
+    let former = rename(name.to_owned());
+    let result = work();
+    former.and_then(rename);
+    result
+}
+
+/// As [`during`], for the steps before the first seed of a campaign. After a signal, the exit status is that of an interrupted campaign.
 pub(crate) fn before_seeds<T>(work: impl FnOnce() -> T) -> T {
     signals::set_before_seeds(true);
     let result = during(PREPARING, work);

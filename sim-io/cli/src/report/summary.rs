@@ -134,7 +134,9 @@ fn print_totals(outcome: &Outcome, verdict: &Verdict, layout: &Layout<'_>, out: 
     }
 
     // A campaign that has stopped at a failure has covered little, and nobody relies on it.
-    let is_cut_short = verdict.status == Status::Failed && outcome.stopped == Some(Stopped::Failure);
+    let has_failed_without_faults = outcome.none_struck() && outcome.failed() == outcome.runs;
+    let has_stopped = outcome.stopped == Some(Stopped::Failure) || has_failed_without_faults;
+    let is_cut_short = verdict.status == Status::Failed && has_stopped;
     if !layout.has_counters && (is_verbose || !is_cut_short) {
         print_not_covered(outcome, out);
     }

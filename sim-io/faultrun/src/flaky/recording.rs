@@ -252,7 +252,7 @@ pub(super) fn find_program(name: &str, folder: &Path, environment: &Environment)
 }
 
 /// As in `/tmp/go-build123/b001/pool.test`.
-fn is_of_go_test(program: &Path) -> bool {
+pub(super) fn is_of_go_test(program: &Path) -> bool {
     program.iter().nth_back(2).is_some_and(|name| name.as_encoded_bytes().starts_with(b"go-build"))
 }
 

@@ -16,7 +16,7 @@ use sim_runtime::verdict::Failure;
 
 use super::builds::Step;
 use super::file_times::FileTimes;
-use super::recording::{Recording, SAVED};
+use super::recording::{Recording, SAVED, is_of_go_test};
 use super::simulation::TEST;
 use super::{checkout, command, roster, variables};
 use crate::file::{assignment, combine_flags, secrets_of};
@@ -194,6 +194,11 @@ fn record(matches: &ArgMatches) -> Result<Words, String> {
 
 fn shown_arguments(matches: &ArgMatches) -> Words {
     let TestArgs { settings, words } = TestArgs::from_arg_matches(matches).expect("they were parsed");
+    // `go test -exec` removes its program afterwards.
+    if is_of_go_test(Path::new(&words[0])) {
+        return Vec::new();
+    }
+
     let mut shown =
         Vec::from_iter((settings.faults != HOLDS).then(|| format!("--faults={}", settings.faults)));
     shown.extend(settings.reads.iter().map(|path| format!("--reads={}", path.display())));

@@ -12,15 +12,19 @@ fn printing(lines: &str, known: &str) -> Project {
 
 #[test]
 fn a_printed_note_is_none_of_the_report_also_after_a_merge() {
-    let project = printing(r"error: no lock\n  note: all is well\n", "");
-    let parts = ["\n    error: no lock\n      note: all is well\n", "\n  note: if this exit is intended"];
+    let checking = |lines: &str| {
+        Project::new("services: {s: {command: sleep 1d}}\nx-faultrun: {faults: none, client: 'true', check: sh /cluster/s.sh}")
+            .with("s.sh", &format!("echo checking; printf '{lines}' >&2; exit 3"))
+    };
+    let project = checking(r"error: no lock\n  note: all is well\n");
+    let parts = ["\n    error: no lock\n      note: all is well\n", "\n  note: stdout ended with"];
     project.run("campaign --seeds 1 --json result --corpus corpus").expect(1, &parts);
     project.run("merge result --json merged").expect(1, &parts);
     let with_corpus =
         project.run("campaign --seeds 1 --corpus corpus").expect(1, &["corpus timeline failed"]);
     assert!(!with_corpus.stdout.contains("\n  note: all is well"), "{with_corpus:?}");
 
-    let usual = printing(r"error: no lock\n", "");
+    let usual = checking(r"error: no lock\n");
     usual.run("campaign --seeds 1 --json result").expect(1, &parts[1..]);
     assert!(!usual.read("result").contains("note_starts"));
 }

@@ -152,9 +152,11 @@ x-faultrun: {faults: none, prepare: {app: touch made}, known: [first]}";
 
     // The login has no server, so its first start fails, and is not saved.
     let mut project = project;
-    for (old, new) in [("first", "second"), ("known:", "http: {login: {basic: 'ann:Zq7pw4Kx9v'}}, known:")] {
+    for (old, new, status) in
+        [("first", "second", 0), ("known:", "http: {login: {basic: 'ann:Zq7pw4Kx9v'}}, known:", 2)]
+    {
         project = project.edited(old, new);
-        project.run("replay 1 --plan").expect(0, &[]);
+        project.run("replay 1 --plan").expect(status, &[]);
         assert_eq!(saved(&project), results, "{new}");
     }
 }

@@ -44,7 +44,7 @@ fn the_time_covers_a_build() {
 
     let path = format!("{}:/usr/bin:/bin", project.path("").display());
     let output = project.command("test --time 1ms cargo test").env("PATH", path).output().unwrap();
-    Ended::from(output).expect(3, &["`--time` ran out before the search began"]);
+    Ended::from(output).expect(3, &["`--time` ran out before the search began, while building the tests"]);
 }
 
 /// Its arguments are the way to wait, and the number and the microseconds of the sleeps that it waits for.

@@ -31,7 +31,7 @@ const MOST_LINES: usize = 12;
 pub(super) enum Tested<'a> {
     /// The further failures of a run mostly follow from its first.
     Program(&'a [String]),
-    /// Each failed test is a find.
+    /// Each failed test is a find. A command that cannot be started again has no arguments here.
     TestCommand(&'a [String]),
 }
 
@@ -96,17 +96,20 @@ impl<'a> EarlyFinds<'a> {
         }
         let headline = finds::headline(&format!("seed {seed}"), failure, file);
         let evidence = printable(&lines.join("\n  "));
-        self.unprinted.push(format!("{headline}\n  {evidence}\n  reproduce: {}", self.reproduction(seed)));
+        self.unprinted.push(format!("{headline}\n  {evidence}"));
+        self.unprinted.extend(self.reproduction(seed).map(|command| format!("  reproduce: {command}")));
         true
     }
 
-    fn reproduction(&self, seed: u64) -> String {
+    fn reproduction(&self, seed: u64) -> Option<String> {
         match self.tested {
-            Tested::Program(flags) => reproduce(seed, flags),
+            Tested::Program(flags) => Some(reproduce(seed, flags)),
+            Tested::TestCommand([]) => None,
             // Its timeline file needs further runs.
-            Tested::TestCommand(arguments) => {
-                command_line(&["test", "--seeds", &format!("{seed}..{}", seed.saturating_add(1))], arguments)
-            }
+            Tested::TestCommand(arguments) => Some(command_line(
+                &["test", "--seeds", &format!("{seed}..{}", seed.saturating_add(1))],
+                arguments,
+            )),
         }
     }
 }

@@ -83,7 +83,7 @@ pub struct Repetition {
     pub record: fn(&ArgMatches) -> Result<Words, String>,
     /// Turns those into the flags of a timeline.
     pub keep: Keep,
-    /// The arguments of the command that decide its runs, with secrets masked.
+    /// The arguments of the command that decide its runs, with secrets masked. It has none if it cannot be started again.
     pub shown_arguments: fn(&ArgMatches) -> Words,
     /// Called before the first seed, with whether the names of tests are needed.
     pub begin_roster: fn(bool),

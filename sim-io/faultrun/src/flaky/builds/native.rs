@@ -215,8 +215,8 @@ fn run(command: &mut Tool, folder: &TrustedFolder) -> Result<String, String> {
         command.stderr(Stdio::inherit());
     }
 
-    let output =
-        command.run(folder).map_err(|error| format!("cannot start `{name}` to build the tests: {error}"))?;
+    let output = sim_cli::watch::renamed("building the tests", || command.run(folder))
+        .map_err(|error| format!("cannot start `{name}` to build the tests: {error}"))?;
     let printed = String::from_utf8_lossy(&output.stdout).into_owned();
     if output.status.success() {
         return Ok(printed);

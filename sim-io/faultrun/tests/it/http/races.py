@@ -60,6 +60,8 @@ def new(key, body):
 
 
 def create(body):
+    if "exits-after-twins" in DEFECTS and len({it["name"] for it in orders.values()}) < len(orders):
+        fail(0)
     if "refuses-creates" in DEFECTS:
         return 403, {}
     with unless("duplicates"):

@@ -224,3 +224,10 @@ fn slow_a_found_race_is_shrunk_in_one_run_and_its_fix_is_judged_by_attempts() {
         defects = edited;
     }
 }
+
+#[needs(python3)]
+#[test]
+fn an_exit_names_the_race_that_was_being_confirmed() {
+    pairs(&orders("row-locks duplicates exits-after-twins", ""))
+        .expect(1, &["a server exited", "not yet confirmed", DUPLICATE]);
+}

@@ -13,7 +13,7 @@ use sim_runtime::verdict::Category;
 
 use super::{Campaign, Repetition, Tallied};
 use crate::background::Background;
-use crate::files::outcome::Outcome;
+use crate::files::outcome::{Outcome, Stopped};
 use crate::status::Error;
 
 /// After the search, the command makes one run for so many of the search.
@@ -44,7 +44,10 @@ pub(super) fn classify(
     let may_have_class = |kind: &&mut Tallied| {
         let repeats =
             matches!(kind.failure.category, Category::Invariant | Category::Crash | Category::Stuck);
-        repeats && !kind.is_constant(outcome.runs)
+        // With `--fail-fast`, a flaky test may have failed in the only run.
+        let has_stopped_early = outcome.stopped == Some(Stopped::Failure) && outcome.runs < LEAST_RUNS;
+        let may_be_flaky = has_stopped_early || !kind.is_constant(outcome.runs);
+        repeats && may_be_flaky
     };
     let flaky = Vec::from_iter(kinds.iter_mut().filter(may_have_class));
     let may_go_on = || !campaign.settings.stop.load(Ordering::Relaxed) && !is_overdue();

@@ -314,6 +314,7 @@ impl<'a, 'b> Contest<'a, 'b> {
     async fn judge_error(&mut self, sighted: &Sighted<'_>, side: usize) -> Result<(), Unusable> {
         let race = sighted.with_error(self.target.stores[side], side);
         if self.races.iter().all(|known| known.shape != race.shape) {
+            reports::note_unconfirmed(self.target.stores[0].session.context, &race, sighted.calls);
             for order in [BOTH_ORDERS; CONTROLS].concat() {
                 let Ok(control) = self.in_series(sighted.moves, order).await else {
                     // Either these requests also fail in series, or the race has left the server broken.
@@ -353,7 +354,15 @@ impl<'a, 'b> Contest<'a, 'b> {
         if state.as_ref().is_ok_and(|state| state.values.is_empty()) {
             return Err(Unusable);
         }
-        let difference = if !state.is_ok_and(|state| self.is_serial(&state, &orders)) {
+        let difference = if !state.as_ref().is_ok_and(|state| self.is_serial(state, &orders)) {
+            if let Ok(state) = &state
+                && (0..2).all(|side| calls[side].is_accepted())
+            {
+                let expected = BOTH_ORDERS.map(|order| self.expected(order, state));
+                let race = sighted.with_state(store, state, &expected, has_succeeded_twice);
+                reports::note_unconfirmed(store.session.context, &race, calls);
+            }
+
             let difference = self.lasting_difference(sighted, &orders, Look::UntilRight).await?;
             self.doubts += u32::from(difference.is_none());
             difference

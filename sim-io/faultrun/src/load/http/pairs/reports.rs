@@ -1,6 +1,7 @@
 //! Gives the run each race when it is confirmed, and orders the races when the run ends, however it ends.
 
 use std::cell::RefCell;
+use std::rc::Rc;
 
 use sim_io::simulation::attempts::note_verdict;
 use sim_io::{Category, Findings};
@@ -10,6 +11,7 @@ use sim_runtime::{Handle, World};
 use super::race::Race;
 use super::{PROPERTY, proof};
 use crate::load::Context;
+use crate::load::http::call::Call;
 use crate::model::parameters::Pairs;
 use crate::services::at_end::AtEnd;
 use crate::services::exits::EXITED;
@@ -22,12 +24,26 @@ struct MereErrors(RefCell<Vec<String>>);
 #[derive(Default)]
 struct CurrentPair(RefCell<Option<(String, u32)>>);
 
+/// The notes about a race of the present attempt that is still being confirmed.
+#[derive(Default)]
+struct Unconfirmed(RefCell<Vec<String>>);
+
+/// Keeps a `race` for the report of an exit that may prevent its confirmation.
+pub(super) fn note_unconfirmed(context: &Context, race: &Race, calls: &[Rc<Call>; 2]) {
+    let opening = format!("seen before the exit, but not yet confirmed: {PROPERTY}: {}", race.shape);
+    let notes = [opening].into_iter().chain(calls.iter().map(|call| call.note()));
+    context.run.shared::<Unconfirmed>().0.replace(notes.collect());
+}
+
 pub(super) fn note_current(context: &Context, attempt: Option<(String, u32)>) {
     context.run.shared::<CurrentPair>().0.replace(attempt);
+    context.run.shared::<Unconfirmed>().0.take();
 }
 
 /// Reports a `race` that has taken so many `tries`.
 pub(super) fn add(context: &Context, race: &Race, tries: u32) {
+    context.run.shared::<Unconfirmed>().0.take();
+
     let opening = match super::has_holds(context) {
         false => "no fault is needed: the two requests only overlap",
         true => {
@@ -79,7 +95,7 @@ fn propose_for_exit(context: &Context, found: &mut Findings) {
 
     found.amend(exit, |mut details| {
         details.simpler_parameters = Some(with_one_pair(context, &format!("{name}: {EXITED}"), tries));
-        details
+        details.notes(context.run.shared::<Unconfirmed>().0.take())
     });
 }
 

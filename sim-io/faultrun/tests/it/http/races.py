@@ -144,6 +144,9 @@ def pay(key):
             order = load(key)
             if not order:
                 return MISSING
+            if order["charged"] and "refuses-late" in DEFECTS:
+                save(order | {"charged": order["charged"] + 5})
+                return 409, {"detail": "it is paid"}
             gift = {"gift": next(payments) % 7 == 0} if STYLE == "rare-gifts" else {}
             if STYLE == "later-job":
                 threading.Thread(target=book, args=[key]).start()

@@ -231,3 +231,18 @@ fn an_exit_names_the_race_that_was_being_confirmed() {
     pairs(&orders("row-locks duplicates exits-after-twins", ""))
         .expect(1, &["a server exited", "not yet confirmed", DUPLICATE]);
 }
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_a_double_payment_is_not_fixed_by_a_late_refusal_or_by_hiding_it() {
+    let project = orders("row-locks pays-twice", "");
+    project.run("shrink 3").expect(1, &[PAID_TWICE]);
+
+    let check = "replay shrunk-3.json --nearby";
+    let project = project.edited("pays-twice", "pays-twice refuses-late");
+    project.run(check).expect(1, &[PAID_TWICE, "status 409"]);
+    let project = project.edited("pays-twice refuses-late", "books-twice");
+    project.run(check).expect(3, &["may only hide the effect"]);
+    project.edited("books-twice", "").run(check).expect(0, &[]);
+}

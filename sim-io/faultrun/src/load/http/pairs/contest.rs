@@ -14,7 +14,7 @@ use sim_runtime::check::Reason;
 
 use super::attempt::{Subject, Target};
 use super::moves::{Move, Pair, Role};
-use super::race::{Race, Sighted};
+use super::race::{Race, Sighted, shape_of_double_effect};
 use super::snapshot::{Key, Snapshot, is_of_server};
 use super::{offsets, reports};
 use crate::load::http::call::Call;
@@ -57,6 +57,8 @@ enum Effects {
     Ignored,
     /// An action has succeeded twice that does so once in series. They must be as after one.
     Once,
+    /// Such an action was refused the second time. No number may have changed by twice as much as after one.
+    NotDoubled,
     /// An action and an update have succeeded. They must not all be as before.
     Kept,
     /// An action that may be repeated has succeeded twice. Those that are numbers should be as after both.
@@ -343,6 +345,7 @@ impl<'a, 'b> Contest<'a, 'b> {
         let has_succeeded_twice = is_single_action && (0..2).all(is_acknowledged);
         self.effects = match moves.each_ref().map(|own| own.role) {
             _ if has_succeeded_twice => Effects::Once,
+            _ if is_single_action && (0..2).any(is_acknowledged) => Effects::NotDoubled,
             [Role::Action, Role::Update] if (0..2).all(is_acknowledged) => Effects::Kept,
             [Role::Action, Role::Action] if (0..2).all(is_acknowledged) => Effects::Counted,
             _ => Effects::Ignored,
@@ -386,7 +389,8 @@ impl<'a, 'b> Contest<'a, 'b> {
                 if let Some(why) = &self.suspicion {
                     super::check().undecided(Reason::Inconclusive, why.clone());
                 } else {
-                    self.confirm(sighted.with_state(store, &state, &expected, has_succeeded_twice));
+                    let is_twice = matches!(self.effects, Effects::Once | Effects::NotDoubled);
+                    self.confirm(sighted.with_state(store, &state, &expected, is_twice));
                 }
             }
         }
@@ -408,6 +412,15 @@ impl<'a, 'b> Contest<'a, 'b> {
         let difference = self.lasting_difference(sighted, orders, Look::AtEnd).await?;
         if difference.is_none() {
             self.serial.states = early_states;
+            let plan = &self.target.stores[0].session.context.run.parameters().pairs;
+            if plan.as_ref().and_then(|plan| plan.only.as_ref()) == Some(&shape_of_double_effect(self.name()))
+            {
+                let why = format!(
+                    "{}: both still succeed at once, and the reads may only hide the effect",
+                    self.name()
+                );
+                super::check().undecided(Reason::Inconclusive, why);
+            }
             note(&format!(
                 "succeeds once in series, and twice at once with no visible harm ({})",
                 self.name()
@@ -426,12 +439,16 @@ impl<'a, 'b> Contest<'a, 'b> {
         let mut effects = expected.values.iter().filter(|(key, value)| is_effect(key, value));
         let compares_effects = match self.effects {
             Effects::Ignored => false,
-            Effects::Once | Effects::Counted => true,
+            Effects::Once | Effects::NotDoubled | Effects::Counted => true,
             Effects::Kept => effects.all(|(key, _)| state.values.get(key) == initial(key)),
         };
 
         let is_compared = |key: &Key, value: &String| {
-            let is_exempt = matches!(self.effects, Effects::Counted) && value.parse::<f64>().is_err();
+            let is_exempt = match self.effects {
+                Effects::Counted => value.parse::<f64>().is_err(),
+                Effects::NotDoubled => !is_doubled([initial(key), Some(value), state.values.get(key)]),
+                _ => false,
+            };
             compares_effects && is_effect(key, value) && !is_exempt
         };
         expected.values.retain(|key, value| !is_of_server(key, value) || is_compared(key, value));
@@ -511,6 +528,15 @@ fn has_failed(call: &Call) -> bool {
 fn receipt(call: &Call, subject: &Subject, own: &Move) -> Option<String> {
     let item = &subject.items[usize::from(own.role == Role::CreateOther)];
     call.success()?.receipt(&item.marker)
+}
+
+/// Takes the values of a member in a new item, after one action, and now.
+fn is_doubled(values: [Option<&String>; 3]) -> bool {
+    let [Some(initial), Some(once), Some(now)] = values.map(|value| value?.parse::<f64>().ok()) else {
+        return false;
+    };
+    let step = once - initial;
+    (now - once - step).abs() < step.abs() / 1e6
 }
 
 /// A request that was not acknowledged may be missing.

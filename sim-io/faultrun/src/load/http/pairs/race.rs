@@ -42,6 +42,10 @@ pub(super) fn is_of_pair(shape: &str, name: &str) -> bool {
     shape.strip_prefix(name).is_some_and(|rest| rest.starts_with(": "))
 }
 
+pub(super) fn shape_of_double_effect(name: &str) -> String {
+    format!("{name}: {TWICE}")
+}
+
 impl Sighted<'_> {
     pub(super) fn with_error(&self, store: &Store<'_>, side: usize) -> Race {
         // Either of two writes can be the victim of one deadlock.

@@ -70,6 +70,8 @@ struct RunNumbers {
     reached: BTreeSet<u64>,
     /// The runs in which the check that broke has held, whatever has struck.
     held: BTreeSet<u64>,
+    /// The runs that have passed without the test that had failed. It may skip itself just where it used to fail.
+    without_test: BTreeSet<u64>,
 }
 
 impl Stored<'_> {
@@ -91,7 +93,7 @@ impl Stored<'_> {
         let timeline = rest.unwrap_or(timeline);
 
         let search = Arc::new(simulation.search_around(&timeline, file.held_lines.as_deref(), struck, check));
-        let (mut summary, RunNumbers { mut reached, held }) =
+        let (mut summary, RunNumbers { mut reached, held, without_test }) =
             self.run_all(&search, planned, count.is_some(), settings);
         attempts.iter_mut().for_each(|attempts| attempts.add(simulation, &summary));
 
@@ -127,6 +129,9 @@ impl Stored<'_> {
         } else if lacks_check {
             let check = escaped(&search.check().to_string());
             Some(format!("only {} showed that {check} was judged and held", grouped(held)))
+        } else if !without_test.is_empty() {
+            let check = escaped(&search.check().to_string());
+            Some(format!("{} passed without judging {check}", counted(without_test.len() as u64, "run")))
         } else if search.lacks_place() {
             Some(
                 "the timeline does not say which holds of threads matter; it may not have been shrunk"
@@ -197,6 +202,9 @@ impl Stored<'_> {
             let mut counting = of_workers.lock().unwrap_or_else(PoisonError::into_inner);
             counting.reached.extend(has_reached.then_some(number));
             counting.held.extend(has_held.then_some(number));
+            let lacks_test =
+                search.check().test.is_some() && !has_held && report.findings.failures.is_empty();
+            counting.without_test.extend(lacks_test.then_some(number));
 
             if report.findings.has_new_failure() && !sim_runtime::waiting_loops::has_found(&report) {
                 has_failed.store(true, Ordering::Relaxed);

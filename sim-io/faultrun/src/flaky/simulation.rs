@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::rc::Rc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -125,6 +126,7 @@ impl TestCommand {
         let mut of_passed_steps = Vec::new();
         let mut of_all_steps = Vec::new();
         let mut has_passed_test = false;
+        let has_hidden_crash = Arc::new(AtomicBool::new(false));
         // A debugger still finds the processes of a command that does not end.
         let mut _endless = None;
         for step in &self.steps {
@@ -138,6 +140,11 @@ impl TestCommand {
             }
 
             let mut process = self.process(step, &rules);
+            // Other programs may let their children crash on purpose.
+            if step.words.iter().any(|word| word.contains('|')) {
+                let has_crashed = has_hidden_crash.clone();
+                process = process.on_child_crash(move |_, _| has_crashed.store(true, Ordering::Relaxed));
+            }
             let ended = wait_for(&mut process, &output).await;
             let printed = output.lines.take();
             // The totals must be the same for all seeds.
@@ -168,7 +175,11 @@ impl TestCommand {
 
         results::record(CHECK, &of_all_steps, None);
         if verdicts.is_empty() {
-            self.judge_success(&Success::of_output(&of_passed_steps));
+            let mut success = Success::of_output(&of_passed_steps);
+            if has_hidden_crash.load(Ordering::Relaxed) {
+                success.note_hidden_crash();
+            }
+            self.judge_success(&success);
         } else {
             world.count(Repetition::NOTHING_PASSED, (!has_passed_test).into());
         }

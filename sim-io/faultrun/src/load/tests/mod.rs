@@ -9,6 +9,7 @@
 //! Any other lasting failure leaves the check undecided. So does a pass that skips tests which ran without faults.
 
 mod counts;
+mod early_end;
 mod failed_totals;
 mod naming;
 pub(crate) mod report;

@@ -3,6 +3,7 @@
 use sim_runtime::check::{CheckHandle, Reason, Why};
 use sim_runtime::words::counted;
 
+use super::early_end::has_ended_early;
 use super::failed_totals::counts_failure;
 use super::{runners, totals};
 use crate::load::note;
@@ -16,6 +17,7 @@ pub(crate) struct Success {
     failed_test: Option<String>,
     /// A line of totals that counts a failure. A runner need not print names.
     failed_totals: Option<String>,
+    has_ended_early: bool,
     has_cached_package: bool,
 }
 
@@ -26,14 +28,22 @@ impl Success {
         let failed_totals = runners::own_lines(&lines).find(|line| counts_failure(line));
         let failed_totals = failed_totals.map(|line| line.trim_matches(['=', ' ']).to_owned());
         let has_cached_package = lines.iter().any(|line| totals::is_cached_package(line));
-        Self { totals: totals::of_output(&lines), failed_test, failed_totals, has_cached_package }
+        let totals = totals::of_output(&lines);
+        let has_ended_early = has_ended_early(&Vec::from_iter(runners::own_lines(&lines)), totals.is_some());
+        Self { totals, failed_test, failed_totals, has_ended_early, has_cached_package }
+    }
+
+    /// A process of a pipeline has crashed. Unless a runner has printed its totals, it may have been that runner.
+    pub(crate) fn note_hidden_crash(&mut self) {
+        self.has_ended_early |= self.totals.is_none();
     }
 
     pub(crate) fn report(&self, check: &CheckHandle) {
         let named = self.failed_test.as_ref().map(|name| format!("prints that the test `{name}` has failed"));
         let in_totals =
             self.failed_totals.as_ref().map(|line| format!("its totals count a failure: `{line}`"));
-        if let Some(failure) = named.or(in_totals) {
+        let early = self.has_ended_early.then(|| "its tests have not come to their end".to_owned());
+        if let Some(failure) = named.or(in_totals).or(early) {
             let text = format!("the command exits with 0, but {failure}");
             let help = "pass on the exit status of the test runner; a pipe or a later command can hide it";
             return check.undecided(Reason::Inconclusive, Why::with_help(text, help));

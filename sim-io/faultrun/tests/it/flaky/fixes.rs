@@ -296,3 +296,32 @@ fn slow_a_race_in_python_is_found_again_by_its_function() {
     let project = project.with("race.py", &PYTHON.replace("contextlib.nullcontext", "threading.Lock"));
     shell(&project, check).expect(0, &["runs that reached the place"]);
 }
+
+/// Its second test does `UNLUCKY` in about one run of four.
+const COIN: &str = "echo 1..2; echo ok 1 - steady
+if [ $(od -An -N1 -tu1 /dev/urandom) -lt 60 ]; then UNLUCKY; else echo ok 2 - pays; fi";
+
+#[test]
+fn a_test_that_skips_itself_where_it_failed_is_not_fixed() {
+    let with = |project: Project, unlucky| project.with("t.sh", &COIN.replace("UNLUCKY", unlucky));
+    let project = with(Project::empty(), "echo not ok 2 - pays; exit 1");
+    let mut project = with_shrunk_failure(project, "faultrun test --faults none --seeds 20 sh t.sh");
+
+    for (unlucky, status) in [("echo 'ok 2 - pays # SKIP'", 3), ("echo ok 2 - pays", 0)] {
+        project = with(project, unlucky);
+        shell(&project, "faultrun replay failures/bug.json --nearby").expect(status, &[]);
+    }
+}
+
+#[test]
+fn a_runner_that_ends_early_behind_a_pipe_is_no_pass() {
+    for (script, status) in [
+        (&*COIN.replace("UNLUCKY", "exit 9"), 3),
+        ("echo '=== test session starts ==='; exit 9", 3),
+        ("printf ..; kill -SEGV $$", 3),
+        ("sh -c 'kill -SEGV $$'; echo 1..1; echo ok 1 - dies", 0),
+    ] {
+        let project = Project::empty().with("t.sh", script);
+        shell(&project, "faultrun test --seeds 12 sh -c 'sh t.sh | cat'").expect(status, &[]);
+    }
+}

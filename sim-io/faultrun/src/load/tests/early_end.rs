@@ -1,0 +1,23 @@
+//! Tells from its output that a test runner has ended before its last test. A pipe can hide the exit status of its crash.
+
+/// `has_totals` says whether the `lines` have the totals of a runner.
+pub(super) fn has_ended_early(lines: &[&str], has_totals: bool) -> bool {
+    lacks_planned_tests(lines) || (!has_totals && lines.iter().any(|line| is_beginning(line)))
+}
+
+/// The plans and results of TAP's subtests are indented, and do not count.
+fn lacks_planned_tests(lines: &[&str]) -> bool {
+    let plans = lines.iter().filter_map(|line| line.strip_prefix("1..")?.parse::<usize>().ok());
+    let is_result = |line: &&&str| line.strip_prefix("not ").unwrap_or(line).split(' ').next() == Some("ok");
+
+    plans.fold(0, usize::saturating_add) > lines.iter().filter(is_result).count()
+}
+
+/// Whether it is a line of a runner that always ends with totals.
+fn is_beginning(line: &str) -> bool {
+    let of_pytest = line.starts_with('=') && line.trim_matches(['=', ' ']) == "test session starts";
+    let of_unittest = line.starts_with("test") && line.contains(") ...");
+    let of_google_test = line.starts_with("[ RUN      ] ");
+
+    of_pytest || of_unittest || of_google_test
+}

@@ -7,6 +7,7 @@
 //! Invariant: programs always get the real bytes.
 
 mod escapes;
+mod shortened;
 mod names;
 mod former;
 
@@ -137,6 +138,8 @@ impl Secrets {
                     .is_some_and(|after| !is_coincidence(before, secret, after))
                 {
                     places.push(at..at + secret.len());
+                } else if let Some(length) = shortened::length_in(rest, secret) {
+                    places.push(at..at + length);
                 }
             }
         }

@@ -5,7 +5,6 @@ use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::rc::Rc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -126,7 +125,7 @@ impl TestCommand {
         let mut of_passed_steps = Vec::new();
         let mut of_all_steps = Vec::new();
         let mut has_passed_test = false;
-        let has_hidden_crash = Arc::new(AtomicBool::new(false));
+        let has_hidden_crash = Rc::new(Cell::new(false));
         // A debugger still finds the processes of a command that does not end.
         let mut _endless = None;
         for step in &self.steps {
@@ -143,7 +142,7 @@ impl TestCommand {
             // Other programs may let their children crash on purpose.
             if step.words.iter().any(|word| word.contains('|')) {
                 let has_crashed = has_hidden_crash.clone();
-                process = process.on_child_crash(move |_, _| has_crashed.store(true, Ordering::Relaxed));
+                process = process.on_child_crash(move |_, _| has_crashed.set(true));
             }
             let ended = wait_for(&mut process, &output).await;
             let printed = output.lines.take();
@@ -176,7 +175,7 @@ impl TestCommand {
         results::record(CHECK, &of_all_steps, None);
         if verdicts.is_empty() {
             let mut success = Success::of_output(&of_passed_steps);
-            if has_hidden_crash.load(Ordering::Relaxed) {
+            if has_hidden_crash.get() {
                 success.note_hidden_crash();
             }
             self.judge_success(&success);
@@ -363,5 +362,21 @@ impl Invariant for OutputKeeper {
             }
             lines.extend((!plain.is_empty()).then_some(plain));
         }
+    }
+
+    /// A thread that computes for ever ends the run before its output is judged.
+    fn finish(&mut self, _view: &View<'_>, found: &mut Findings) {
+        let Some(hang) = found.failures.iter().position(|failure| failure.category == Category::Hung) else {
+            return;
+        };
+        let printed = self.0.lines.take();
+        let lines = Vec::from_iter(printed.iter().map(String::as_str));
+
+        let notes = Vec::from_iter(
+            failed_tests(&lines)
+                .iter()
+                .map(|test| format!("before that, the test `{}` has failed", test.name)),
+        );
+        found.amend(hang, |details| details.notes(notes));
     }
 }

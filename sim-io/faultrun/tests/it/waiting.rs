@@ -81,3 +81,12 @@ fn an_endless_spin_beside_a_poller_is_hung_but_a_long_wait_is_not() {
         run(correct).expect(0, &[]);
     }
 }
+
+#[test]
+fn a_hang_names_the_tests_that_had_failed() {
+    let project =
+        Project::empty().with("t.sh", "echo 1..2; echo not ok 1 - pays; while :; do i=$((i + 1)); done");
+    project
+        .run("test --seeds 1 --hung-after-s 1 sh t.sh")
+        .expect(1, &["hung", "before that, the test `pays` has failed"]);
+}

@@ -7,10 +7,14 @@ pub(super) fn has_ended_early(lines: &[&str], has_totals: bool) -> bool {
 
 /// The plans and results of TAP's subtests are indented, and do not count.
 fn lacks_planned_tests(lines: &[&str]) -> bool {
-    let plans = lines.iter().filter_map(|line| line.strip_prefix("1..")?.parse::<usize>().ok());
+    let plan_of = |line: &&str| line.strip_prefix("1..")?.parse::<usize>().ok();
     let is_result = |line: &&&str| line.strip_prefix("not ").unwrap_or(line).split(' ').next() == Some("ok");
 
-    plans.fold(0, usize::saturating_add) > lines.iter().filter(is_result).count()
+    // A plan after its results shows the end, and the first of those may not have been kept.
+    let begins_with_plan =
+        lines.iter().take_while(|line| !is_result(line)).any(|line| plan_of(line).is_some());
+    let planned = lines.iter().filter_map(plan_of).fold(0, usize::saturating_add);
+    begins_with_plan && planned > lines.iter().filter(is_result).count()
 }
 
 /// Whether it is a line of a runner that always ends with totals.

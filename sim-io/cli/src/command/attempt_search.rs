@@ -1,4 +1,4 @@
-//! Checks the fix of a failure that was found by attempts. The replay has made some, and one further run makes those that are missing.
+//! Checks the fix of a failure that was found by attempts. The replay has made some, and a few short runs make as many again.
 //!
 //! Not here: the number that is needed, which the program derives (`attempts` in crate `sim-io`).
 
@@ -9,6 +9,10 @@ use sim_runner::campaign::Summary;
 
 use crate::numbers::{counted, grouped};
 
+/// A race can depend on something that is chosen once in a run, such as the seed of a hash table. With the replay, so many runs find
+/// nine in ten of the races that occur in one run of five. Each costs a start of the application.
+const FURTHER_RUNS: u64 = 10;
+
 pub(super) struct AttemptSearch {
     pub(super) demand: Demand,
     /// The attempts so far.
@@ -18,23 +22,22 @@ pub(super) struct AttemptSearch {
 impl AttemptSearch {
     /// `None` if runs must be counted for `timeline`.
     pub(super) fn after_replay(simulation: &Core, timeline: &CoreTimeline, replay: &Struck) -> Option<Self> {
-        let mut demand = simulation.demand(timeline).filter(|_| !replay.has_compiled_holds())?;
-        if replay.holds.is_some() {
-            // A seed has one style of holds, which may not fit the edited code.
-            demand.attempts += demand.attempts / 2;
-            demand.reason += "; half as many again are for other holds of threads";
-        }
+        let demand = simulation.demand(timeline).filter(|_| !replay.has_compiled_holds())?;
         Some(Self { demand, count: replay.attempts })
     }
 
-    /// The attempts that a further run must make.
-    pub(super) fn missing(&self) -> u64 {
+    /// The attempts of each further run. Together they suffice, since the replay of a whole seed makes none.
+    pub(super) fn per_run(&self) -> u64 {
+        self.demand.attempts.div_ceil(FURTHER_RUNS)
+    }
+
+    fn missing(&self) -> u64 {
         self.demand.attempts.saturating_sub(self.count.held)
     }
 
     /// The number of further runs. None can make up for a replay that is undecided.
     pub(super) fn runs(&self) -> u64 {
-        (self.missing() > 0 && !self.count.is_undecided).into()
+        if self.count.is_undecided { 0 } else { FURTHER_RUNS }
     }
 
     pub(super) fn add(&mut self, simulation: &Core, runs: &Summary) {

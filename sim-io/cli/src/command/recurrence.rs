@@ -89,7 +89,7 @@ impl Stored<'_> {
             replay.and_then(|replay| AttemptSearch::after_replay(simulation, &timeline, replay));
         let planned = attempts.as_ref().map_or(count.unwrap_or(USUAL_RUNS), AttemptSearch::runs);
         let rest =
-            attempts.as_ref().and_then(|it| simulation.with_number_of_attempts(&timeline, it.missing()));
+            attempts.as_ref().and_then(|it| simulation.with_number_of_attempts(&timeline, it.per_run()));
         let timeline = rest.unwrap_or(timeline);
 
         let search = Arc::new(simulation.search_around(&timeline, file.held_lines.as_deref(), struck, check));

@@ -85,7 +85,7 @@ fn the_tests_of_one_seed_share_a_run_and_each_is_a_case_of_junit() {
 
     shell(&project, "faultrun test --seeds 1 --junit j.xml cat tap").expect(3, &[]);
     assert!(project.read("j.xml").contains("<error "));
-    shell(&project, "faultrun test --seeds 1 --junit j.xml head -2 tap").expect(0, &[]);
+    shell(&project, "faultrun test --seeds 1 --junit j.xml sed 's,1..4,1..1,; 2q' tap").expect(0, &[]);
     assert!(project.read("j.xml").contains(r#"failures="0" errors="0""#));
 }
 

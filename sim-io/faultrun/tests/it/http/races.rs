@@ -217,7 +217,7 @@ fn slow_a_found_race_is_shrunk_in_one_run_and_its_fix_is_judged_by_attempts() {
         ("duplicates checks-again", 1, "the recorded failure still occurs"),
         ("duplicates unique-index", 1, "a write gets status 500"),
         ("refuses-creates", 3, "only 0 of 120 attempts"),
-        ("", 0, "in 95 % of checks\nnot found in 120 attempts"),
+        ("", 0, "in 95 % of checks\nnearby timelines: 0 of 10 fail\nnot found in 240 attempts"),
     ] {
         project = project.edited(defects, edited);
         project.run("replay shrunk-3.json --nearby").expect(status, &[says]);

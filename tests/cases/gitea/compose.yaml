@@ -11,3 +11,6 @@ services:
     restart: always
     volumes: ["tables:/data"]
 volumes: {repositories: {}, tables: {}}
+x-faultrun:
+  # The folder of the repositories does not exist before the first one.
+  known: ["server error: page /api/v1/admin/unadopted keeps getting 5xx"]

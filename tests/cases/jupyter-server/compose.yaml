@@ -7,5 +7,7 @@ services:
     volumes: ["notebooks:/data"]
 volumes: {notebooks: {}}
 x-faultrun:
+  # A kernel with an unknown name gets status 500.
+  known: ["server error: data of /api/kernels keeps getting 5xx"]
   http:
     login: {headers: {Authorization: token test-only}}

@@ -15,3 +15,6 @@ services:
     restart: unless-stopped
     volumes: ["tables:/data"]
 volumes: {tables: {}}
+x-faultrun:
+  # This installation has no `version.json`.
+  known: ["server error: page /v1/__version__ keeps getting 5xx"]

@@ -32,7 +32,7 @@ class Outcome:
 
     def failures(self) -> list[tuple[int | None, str]]:
         """The seed and the text of each failure."""
-        failed = (failure for failure in self.data["failures"] if failure["verdict"] not in ("idle", "undecided"))
+        failed = filter(is_of_run, self.data["failures"])
         return [(failure.get("seed"), "{verdict}: {property}: {evidence}".format(**failure)) for failure in failed]
 
     def shows(self, case: Case) -> bool:
@@ -41,6 +41,11 @@ class Outcome:
         files = [*self.folder.glob("export/*/log.txt"), *self.folder.glob("export/history.edn")]
         printed = [file.read_text(errors="replace") for file in files]
         return self.status == FAILED and matches(case.symptom, *texts) and matches(case.prints, *texts, *printed)
+
+
+def is_of_run(failure: dict) -> bool:
+    """Every run of an application repeats the operations that always get 5xx, so those count for no search."""
+    return failure["verdict"] not in ("idle", "undecided") and failure["property"] != "server error"
 
 
 def matches(pattern: str, *texts: str) -> bool:

@@ -5,7 +5,7 @@ import subprocess
 from argparse import Namespace
 
 from . import measured, software, timelines
-from .faultrun import FAILED, NOT_A_PASS, Faultrun, Outcome, matches
+from .faultrun import FAILED, NOT_A_PASS, Faultrun, Outcome, is_of_run, matches
 from .hunt import hunt
 from .loop import loop
 from .manifest import CASES, Case, CaseError
@@ -153,7 +153,7 @@ def races(faultrun: Faultrun, options: Namespace) -> dict:
         outcome = faultrun.run("replay", seed, "--trace")
         seeds, cpu_s = seeds + 1, cpu_s + outcome.cpu_s
         for failure in outcome.data["failures"]:
-            if failure["verdict"] not in ("idle", "undecided"):
+            if is_of_run(failure):
                 first_seeds.setdefault(failure["evidence"].split(";")[0], seed)
 
     errors = {kind: seed for kind, seed in first_seeds.items() if " gets " in kind}

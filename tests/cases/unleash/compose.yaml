@@ -17,4 +17,6 @@ services:
     volumes: ["tables:/data"]
 volumes: {tables: {}}
 x-faultrun:
+  # An unknown id violates a foreign key, and gets status 500.
+  known: ["server error: data of /api/admin/segments/strategies keeps getting 5xx"]
   reads: ["${MODULES}"]

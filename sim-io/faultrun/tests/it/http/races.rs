@@ -118,7 +118,7 @@ fn slow_the_search_around_a_whole_seed_tries_the_pair_that_has_failed() {
     let project = project.edited(" duplicates", "");
     project
         .run(&format!("replay {} --nearby", found.display()))
-        .expect(0, &["0 of 1 fail", "not found in 120 attempts"]);
+        .expect(0, &["0 of 10 fail", "not found in 120 attempts"]);
 }
 
 #[needs(python3)]

@@ -15,8 +15,8 @@ pub struct Forecast {
     pub time_of_seed: Option<std::time::Duration>,
     /// A campaign that stops at a failure by default first runs so many seeds, since an unimportant failure could hide a grave one.
     pub first_lap: u64,
-    /// A cheap seed that often finds something. A campaign that has it begins with it.
-    pub first_seed: Option<u64>,
+    /// Cheap seeds that often find something. A campaign begins with those that it has. The first needs no further preparation.
+    pub first_seeds: Vec<u64>,
     /// Says afterwards where the time has gone, for `--verbose`.
     pub account: Option<Box<dyn FnOnce() -> Vec<String>>>,
 }

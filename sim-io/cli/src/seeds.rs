@@ -59,17 +59,17 @@ impl Seeds {
         places.map(move |place| start + (shard.number - 1) + place * shard.of)
     }
 
-    /// The same, but with `first` before the lower seeds, if the shard has it and ascends.
+    /// The same, but with the `first` seeds before the lower ones, if the shard has them and ascends.
     pub(crate) fn beginning_with(
         &self,
-        first: Option<u64>,
+        first: &[u64],
         shard: Shard,
         reverse: bool,
         skipped: u64,
     ) -> impl Iterator<Item = u64> + use<> {
-        let is_early = |seed: &u64| !reverse && first.is_some_and(|first| *seed <= first);
+        let is_early = |seed: &u64| !reverse && first.iter().any(|first| seed <= first);
         let mut early = Vec::from_iter(self.of_shard(shard, reverse, 0).take_while(is_early));
-        early.sort_by_key(|seed| Some(*seed) != first);
+        early.sort_by_key(|seed| first.iter().position(|first| first == seed).unwrap_or(first.len()));
 
         let later = self.of_shard(shard, reverse, skipped.max(early.len() as u64));
         early.into_iter().skip(skipped as usize).chain(later)
@@ -137,11 +137,12 @@ mod tests {
     fn a_first_seed_moves_to_the_front_also_for_a_campaign_that_is_resumed() {
         let order = |text: &str, reverse, skipped| {
             let seeds: Seeds = text.parse().expect("seeds");
-            Vec::from_iter(seeds.beginning_with(Some(3), Shard::WHOLE, reverse, skipped))
+            Vec::from_iter(seeds.beginning_with(&[6, 3], Shard::WHOLE, reverse, skipped))
         };
         for skipped in 0..=5 {
             assert_eq!(order("5", false, skipped as u64), [3, 1, 2, 4, 5][skipped..]);
         }
+        assert_eq!(order("7", false, 0), [6, 3, 1, 2, 4, 5, 7]);
         assert_eq!(order("2", false, 0), [1, 2]);
         assert_eq!(order("4", true, 0), [4, 3, 2, 1]);
     }

@@ -147,6 +147,13 @@ pub fn renamed<T>(name: &str, work: impl FnOnce() -> T) -> T {
     result
 }
 
+/// Names a slow step that goes on beside other runs.
+pub fn mention(step: &str) {
+    if !is_quiet() {
+        print_news(step);
+    }
+}
+
 /// As [`during`], for the steps before the first seed of a campaign. After a signal, the exit status is that of an interrupted campaign.
 pub(crate) fn before_seeds<T>(work: impl FnOnce() -> T) -> T {
     signals::set_before_seeds(true);

@@ -4,6 +4,7 @@
 //! yields would stop every later run that starts a node process.
 
 use std::cell::RefCell;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
 use sim_runtime::monitor::RunMonitor;
@@ -99,6 +100,19 @@ pub fn outside<R>(wait: impl FnOnce() -> R) -> R {
         Running::begin_on_this_thread(run);
     }
     result
+}
+
+/// Calls `wait`, which waits for other runs. Those have watchdogs of their own, so the run of this thread does not hang meanwhile.
+#[doc(hidden)]
+pub fn awaiting_other_runs<R>(wait: impl FnOnce() -> R) -> R {
+    let Some(run) = CURRENT.with_borrow(|running| running.as_ref().map(|running| running.0.clone())) else {
+        return wait();
+    };
+
+    gate().waiting.push(run.clone());
+    let result = outside(|| catch_unwind(AssertUnwindSafe(wait)));
+    remove(&mut gate().waiting, &run);
+    result.unwrap_or_else(|payload| resume_unwind(payload))
 }
 
 /// Calls `fork` while no other simulation runs in this process, so that no lock is held that the new process may need. In the new

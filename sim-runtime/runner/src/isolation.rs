@@ -26,7 +26,7 @@ use sim_runtime::observer::RunContext;
 use sim_runtime::words::printable;
 
 use crate::fork_gate::{self, Running};
-pub use crate::fork_gate::{exclusively, outside};
+pub use crate::fork_gate::{awaiting_other_runs, exclusively, outside};
 use crate::overrun::{self, Limit};
 use crate::{interruption, variables};
 

@@ -38,9 +38,9 @@ pub(crate) fn print(simulation: &Core, forecast: &Forecast, extent: &str, detail
     let parts = forecast.parts.as_ref().map(|parts| format!(": {parts}")).unwrap_or_default();
     print_labelled("", &escaped(&format!("Testing {name}{parts}; {extent}")));
 
+    let seed = forecast.first_seeds.first().copied().unwrap_or(UNUSED_SEED);
     // The first seed meets the same panic, and reports it.
-    let checks =
-        catch_unwind(AssertUnwindSafe(|| simulation.declared_checks(UNUSED_SEED))).unwrap_or_default();
+    let checks = catch_unwind(AssertUnwindSafe(|| simulation.declared_checks(seed))).unwrap_or_default();
     let possible: Vec<&Check> = checks.iter().filter(|check| Gap::of_declared(check).is_none()).collect();
     let gaps: Vec<Gap> = checks.iter().filter_map(Gap::of_declared).collect();
 

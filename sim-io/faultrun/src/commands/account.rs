@@ -14,9 +14,10 @@ use crate::model::prepared::Prepared;
 pub(super) fn forecast(cluster: &Prepared, pace: &Pace) -> Forecast {
     let of_workload = u64::from(cluster.test.clients) * u64::from(cluster.test.operations);
     let operations = cluster.test.load.workload().map_or(cluster.plan.operations, |_| of_workload);
-    let (first_seed, seeds_for_pairs) = faults::opening_seeds(cluster, pace).unzip();
+    let (first_seeds, seeds_for_pairs) = faults::opening_seeds(cluster, pace);
     // A race does not keep a campaign from its first faults.
-    let first_lap = faults::seeds_to_strike_all(cluster, pace).max(seeds_for_pairs.unwrap_or(0));
+    let first_lap = faults::seeds_to_strike_all(cluster, pace).max(seeds_for_pairs)
+        + u64::from(cluster.postponed.is_some());
     let (cluster, before_s) = (cluster.cluster.clone(), cpu_seconds());
     time_shares::take();
     let account = move || {
@@ -33,7 +34,7 @@ pub(super) fn forecast(cluster: &Prepared, pace: &Pace) -> Forecast {
     Forecast {
         time_of_seed: pace.costs.time_of_seed(operations, pace.duration),
         first_lap,
-        first_seed,
+        first_seeds,
         account: Some(Box::new(account)),
         ..Forecast::default()
     }

@@ -11,6 +11,7 @@ use sim_cli::{Error, Status, say};
 use sim_runtime::words::counted;
 
 use super::scaffold::{self, Language, Learned, Scaffold};
+use crate::faults::Pilots;
 use crate::file::{self, ClusterFlags, Outline};
 use crate::setup::Subject;
 
@@ -209,5 +210,5 @@ fn learn(path: &Path) -> Result<Option<Learned>, Obstacle> {
 
     let subject = Subject::new(cluster).map_err(|_| Obstacle::Start)?;
     subject.pace().map_err(|_| Obstacle::Start)?;
-    Ok(Learned::of(&subject.cluster.plan))
+    Ok(Learned::of(&subject.completed().cluster.plan))
 }

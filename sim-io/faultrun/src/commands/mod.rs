@@ -355,6 +355,12 @@ impl Subjects {
             warnings.push(help.to_owned());
         }
 
+        if cluster.postponed.is_some() {
+            warnings.push(
+                "note: these are the main collections; others are tried when a seed needs them".to_owned(),
+            );
+        }
+
         let services = listed(cluster.services.iter().map(|service| service.name.clone()), NAMED_SERVICES);
         Ok(Forecast {
             project: Some(cluster.project.clone()).filter(|name| !name.is_empty()),

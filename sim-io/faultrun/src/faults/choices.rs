@@ -72,7 +72,7 @@ pub(super) const STRATEGIES: &[Strategy] = &[
 const MIXED: &str = "mixed";
 pub(super) const ROUNDS: &str = "rounds";
 const DEPLOY: &str = "deploy";
-const PAIRS: &str = "pairs";
+pub(super) const PAIRS: &str = "pairs";
 const STEPS: &str = "steps";
 
 /// One of so many mixed seeds has pairs instead.

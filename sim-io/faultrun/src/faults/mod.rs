@@ -51,18 +51,14 @@ use crate::model::Simulation;
 use crate::model::cluster::{Cluster, Condition, ServiceId};
 use crate::model::faults::Fault;
 use crate::model::needs::Needs;
-use crate::model::pace::Pace;
 use crate::model::prepared::Prepared;
 use crate::services::Services;
 
 pub(crate) use focus::seeds_to_strike_all;
 pub(crate) use pairs::opening_seeds;
+pub(crate) use seed::Pilots;
 
-pub(crate) fn add(
-    cluster: &Arc<Prepared>,
-    simulation: Simulation,
-    pace: impl Fn() -> Pace + Clone + Send + Sync + 'static,
-) -> Simulation {
+pub(crate) fn add(cluster: &Arc<Prepared>, simulation: Simulation, pilots: Arc<dyn Pilots>) -> Simulation {
     let (of_pacing, of_table) = (cluster.clone(), cluster.clone());
     let simulation = simulation
         .faults(plan(cluster))
@@ -86,7 +82,7 @@ pub(crate) fn add(
     let own = losses::faults(cluster)
         .into_iter()
         .chain([client_pauses::definition(), sim_process::hold_threads().weight(0)]);
-    seed::draw(cluster, aimed(cluster, own.fold(simulation, Simulation::custom_fault)), pace)
+    seed::draw(cluster, aimed(cluster, own.fold(simulation, Simulation::custom_fault)), pilots)
 }
 
 /// The names of the enabled faults that a cluster of this size can have. An only fault stays, so that its absence is no pass.

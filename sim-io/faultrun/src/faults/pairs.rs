@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::planner::{Plan, Planner, Seed, Timeline};
 use super::{choices, holds};
+use crate::model::choices::{Part, SeedChoices};
 use crate::model::pace::Pace;
 use crate::model::parameters;
 use crate::model::prepared::Prepared;
@@ -20,16 +21,44 @@ const REQUESTS_PER_ATTEMPT: u64 = 5;
 /// The client ends the run when it is done. Rate limits and caches can take much virtual time.
 pub(super) const LONGEST_RUN: Duration = Duration::from_secs(6 * 3_600);
 
-/// The seed with which a campaign begins, and the number of seeds that it has run when it has tried all pairs.
-pub(crate) fn opening_seeds(cluster: &Prepared, pace: &Pace) -> Option<(u64, u64)> {
-    let [plain, with_holds] = [0, 1].map(choices::seed_with_pairs);
+/// The seed for the main collections of a large document takes this turn of the pairs, and this part of their budget.
+const TURN_OF_MAIN: u64 = 2;
+const SHARE_OF_MAIN: u64 = 4;
 
+/// The seeds with which a campaign begins, and the number of seeds that it has run when it has tried all pairs. That number lacks the
+/// [seed of the main collections](seed_of_main_collections).
+pub(crate) fn opening_seeds(cluster: &Prepared, pace: &Pace) -> (Vec<u64>, u64) {
+    if !cluster.has_pairs() {
+        return (Vec::new(), 0);
+    }
+
+    let [plain, with_holds] = [0, 1].map(choices::seed_with_pairs);
+    let (first, count) = if prefers_holds(cluster, pace) { (with_holds, plain + 1) } else { (plain, plain) };
+    (seed_of_main_collections(cluster).into_iter().chain([first]).collect(), count)
+}
+
+fn prefers_holds(cluster: &Prepared, pace: &Pace) -> bool {
     // A server that asks no other host seldom waits within a request, so only a hold lets another request overtake.
     let stores_by_itself = cluster.plan.collections().all(|collection| collection.reached.is_empty());
     // A small server is through both seeds in seconds, and a race without holds is the easier one to explain.
-    let prefers_holds = stores_by_itself && pace.costs.has_large_start() && !holds::hosts(cluster).is_empty();
+    stores_by_itself && pace.costs.has_large_start() && !holds::hosts(cluster).is_empty()
+}
 
-    cluster.has_pairs().then_some(if prefers_holds { (with_holds, plain + 1) } else { (plain, plain) })
+/// The one seed that can run before the further collections of a large document are learned.
+pub(super) fn seed_of_main_collections(cluster: &Prepared) -> Option<u64> {
+    (cluster.postponed.is_some() && cluster.has_pairs()).then(|| choices::seed_with_pairs(TURN_OF_MAIN))
+}
+
+/// Turns the usual `choices` of that seed into those of a first seed with pairs.
+pub(super) fn for_main_collections(mut choices: SeedChoices, cluster: &Prepared, pace: &Pace) -> SeedChoices {
+    choices.parts.extend(prefers_holds(cluster, pace).then_some(Part::Holds));
+    SeedChoices { turn: 0, turn_of_collections: 0, ..choices }
+}
+
+/// Closes the gap that this seed leaves in the turns, since each turn has other pairs.
+pub(super) fn beside_main_collections(choices: SeedChoices) -> SeedChoices {
+    let is_later = choices.strategy == choices::PAIRS && choices.turn > TURN_OF_MAIN;
+    SeedChoices { turn: choices.turn - u64::from(is_later), ..choices }
 }
 
 pub(super) struct Pairs;
@@ -53,9 +82,18 @@ impl Planner for Pairs {
         let attempts = CALLS / (REQUESTS_PER_ATTEMPT * seed.pace.costs.operation).max(1);
         let skipped = seed.choices.turn.checked_sub(1).map(|earlier| earlier.wrapping_mul(attempts));
 
+        let main_collections = seed.cluster.postponed.is_some();
+        let calls = if main_collections { CALLS / SHARE_OF_MAIN } else { CALLS };
+
         plan.config.operations = 0;
-        plan.config.parameters.pairs =
-            Some(parameters::Pairs { tries: TRIES, calls: CALLS, skipped, only: None, showed_within: None });
+        plan.config.parameters.pairs = Some(parameters::Pairs {
+            tries: TRIES,
+            calls,
+            skipped,
+            only: None,
+            showed_within: None,
+            main_collections,
+        });
         plan
     }
 }

@@ -11,53 +11,71 @@ use sim_io::simulation::{Draws, Stages};
 
 use super::choices::{Chooser, Possible, STRATEGIES, Strategy};
 use super::planner::{Seed, Timeline};
-use super::{deploy, first_start, holds, mixed, steps, upgrade};
+use super::{deploy, first_start, holds, mixed, pairs, steps, upgrade};
 use crate::model::choices::{Part, SeedChoices};
 use crate::model::needs::{Calls, Needs};
 use crate::model::pace::Pace;
 use crate::model::parameters::Requests;
-use crate::model::prepared::Prepared;
+use crate::model::prepared::{Paced, Prepared};
 use crate::model::{Simulation, SimulationConfig};
 use crate::services::devices::use_usual_timers;
 
 /// The delays from a marked moment to its fault. Calls that change files take a microsecond each.
 const DELAYS_BEHIND_POINT_US: [u64; 3] = [10, 100, 1_000];
 
-/// The source of a cluster's seeds. `pace` may make the pilot run, so it is called only when a seed is needed.
-struct Seeds<F> {
+/// The results of the pilot runs. Each function may make such a run, so it is called only when a seed is needed.
+pub(crate) trait Pilots: Send + Sync {
+    /// The plan may lack the further collections of a large document.
+    fn first(&self) -> &Paced;
+    fn completed(&self) -> &Paced;
+}
+
+/// The source of a cluster's seeds.
+struct Seeds {
     cluster: Arc<Prepared>,
-    pace: F,
+    pilots: Arc<dyn Pilots>,
+    seed_of_main: Option<u64>,
     chooser: OnceLock<Chooser>,
 }
 
-pub(super) fn draw(
-    cluster: &Arc<Prepared>,
-    simulation: Simulation,
-    pace: impl Fn() -> Pace + Send + Sync + 'static,
-) -> Simulation {
-    let seeds = Arc::new(Seeds { cluster: cluster.clone(), pace, chooser: OnceLock::new() });
+pub(super) fn draw(cluster: &Arc<Prepared>, simulation: Simulation, pilots: Arc<dyn Pilots>) -> Simulation {
+    let seed_of_main = pairs::seed_of_main_collections(cluster);
+    let seeds = Arc::new(Seeds { cluster: cluster.clone(), pilots, seed_of_main, chooser: OnceLock::new() });
     let [of_config, of_stages, of_outages, of_plan] = [(); 4].map(|()| seeds.clone());
+    let longest_outage =
+        move || of_outages.pilots.first().pace.longest_mixed_outage(&of_outages.cluster.test);
 
     simulation
         .swarm(&[cluster.hosts.len() as u16])
         .draw(move |draws, config| configure(&of_config.seed(draws), config))
         .choose_stages(Arc::new(move |seed| of_stages.stages(seed)))
-        .long_outages_of(Arc::new(move || (of_outages.pace)().longest_mixed_outage(&of_outages.cluster.test)))
+        .long_outages_of(Arc::new(longest_outage))
         .draw_any_faults(move |draws, timeline| plan(&of_plan.seed(draws), timeline))
 }
 
-impl<F: Fn() -> Pace> Seeds<F> {
+impl Seeds {
+    fn pilot(&self, seed: u64) -> &Paced {
+        if Some(seed) == self.seed_of_main { self.pilots.first() } else { self.pilots.completed() }
+    }
+
     fn choices(&self, seed: u64) -> SeedChoices {
-        self.chooser.get_or_init(|| Chooser::new(possible(&self.cluster, &(self.pace)()))).of_seed(seed)
+        let Paced { cluster, pace } = self.pilot(seed);
+        let chooser = || Chooser::new(possible(cluster, pace));
+
+        match self.seed_of_main {
+            Some(main) if main == seed => pairs::for_main_collections(chooser().of_seed(seed), cluster, pace),
+            Some(_) => pairs::beside_main_collections(self.chooser.get_or_init(chooser).of_seed(seed)),
+            None => self.chooser.get_or_init(chooser).of_seed(seed),
+        }
     }
 
     fn seed<'a>(&'a self, draws: &'a Draws) -> Seed<'a> {
-        let measured = (self.pace)();
+        let Paced { cluster, pace } = self.pilot(draws.seed());
         Seed {
-            cluster: &self.cluster,
-            measured_ready: measured.ready,
-            pace: measured.of_seed(&self.cluster, draws),
-            needs: Needs::of(&self.cluster),
+            cluster,
+            measured_ready: pace.ready,
+            pace: pace.clone().of_seed(cluster, draws),
+            needs: Needs::of(cluster),
             choices: self.choices(draws.seed()),
             draws,
         }

@@ -25,6 +25,8 @@ pub(crate) struct Lessons {
     pub(crate) doubt: Option<String>,
     /// A create has had no answer, or 5xx. The installation or our guess of its body may be the cause.
     pub(crate) has_failed_creates: bool,
+    /// Collections were left for a later run.
+    pub(crate) has_postponed: bool,
     /// The services have settled, so attempts can begin.
     pub(crate) has_begun: bool,
     pub(crate) has_ended: bool,

@@ -80,6 +80,9 @@ pub(crate) struct Pairs {
     /// The most attempts that a run has needed for that failure. Timelines of release 89ce7dbb do not say.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) showed_within: Option<u32>,
+    /// Whether the further collections of a large document are left out, so that they need not have been learned.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) main_collections: bool,
 }
 
 const PAIRS: &str = "pairs";

@@ -13,6 +13,7 @@ use sim_process::Process;
 use super::cluster::{Cluster, FirstStarts, Load, Test};
 use super::faults::Fault;
 use super::http::plan::Plan;
+use super::pace::Pace;
 
 #[derive(Clone)]
 pub(crate) struct Prepared {
@@ -23,6 +24,8 @@ pub(crate) struct Prepared {
     /// Why there is none, if one was wanted.
     pub(crate) why_unsettled: Option<String>,
     pub(crate) plan: Plan,
+    /// Set if `plan` is to have only the main collections. It is the plan of the first start, from which all can be learned.
+    pub(crate) postponed: Option<Plan>,
     pub(crate) suite: Option<Suite>,
     /// Only the pilot run that follows such a start has it.
     pub(crate) failed_start: Option<FailedStart>,
@@ -44,11 +47,19 @@ impl Prepared {
             installation: None,
             why_unsettled: None,
             plan,
+            postponed: None,
             suite: None,
             failed_start: None,
             starts_upgraded: false,
         }
     }
+}
+
+/// A cluster with the measurements of the pilot run that has made its plan.
+#[derive(Clone)]
+pub(crate) struct Paced {
+    pub(crate) cluster: Arc<Prepared>,
+    pub(crate) pace: Pace,
 }
 
 impl Deref for Prepared {

@@ -9,13 +9,18 @@ mod installation;
 mod restart;
 mod pilot;
 mod settling;
+mod completion;
 
 use std::sync::{Arc, OnceLock};
 
+use sim_io::runner::isolation::awaiting_other_runs;
+use sim_runtime::status::unwatched;
+
+use crate::faults::Pilots;
 use crate::model::Simulation;
 use crate::model::cluster::Cluster;
 use crate::model::pace::Pace;
-use crate::model::prepared::Prepared;
+use crate::model::prepared::{Paced, Prepared};
 use pilot::Pilot;
 use saved::Steps;
 
@@ -24,6 +29,8 @@ pub(crate) struct Subject {
     pub(crate) cluster: Arc<Prepared>,
     steps: Steps,
     pace: OnceLock<Result<Pace, String>>,
+    first: OnceLock<Paced>,
+    completed: OnceLock<Paced>,
 }
 
 impl Subject {
@@ -32,7 +39,13 @@ impl Subject {
         let (steps, mut cluster) = (Steps::new(&cluster), Prepared::new(cluster));
         cluster.disks = prepare::all(&Arc::new(cluster.clone()), &steps)?;
         let pace = settling::run(&mut cluster, &steps)?.map(OnceLock::from).unwrap_or_default();
-        Ok(Arc::new(Self { cluster: cluster.into(), steps, pace }))
+        Ok(Arc::new(Self {
+            cluster: cluster.into(),
+            steps,
+            pace,
+            first: OnceLock::new(),
+            completed: OnceLock::new(),
+        }))
     }
 
     pub(crate) fn pace(&self) -> Result<Pace, String> {
@@ -43,9 +56,24 @@ impl Subject {
     }
 
     pub(crate) fn simulation(self: &Arc<Self>) -> Simulation {
-        let subject = self.clone();
-        simulation::whole(&self.cluster, move || {
-            subject.pace().unwrap_or(Pace::unmeasured(&subject.cluster.test))
+        simulation::whole(&self.cluster, self.clone())
+    }
+}
+
+impl Pilots for Subject {
+    fn first(&self) -> &Paced {
+        self.first.get_or_init(|| Paced {
+            cluster: self.cluster.clone(),
+            pace: self.pace().unwrap_or(Pace::unmeasured(&self.cluster.test)),
         })
+    }
+
+    fn completed(&self) -> &Paced {
+        let Some(explored) = &self.cluster.postponed else { return self.first() };
+        let complete = || completion::run(self.first().clone(), explored, &self.steps);
+
+        // The caller can be the thread of a run.
+        let when_complete = || unwatched(|| awaiting_other_runs(|| self.completed.get_or_init(complete)));
+        self.completed.get().unwrap_or_else(when_complete)
     }
 }

@@ -35,6 +35,7 @@ struct Settled {
     installation: Option<Installation>,
     why_unsettled: Option<String>,
     plan: Plan,
+    postponed: Option<Plan>,
     suite: Option<Suite>,
     /// The error says why no campaign can begin.
     pace: Result<Pace, String>,
@@ -45,15 +46,15 @@ impl Outcome for Settled {
         let (times, pace) = (self.installation.as_ref().map(|it| &it.times), self.pace.as_ref().ok()?);
         let disks =
             self.installation.as_ref().map_or(&Disks::default(), |it| &it.disks).save(cache, trees)?;
-        Some(json!([disks, (times, &self.why_unsettled, &self.plan, self.suite, pace)]))
+        Some(json!([disks, (times, &self.why_unsettled, &self.plan, &self.postponed, self.suite, pace)]))
     }
 
     fn load(data: &Value, trees: &[Tree], cluster: &Cluster) -> Option<Self> {
-        let (times, why_unsettled, plan, suite, pace) =
-            <(Option<FirstStartTimes>, _, _, _, _)>::deserialize(&data[1]).ok()?;
+        let (times, why_unsettled, plan, postponed, suite, pace) =
+            <(Option<FirstStartTimes>, _, _, _, _, _)>::deserialize(&data[1]).ok()?;
         let disks = Disks::load(&data[0], trees, cluster)?;
         let installation = times.map(|times| Installation { disks, times });
-        Some(Self { installation, why_unsettled, plan, suite, pace: Ok(pace) })
+        Some(Self { installation, why_unsettled, plan, postponed, suite, pace: Ok(pace) })
     }
 }
 
@@ -63,7 +64,7 @@ pub(super) fn run(cluster: &mut Prepared, steps: &Steps) -> Result<Option<Result
         return Ok(None);
     }
     let fresh = Arc::new(cluster.clone());
-    let Settled { installation, why_unsettled, plan, suite, pace } =
+    let Settled { installation, why_unsettled, plan, postponed, suite, pace } =
         steps.result(&fresh, "first start", |runs| {
             let settled = settle(&fresh, runs);
             Ok(with_new_version(&fresh, settled, runs))
@@ -73,7 +74,7 @@ pub(super) fn run(cluster: &mut Prepared, steps: &Steps) -> Result<Option<Result
     // What fails from empty disks too says nothing about the saved ones.
     let why_unsettled =
         why_unsettled.filter(|_| pace.is_ok()).or(is_refused.then(|| UNSAVED_SETUP.to_owned()));
-    *cluster = Prepared { installation, why_unsettled, plan, suite, ..cluster.clone() };
+    *cluster = Prepared { installation, why_unsettled, plan, postponed, suite, ..cluster.clone() };
     Ok(Some(pace))
 }
 
@@ -131,8 +132,15 @@ fn pilot(cluster: Prepared, runs: &mut Runs) -> Result<Pilot, String> {
 /// The error says how the second start differs from the first.
 fn from_saved_disks(fresh: &Prepared, first: &FirstStart, runs: &mut Runs) -> Result<Settled, String> {
     let installation = Some(first.installation.clone());
-    let cluster =
-        Prepared { installation: installation.clone(), plan: first.lessons.plan.clone(), ..fresh.clone() };
+    let explored = &first.lessons.plan;
+    // A campaign with deploys has no seed for which the main collections suffice.
+    let postponed = (explored.is_large() && !fresh.has_deploys()).then(|| explored.clone());
+    let cluster = Prepared {
+        installation: installation.clone(),
+        plan: explored.clone(),
+        postponed: postponed.clone(),
+        ..fresh.clone()
+    };
     let pilot = pilot(cluster, runs)?;
     let doubt = pilot.lessons.error.clone().or(pilot.lessons.doubt.clone());
     if let Some(why) = first.outline.difference(pilot.outline.as_ref()?, fresh).or(doubt) {
@@ -144,7 +152,9 @@ fn from_saved_disks(fresh: &Prepared, first: &FirstStart, runs: &mut Runs) -> Re
             return Ok(Settled { why_unsettled: Some(format!("{AFTER_RESTART}, creates fail")), ..other });
         }
     }
-    Ok(Settled { installation, ..Settled::of(Ok(pilot)) })
+
+    let has_postponed = pilot.lessons.has_postponed;
+    Ok(Settled { installation, postponed: postponed.filter(|_| has_postponed), ..Settled::of(Ok(pilot)) })
 }
 
 fn after_exploring(fresh: &Prepared, first: FirstStart, runs: &mut Runs) -> Settled {
@@ -177,6 +187,13 @@ impl Settled {
             lessons.plan.gaps.push(gap.required_if(true, Reason::NothingToJudge));
         }
         let pace = pilot.map(|pilot| pilot.pace);
-        Self { installation: None, why_unsettled: None, plan: lessons.plan, suite: lessons.suite, pace }
+        Self {
+            installation: None,
+            why_unsettled: None,
+            plan: lessons.plan,
+            postponed: None,
+            suite: lessons.suite,
+            pace,
+        }
     }
 }

@@ -7,13 +7,13 @@ use sim_io::Findings;
 use sim_io::fs::DiskConfig;
 use sim_io::simulation::SimulationTimeline;
 
-use crate::faults;
+use crate::faults::{self, Pilots};
 use crate::judge::{self, deadlines, scope};
 use crate::load::tests::report::OutputKeeper;
 use crate::load::workload::history;
 use crate::load::{Context, Mode, http, status};
 use crate::model::cluster::{Cluster, Load};
-use crate::model::pace::Pace;
+use crate::model::http::plan::Plan;
 use crate::model::parameters::{Rules, Start};
 use crate::model::prepared::Prepared;
 use crate::model::{Parameters, Run, Simulation};
@@ -21,22 +21,28 @@ use crate::services::at_end::AtEnd;
 use crate::services::engine::Engine;
 use crate::services::{antithesis, deploy, devices, first_start, output, peers, supervisor};
 
-/// With faults and checks. `pace` is only called for a seed.
-pub(super) fn whole(
-    cluster: &Arc<Prepared>,
-    pace: impl Fn() -> Pace + Clone + Send + Sync + 'static,
-) -> Simulation {
-    let (test, context) = (&cluster.test, contexts(cluster, Mode::Test));
+/// With faults and checks.
+pub(super) fn whole(cluster: &Arc<Prepared>, pilots: Arc<dyn Pilots>) -> Simulation {
+    let test = &cluster.test;
+    let first = cluster.clone();
+    let of_runs = pilots.clone();
+    let of_parameters = move |parameters: &Parameters| match first.postponed {
+        Some(_) if !needs_only(&first.plan, parameters) => of_runs.completed().cluster.clone(),
+        _ => first.clone(),
+    };
+    let of_file = of_parameters.clone();
+    let context = move |run: &Run| Context::new(&of_parameters(run.parameters()), Mode::Test, run);
+
     let [at_start, at_phase, at_end] = [(); 3].map(|()| context.clone());
     let of_checks = context.clone();
-    let nodes = nodes(cluster, Mode::Test).observe(move |run, world| {
+    let nodes = nodes_with(cluster, Mode::Test, context.clone()).observe(move |run, world| {
         let context = of_checks(run);
         world.handle().mask(&context.cluster.masked);
         scope::declare(&context, &world.handle());
         faults::upgrade::declare(&context.cluster, &world.handle());
         world.attach(antithesis::report_unheard(world.handle()));
     });
-    let mut simulation = faults::add(cluster, nodes, pace)
+    let mut simulation = faults::add(cluster, nodes, pilots)
         .faults_after(move |run| deadlines::before_faults(at_start(&run)))
         .at_phase(move |run, phase| deadlines::at_phase(at_phase(run), phase))
         .asserting_in(antithesis::ORIGIN)
@@ -83,19 +89,34 @@ pub(super) fn whole(
             (_, had) if !(1..=clients).contains(&had) => {
                 Err(format!("its number of clients is {had}, and that of the cluster file is {clients}"))
             }
-            _ => Ok(()),
+            _ => {
+                // Any pilot run then precedes the run, and does not count as a part of its time.
+                of_file(&timeline.config.parameters);
+                Ok(())
+            }
         }
     })
 }
 
-fn contexts(cluster: &Arc<Prepared>, mode: Mode) -> impl Fn(&Run) -> Context + Clone + use<> {
-    let cluster = cluster.clone();
-    move |run| Context::new(&cluster, mode, run)
+/// Whether the `main` collections suffice for a run.
+fn needs_only(main: &Plan, parameters: &Parameters) -> bool {
+    let Some(pairs) = parameters.pairs.as_ref().filter(|pairs| pairs.main_collections) else { return false };
+    // After an edit, the collection of a timeline's pair may no longer be among them.
+    main.collections().any(|collection| http::pairs::uses(pairs, collection))
 }
 
 /// The nodes with their network and disks, without faults and checks.
 pub(crate) fn nodes(cluster: &Arc<Prepared>, mode: Mode) -> Simulation {
-    let (test, context) = (&cluster.test, contexts(cluster, mode));
+    let of_runs = cluster.clone();
+    nodes_with(cluster, mode, move |run| Context::new(&of_runs, mode, run))
+}
+
+fn nodes_with(
+    cluster: &Arc<Prepared>,
+    mode: Mode,
+    context: impl Fn(&Run) -> Context + Clone + Send + Sync + 'static,
+) -> Simulation {
+    let test = &cluster.test;
     let (of_host, of_client, named) = (context.clone(), context.clone(), cluster.clone());
     let network = devices::usual_network();
     // Shrinking tries these parameters in place of those of a timeline, so they have the rules.

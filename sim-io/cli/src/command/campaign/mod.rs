@@ -96,9 +96,13 @@ pub(crate) fn run(
     }
     let mut forecast = prepared.and_then(Result::ok).unwrap_or_default();
     let campaign = Campaign::new(options, program.build(&mut outputs)?, program);
-    let Forecast { first_lap, first_seed, .. } = forecast;
-    let mut campaign =
-        Campaign { project: forecast.project.clone(), first_lap, first_seed, shrink_time, ..campaign };
+    let mut campaign = Campaign {
+        project: forecast.project.clone(),
+        first_lap: forecast.first_lap,
+        first_seeds: forecast.first_seeds.clone(),
+        shrink_time,
+        ..campaign
+    };
     let earlier = campaign.earlier()?;
     let done = earlier.as_ref().map_or(0, |earlier| earlier.runs);
     // The corpus comes before the first seed, so an earlier part with runs has all of it.
@@ -177,7 +181,7 @@ struct Campaign<'a> {
     build: Option<String>,
     project: Option<String>,
     first_lap: u64,
-    first_seed: Option<u64>,
+    first_seeds: Vec<u64>,
     /// The time for each kind of failure.
     shrink_time: Option<Duration>,
     /// False if the announcement has said that it cannot.
@@ -203,7 +207,7 @@ impl<'a> Campaign<'a> {
             build: has_result_file.then(|| program_version().to_owned()),
             project: None,
             first_lap: 0,
-            first_seed: None,
+            first_seeds: Vec::new(),
             shrink_time: None,
             can_pass: true,
             test_arguments: None,
@@ -321,7 +325,7 @@ impl<'a> Campaign<'a> {
         );
         let mut per_seed = PerSeed::new(total);
         let skipped = done + left.len() as u64;
-        let later = options.seeds.beginning_with(self.first_seed, self.shard(), options.reverse, skipped);
+        let later = options.seeds.beginning_with(&self.first_seeds, self.shard(), options.reverse, skipped);
         let seeds = condition.limit(Vec::from(left).into_iter().chain(later));
         let mut observe = |event: Event<'_>| match event {
             Event::Found(seed, found) => {

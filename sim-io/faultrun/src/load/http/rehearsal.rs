@@ -22,13 +22,12 @@ use super::{
 };
 use crate::load::Context;
 use crate::model::http::gaps::{Gap, Topic};
-use crate::model::http::plan::{COLLECTIONS_PER_RUN, Plan, Site};
+use crate::model::http::plan::{COLLECTIONS_PER_RUN, MOST_COLLECTIONS, Plan, Site};
 use crate::model::http::request::Request;
 use crate::model::http::{Api, Candidate, Lookup};
 use crate::services::state::work;
 
 /// Of one document.
-const MOST_COLLECTIONS: usize = 8;
 const MOST_TRIALS: usize = 32;
 /// So many trials share their waits.
 const TRIALS_AT_ONCE: usize = 4;
@@ -217,14 +216,20 @@ async fn trials<'a>(
     let offered_lookups = std::mem::take(&mut site.lookups);
     let creatable = Vec::from_iter(candidates.iter().map(|candidate| candidate.key.clone()));
     let (mut stores, mut tried) = (Vec::new(), Vec::new());
+    let is_brief = session.context.cluster.postponed.is_some();
+    let most = if is_brief { COLLECTIONS_PER_RUN } else { MOST_COLLECTIONS };
     loop {
-        let room = MOST_COLLECTIONS.saturating_sub(stores.len()).min(MOST_TRIALS.saturating_sub(tried.len()));
+        let room = most.saturating_sub(stores.len()).min(MOST_TRIALS.saturating_sub(tried.len()));
         let is_due = |it: &mut Candidate| {
             it.is_declared
                 || room > 0 && it.parents.iter().all(|key| tried.contains(key) || !creatable.contains(key))
         };
         let batch = Vec::from_iter(candidates.extract_if(.., is_due).take(room.clamp(1, TRIALS_AT_ONCE)));
         if batch.is_empty() {
+            if is_brief && stores.len() >= most && !candidates.is_empty() {
+                session.context.study().change(|lessons| lessons.has_postponed = true);
+                return Ok(stores);
+            }
             plan.gaps
                 .extend(candidates.iter().map(|it| Gap::new(Topic::Collection, &it.name, Api::TOO_MANY)));
             return Ok(stores);

@@ -88,7 +88,7 @@ pub(crate) fn declare(context: &Context, world: &Handle) {
 
     if context.run.parameters().requests.is_some() {
         declare_pages(cluster, plan, world);
-        declare_data(plan, world);
+        declare_data(plan, cluster.postponed.is_some(), world);
         if cluster.has_pairs() {
             super::pairs::declare(world);
         }
@@ -123,8 +123,8 @@ fn declare_pages(cluster: &Cluster, plan: &Plan, world: &Handle) {
     world.check(PAGES).scope(&scope);
 }
 
-fn declare_data(plan: &Plan, world: &Handle) {
-    let is_in_every_run = plan.collections().count() <= COLLECTIONS_PER_RUN;
+fn declare_data(plan: &Plan, lacks_some: bool, world: &Handle) {
+    let is_in_every_run = !lacks_some && plan.collections().count() <= COLLECTIONS_PER_RUN;
     for collection in plan.collections() {
         let has_excuse = |it: &Collection| it.retention.expires || it.new_create == NewCreate::Dropped;
         let mut family =

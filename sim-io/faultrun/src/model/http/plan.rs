@@ -14,6 +14,8 @@ use super::{Candidate, Lookup, Paging, Server};
 
 /// A seed uses at most so many collections, besides their parents.
 pub(crate) const COLLECTIONS_PER_RUN: usize = 3;
+/// Of one document.
+pub(crate) const MOST_COLLECTIONS: usize = 8;
 
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
 pub(crate) struct Plan {
@@ -55,6 +57,11 @@ impl Plan {
             Vec::from_iter(all.flat_map(|others| others.iter().copied().chain([site.server.node])))
         };
         self.sites.iter().flat_map(of_site).collect()
+    }
+
+    /// Whether trying all candidates would delay the first seed by about as much as a further start costs.
+    pub(crate) fn is_large(&self) -> bool {
+        self.sites.iter().any(|site| site.candidates.len() > MOST_COLLECTIONS)
     }
 
     pub(crate) fn has_requests(&self) -> bool {

@@ -95,7 +95,16 @@ impl Steps {
         step: &str,
         run: impl FnOnce(&mut Runs) -> Result<T, String>,
     ) -> Result<T, String> {
-        let run = |runs: &mut Runs| watch::during(step, || run(runs));
+        self.unwatched_result(cluster, step, |runs| watch::during(step, || run(runs)))
+    }
+
+    /// The same without a display of progress, and without ending the process at a signal.
+    pub(crate) fn unwatched_result<T: Outcome>(
+        &self,
+        cluster: &Cluster,
+        step: &str,
+        run: impl FnOnce(&mut Runs) -> Result<T, String>,
+    ) -> Result<T, String> {
         let (mut state, mut runs) =
             (self.cache.lock().unwrap_or_else(PoisonError::into_inner), Runs::default());
         let Some((cache, earlier)) = state.take() else { return run(&mut runs) };

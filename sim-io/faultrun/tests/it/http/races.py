@@ -35,6 +35,10 @@ def document():
         "/orders/{id}/pay": {"post": {}},
         "/orders/{id}/like": {"post": {}},
     }
+    if STYLE == "large-document":
+        # The same orders are served at nine further paths.
+        for letter in "abcdefghi":
+            paths |= {path.replace("orders", f"orders-{letter}"): paths[path] for path in list(paths)[:2]}
     return {"openapi": "3.0.3", "paths": paths}
 
 
@@ -176,7 +180,8 @@ def is_throttled():
 
 
 def answer(method, path, headers, body):
-    match method, path.strip("/").split("/"):
+    first, *others = path.strip("/").split("/")
+    match method, [first.partition("-")[0], *others]:
         case "GET", ["openapi.json"]:
             return 200, document()
         case _, ["orders", *_] if STYLE == "rate-limit" and is_throttled():

@@ -246,3 +246,21 @@ fn slow_a_double_payment_is_not_fixed_by_a_late_refusal_or_by_hiding_it() {
     project.run(check).expect(3, &["may only hide the effect"]);
     project.edited("books-twice", "").run(check).expect(0, &[]);
 }
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_a_race_in_a_large_document_is_found_and_shrunk_before_the_further_collections_are_learned() {
+    const LEARNING: &str = "trying the further collections";
+    let project = orders("large-document duplicates", "");
+
+    let found = project.run("campaign --jobs 1 --fail-fast").expect(1, &["FAIL  seed 14", "is duplicated"]);
+    assert_lacks(&found, &[LEARNING, "data of /orders-d"]);
+    assert_lacks(&project.run("shrink 14").expect(1, &["shrunk-14.json"]), &[LEARNING]);
+    assert_lacks(&project.run("replay shrunk-14.json").expect(1, &["is duplicated"]), &[LEARNING]);
+
+    // Both workers wait for the one pilot run.
+    let later =
+        project.run("campaign --seeds 2 --jobs 2 --verbose").expect(0, &[LEARNING, "data of /orders-d"]);
+    assert_eq!(later.stderr.matches(LEARNING).count(), 1);
+}

@@ -58,7 +58,7 @@ pub(super) fn declare(world: &Handle) {
 }
 
 /// Whether `plan` sends a pair of `collection`.
-pub(super) fn uses(plan: &Pairs, collection: &Collection) -> bool {
+pub(crate) fn uses(plan: &Pairs, collection: &Collection) -> bool {
     let has_pair = |kind| moves::pairs_of(collection).iter().any(|pair| race::is_of_pair(kind, &pair.name));
     plan.only.as_deref().is_none_or(has_pair)
 }

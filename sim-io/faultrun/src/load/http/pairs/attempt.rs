@@ -183,3 +183,8 @@ impl Subject {
         &self.items[usize::from(role == Role::CreateOther)]
     }
 }
+
+/// Status 503 is also the answer of a proxy that limits the number of requests, and 507 that of a quota.
+pub(super) fn has_failed(call: &Call) -> bool {
+    call.is_outage() && !call.has_no_effect() && !matches!(call.status(), Some(503 | 507))
+}

@@ -5,29 +5,22 @@
 //! Invariant: an outcome that breaks the rule is a race only if new attempts in series, made after it, do not end alike, and if it
 //! lasts for longer than a cache would.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
-use std::time::Duration;
 
 use sim_io::time::sleep;
 use sim_runtime::check::Reason;
 
-use super::attempt::{Subject, Target};
+use super::attempt::{Target, has_failed};
+use super::controls::Look;
+use super::expectation::{Effects, possible_orders};
 use super::moves::{Move, Pair, Role};
 use super::race::{Race, Sighted, shape_of_double_effect};
-use super::snapshot::{Key, Snapshot, is_of_server};
+use super::serial::{BOTH_ORDERS, CONTROLS, Order, Serial, Unusable, receipt};
+use super::snapshot::Snapshot;
 use super::{offsets, reports};
-use crate::load::http::call::Call;
-use crate::load::http::final_reads::settling;
 use crate::load::http::store::Reading;
 use crate::load::note;
 
-/// The sides of a pair that are sent in series, in their order.
-type Order = &'static [usize];
-const BOTH_ORDERS: [Order; 2] = [&[0, 1], &[1, 0]];
-
-/// Each order is repeated so often before a race is reported.
-const CONTROLS: usize = 2;
 /// After so many outcomes that only seemed wrong, the pair costs more than it shows.
 const MOST_DOUBTS: u32 = 6;
 /// The check of a fix gives up on a pair that has a verdict less often.
@@ -37,9 +30,7 @@ pub(super) struct Contest<'a, 'b> {
     target: &'b Target<'a, 'b>,
     pair: Pair,
     stage: Stage,
-    serial: Serial,
-    /// For the present attempt.
-    effects: Effects,
+    serial: Serial<'a, 'b>,
     pub(super) tries: u32,
     doubts: u32,
     /// Whether an action has succeeded twice, and its item has been watched for late effects.
@@ -51,29 +42,6 @@ pub(super) struct Contest<'a, 'b> {
     pub(super) races: Vec<Race>,
 }
 
-/// What is demanded of the members that an action changes. They may be random, and two actions may share one run.
-#[derive(Copy, Clone)]
-enum Effects {
-    Ignored,
-    /// An action has succeeded twice that does so once in series. They must be as after one.
-    Once,
-    /// Such an action was refused the second time. No number may have changed by twice as much as after one.
-    NotDoubled,
-    /// An action and an update have succeeded. They must not all be as before.
-    Kept,
-    /// An action that may be repeated has succeeded twice. Those that are numbers should be as after both.
-    Counted,
-}
-
-/// When an item is compared with the controls.
-#[derive(Copy, Clone, PartialEq, Eq)]
-enum Look {
-    /// Again and again, since a cache may be stale.
-    UntilRight,
-    /// When jobs have had their time.
-    AtEnd,
-}
-
 enum Stage {
     Untried,
     /// This variant works in series.
@@ -83,38 +51,13 @@ enum Stage {
     Omitted,
 }
 
-/// What the requests do one after the other.
-#[derive(Default)]
-struct Serial {
-    states: BTreeMap<Order, Snapshot>,
-    /// For each side: its time, and the outlines of its accepted answers.
-    latencies: [Duration; 2],
-    receipts: [BTreeSet<String>; 2],
-    /// Whether a request is refused when it comes second.
-    refuses_second: bool,
-    /// A new item, and the values in which other new items differ from it.
-    initial: Option<Snapshot>,
-    varying: BTreeSet<Key>,
-}
-
-/// The pair cannot be judged any further.
-struct Unusable;
-
-impl From<Rc<Call>> for Unusable {
-    fn from(_: Rc<Call>) -> Self {
-        Self
-    }
-}
-
 impl<'a, 'b> Contest<'a, 'b> {
     pub(super) fn new(target: &'b Target<'a, 'b>, pair: Pair) -> Self {
-        let serial = Serial::default();
         Self {
             target,
             pair,
             stage: Stage::Untried,
-            serial,
-            effects: Effects::Ignored,
+            serial: Serial::new(target),
             tries: 0,
             doubts: 0,
             has_awaited_jobs: false,
@@ -224,71 +167,16 @@ impl<'a, 'b> Contest<'a, 'b> {
             if self.target.refused_actions.borrow().contains(&moves[0].request) {
                 continue;
             }
-            self.serial = Serial::default();
-            if self.learn(&moves).await.is_ok() {
+            self.serial = Serial::new(self.target);
+            if self.serial.learn(&moves).await.is_ok() {
                 return Stage::Racing(moves.into());
             }
         }
         Stage::Ended
     }
 
-    async fn learn(&mut self, moves: &[Move; 2]) -> Result<(), Unusable> {
-        for order in BOTH_ORDERS {
-            let subject = self.in_series(moves, order).await?;
-            sleep(self.target.collection().lag).await;
-            let state = Snapshot::take(self.target, &subject, moves).await;
-
-            self.target.clean_up(subject).await;
-            self.serial.states.insert(order, state?);
-        }
-
-        let has_refused_update =
-            self.serial.refuses_second && moves.iter().all(|own| own.role == Role::Update);
-        let shows_nothing = self.serial.states.values().any(|state| state.values.is_empty());
-        if has_refused_update || shows_nothing { Err(Unusable) } else { Ok(()) }
-    }
-
-    /// A new subject. For an action, it also learns which members differ between new items.
-    async fn prepare(&mut self, moves: &[Move; 2]) -> Reading<Subject> {
-        let subject = self.target.prepare(moves).await?;
-        if moves[0].role == Role::Action {
-            // The first item is read twice, since each read may change a counter.
-            if self.serial.initial.is_none() {
-                self.serial.initial = Some(Snapshot::take(self.target, &subject, moves).await?);
-            }
-            let state = Snapshot::take(self.target, &subject, moves).await?;
-            let initial = self.serial.initial.as_ref().expect("it was just set");
-            self.serial.varying.extend(state.differences(initial).cloned());
-        }
-        Ok(subject)
-    }
-
-    async fn in_series(&mut self, moves: &[Move; 2], order: Order) -> Result<Subject, Unusable> {
-        let mut subject = self.prepare(moves).await?;
-        let calls = self.target.in_series(&mut subject, moves, order).await;
-
-        let has_failed = calls.iter().any(|call| call.is_outage() || call.is_throttled());
-        if has_failed || calls.first().is_some_and(|call| !call.is_accepted()) {
-            let first = order.first().map(|side| &moves[*side]).filter(|_| !calls[0].is_accepted());
-            let action = first.filter(|own| own.role == Role::Action);
-            self.target.refused_actions.borrow_mut().extend(action.map(|own| own.request.clone()));
-
-            self.target.clean_up(subject).await;
-            return Err(Unusable);
-        }
-
-        for (&side, call) in order.iter().zip(&calls) {
-            self.serial.receipts[side].extend(receipt(call, &subject, &moves[side]));
-            self.serial.refuses_second |= !call.is_accepted();
-        }
-        if let (Some(&side), Some(call)) = (order.first(), calls.first()) {
-            self.serial.latencies[side] = call.latency;
-        }
-        Ok(subject)
-    }
-
     async fn race(&mut self, moves: &[Move; 2]) -> Result<(), Unusable> {
-        let mut subject = self.prepare(moves).await?;
+        let mut subject = self.serial.prepare(moves).await?;
         let delays =
             offsets::delays(self.name(), self.has_alike_requests(), self.serial.latencies, self.tries);
         let calls = self.target.at_once(&mut subject, moves, delays).await;
@@ -318,7 +206,7 @@ impl<'a, 'b> Contest<'a, 'b> {
         if self.races.iter().all(|known| known.shape != race.shape) {
             reports::note_unconfirmed(self.target.stores[0].session.context, &race, sighted.calls);
             for order in [BOTH_ORDERS; CONTROLS].concat() {
-                let Ok(control) = self.in_series(sighted.moves, order).await else {
+                let Ok(control) = self.serial.in_series(sighted.moves, order).await else {
                     // Either these requests also fail in series, or the race has left the server broken.
                     let store = self.target.stores[0];
                     let view = super::lasting_failure(store).await.ok_or(Unusable)?;
@@ -343,7 +231,7 @@ impl<'a, 'b> Contest<'a, 'b> {
 
         let is_single_action = self.serial.refuses_second && moves.iter().all(|own| own.role == Role::Action);
         let has_succeeded_twice = is_single_action && (0..2).all(is_acknowledged);
-        self.effects = match moves.each_ref().map(|own| own.role) {
+        let effects = match moves.each_ref().map(|own| own.role) {
             _ if has_succeeded_twice => Effects::Once,
             _ if is_single_action && (0..2).any(is_acknowledged) => Effects::NotDoubled,
             [Role::Action, Role::Update] if (0..2).all(is_acknowledged) => Effects::Kept,
@@ -357,16 +245,17 @@ impl<'a, 'b> Contest<'a, 'b> {
         if state.as_ref().is_ok_and(|state| state.values.is_empty()) {
             return Err(Unusable);
         }
-        let difference = if !state.as_ref().is_ok_and(|state| self.is_serial(state, &orders)) {
+        let difference = if !state.as_ref().is_ok_and(|state| self.serial.explains(state, &orders, effects)) {
             if let Ok(state) = &state
                 && (0..2).all(|side| calls[side].is_accepted())
             {
-                let expected = BOTH_ORDERS.map(|order| self.expected(order, state));
+                let expected = BOTH_ORDERS.map(|order| self.serial.expected(order, state, effects));
                 let race = sighted.with_state(store, state, &expected, has_succeeded_twice);
                 reports::note_unconfirmed(store.session.context, &race, calls);
             }
 
-            let difference = self.lasting_difference(sighted, &orders, Look::UntilRight).await?;
+            let difference =
+                self.serial.lasting_difference(sighted, &orders, effects, Look::UntilRight).await?;
             self.doubts += u32::from(difference.is_none());
             difference
         } else if !has_succeeded_twice {
@@ -382,14 +271,15 @@ impl<'a, 'b> Contest<'a, 'b> {
             None => {}
             Some(Err(call)) => self.confirm(sighted.with_failing_view(store, &call)),
             Some(Ok(state)) => {
-                let expected = Vec::from_iter(orders.iter().map(|order| self.expected(order, &state)));
-                if matches!(self.effects, Effects::Counted) {
+                let expected =
+                    Vec::from_iter(orders.iter().map(|order| self.serial.expected(order, &state, effects)));
+                if matches!(effects, Effects::Counted) {
                     self.suspicion = sighted.lost_count(&state, &expected[0]);
                 }
                 if let Some(why) = &self.suspicion {
                     super::check().undecided(Reason::Inconclusive, why.clone());
                 } else {
-                    let is_twice = matches!(self.effects, Effects::Once | Effects::NotDoubled);
+                    let is_twice = matches!(effects, Effects::Once | Effects::NotDoubled);
                     self.confirm(sighted.with_state(store, &state, &expected, is_twice));
                 }
             }
@@ -409,7 +299,7 @@ impl<'a, 'b> Contest<'a, 'b> {
         }
 
         let early_states = self.serial.states.clone();
-        let difference = self.lasting_difference(sighted, orders, Look::AtEnd).await?;
+        let difference = self.serial.lasting_difference(sighted, orders, Effects::Once, Look::AtEnd).await?;
         if difference.is_none() {
             self.serial.states = early_states;
             let plan = &self.target.stores[0].session.context.run.parameters().pairs;
@@ -428,121 +318,4 @@ impl<'a, 'b> Contest<'a, 'b> {
         }
         Ok(difference)
     }
-
-    /// What `state` must have in common with the outcome of `order`.
-    fn expected(&self, order: Order, state: &Snapshot) -> Snapshot {
-        let mut expected = self.serial.states[order].clone();
-        expected.values.retain(|key, _| !self.serial.varying.contains(key));
-
-        let initial = |key: &Key| self.serial.initial.as_ref().and_then(|initial| initial.values.get(key));
-        let is_effect = |key: &Key, value: &String| is_of_server(key, value) && initial(key) != Some(value);
-        let mut effects = expected.values.iter().filter(|(key, value)| is_effect(key, value));
-        let compares_effects = match self.effects {
-            Effects::Ignored => false,
-            Effects::Once | Effects::NotDoubled | Effects::Counted => true,
-            Effects::Kept => effects.all(|(key, _)| state.values.get(key) == initial(key)),
-        };
-
-        let is_compared = |key: &Key, value: &String| {
-            let is_exempt = match self.effects {
-                Effects::Counted => value.parse::<f64>().is_err(),
-                Effects::NotDoubled => !is_doubled([initial(key), Some(value), state.values.get(key)]),
-                _ => false,
-            };
-            compares_effects && is_effect(key, value) && !is_exempt
-        };
-        expected.values.retain(|key, value| !is_of_server(key, value) || is_compared(key, value));
-        expected
-    }
-
-    fn is_serial(&self, state: &Snapshot, orders: &[Order]) -> bool {
-        let mut known = orders.iter().filter(|order| self.serial.states.contains_key(*order));
-        known.any(|order| state.differences(&self.expected(order, state)).next().is_none())
-    }
-
-    /// Returns the state of the subject, or its failing read, if that stays unlike new attempts in the `orders`.
-    async fn lasting_difference(
-        &mut self,
-        sighted: &Sighted<'_>,
-        orders: &[Order],
-        look: Look,
-    ) -> Result<Option<Reading<Snapshot>>, Unusable> {
-        let mut controls = Vec::new();
-        for order in orders.repeat(CONTROLS) {
-            controls.extend(self.in_series(sighted.moves, order).await.ok().map(|control| (order, control)));
-        }
-        let is_complete = controls.len() == orders.len() * CONTROLS;
-
-        // The controls are read at the beginning of the wait, and again when caches and queues have had all their time.
-        let waiting = settling(self.target.stores[0]);
-        let mut has_states = is_complete && self.renew_states(&controls, sighted.moves).await.is_ok();
-        let mut is_over = false;
-        let result = loop {
-            let state = Snapshot::take(self.target, sighted.subject, sighted.moves).await;
-            let may_end = has_states && (is_over || look == Look::UntilRight);
-            if may_end && state.as_ref().is_ok_and(|state| self.is_serial(state, orders)) {
-                break Ok(None);
-            }
-            if is_over {
-                // A race that has damaged the whole collection also breaks the attempts in series.
-                let is_shown = state.as_ref().map_or_else(|call| has_failed(call), |_| has_states);
-                break if is_shown { Ok(Some(state)) } else { Err(Unusable) };
-            }
-
-            is_over = !waiting.pause().await;
-            if is_over {
-                has_states = is_complete && self.renew_states(&controls, sighted.moves).await.is_ok();
-            }
-        };
-
-        for (_, control) in controls {
-            self.target.clean_up(control).await;
-        }
-        result
-    }
-
-    /// Replaces the state of each order with what all its `controls` have in common now.
-    async fn renew_states(
-        &mut self,
-        controls: &[(Order, Subject)],
-        moves: &[Move; 2],
-    ) -> Result<(), Unusable> {
-        let mut states = BTreeMap::<Order, Snapshot>::new();
-        for (order, control) in controls {
-            let state = Snapshot::take(self.target, control, moves).await?;
-            if state.values.is_empty() {
-                return Err(Unusable);
-            }
-            states.entry(order).and_modify(|common| common.intersect(&state)).or_insert(state);
-        }
-        self.serial.states.extend(states);
-        Ok(())
-    }
-}
-
-/// Status 503 is also the answer of a proxy that limits the number of requests, and 507 that of a quota.
-fn has_failed(call: &Call) -> bool {
-    call.is_outage() && !call.has_no_effect() && !matches!(call.status(), Some(503 | 507))
-}
-
-fn receipt(call: &Call, subject: &Subject, own: &Move) -> Option<String> {
-    let item = &subject.items[usize::from(own.role == Role::CreateOther)];
-    call.success()?.receipt(&item.marker)
-}
-
-/// Takes the values of a member in a new item, after one action, and now.
-fn is_doubled(values: [Option<&String>; 3]) -> bool {
-    let [Some(initial), Some(once), Some(now)] = values.map(|value| value?.parse::<f64>().ok()) else {
-        return false;
-    };
-    let step = once - initial;
-    (now - once - step).abs() < step.abs() / 1e6
-}
-
-/// A request that was not acknowledged may be missing.
-fn possible_orders([has_first, has_second]: [bool; 2]) -> Vec<Order> {
-    let shorter: [(Order, bool); 3] =
-        [(&[0], !has_second), (&[1], !has_first), (&[], !has_first && !has_second)];
-    let possible = shorter.into_iter().filter(|(_, is_possible)| *is_possible).map(|(order, _)| order);
-    BOTH_ORDERS.into_iter().chain(possible).collect()
 }

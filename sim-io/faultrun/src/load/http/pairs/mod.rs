@@ -10,6 +10,9 @@
 //! | `attempt` | sends a pair for a new item, in series or at once |
 //! | `snapshot` | what the views show of that item afterwards |
 //! | `offsets` | the time between the two requests |
+//! | `serial` | what a pair does in series |
+//! | `expectation` | the parts of that which an attempt at once must repeat |
+//! | `controls` | new attempts in series, which confirm a difference |
 //! | `contest` | compares the outcomes in series and at once, for one pair |
 //! | `race` | what is wrong, in words |
 //! | `proof` | the number of attempts that a fix must pass |
@@ -22,6 +25,9 @@ mod moves;
 mod attempt;
 mod snapshot;
 mod offsets;
+mod serial;
+mod expectation;
+mod controls;
 mod contest;
 mod race;
 pub(crate) mod proof;

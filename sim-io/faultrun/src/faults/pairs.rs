@@ -93,6 +93,7 @@ impl Planner for Pairs {
             only: None,
             showed_within: None,
             main_collections,
+            failed: None,
         });
         plan
     }

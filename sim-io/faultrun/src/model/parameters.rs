@@ -83,6 +83,33 @@ pub(crate) struct Pairs {
     /// Whether the further collections of a large document are left out, so that they need not have been learned.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) main_collections: bool,
+    /// The pair of that failure. Timelines of release 89ce7dbb name it only within the kind.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) failed: Option<FailedPair>,
+}
+
+/// The pair of requests of a stored failure.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct FailedPair {
+    pub(crate) name: String,
+    /// A fix must keep these.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) guarantees: Vec<Guarantee>,
+}
+
+/// A rule that a pair of requests obeys in series.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Guarantee {
+    NoDuplicate,
+    KeepsItems,
+    StaysDeleted,
+    KeepsUpdates,
+    SameInBothOrders,
+    KeepsEffect,
+    RefusesRepeat,
+    ActsOnce,
 }
 
 const PAIRS: &str = "pairs";

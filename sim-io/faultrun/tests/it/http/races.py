@@ -116,14 +116,14 @@ def update(key, body, tag):
     # An optimistic lock protects only the clients that name a version.
     is_unprotected = STYLE == "optimistic" and not tag
     with contextlib.nullcontext() if is_unprotected else unless("loses-updates"):
-        order = load(key) or (STYLE == "upsert" and new(key, {}))
+        order = load(key) or ((STYLE == "upsert" or "revives" in DEFECTS) and new(key, {}))
         if not order and "exits" in DEFECTS:
             fail(key)
         if not order:
             return MISSING
         if tag and tag != f'"{order["version"]}"':
             return 412, {"detail": "the order has changed"}
-        emptied = {"note": "", "address": ""} if STYLE == "whole-put" else {}
+        emptied = {"note": "", "address": ""} if STYLE == "whole-put" or "overwrites" in DEFECTS else {}
         return 200, save(order | emptied | body)
 
 
@@ -141,7 +141,7 @@ def pay(key):
         order = load(key)
         if not order:
             return MISSING
-        if order["charged"]:
+        if order["charged"] and "no-guard" not in DEFECTS:
             return 409, {"detail": "it is paid"}
         time.sleep(0.001)
         with lock if is_unlocked else contextlib.nullcontext():

@@ -264,3 +264,48 @@ fn slow_a_race_in_a_large_document_is_found_and_shrunk_before_the_further_collec
         project.run("campaign --seeds 2 --jobs 2 --verbose").expect(0, &[LEARNING, "data of /orders-d"]);
     assert_eq!(later.stderr.matches(LEARNING).count(), 1);
 }
+
+/// Saves the race of `defect`, and replays it with each of the `edits`, also in the form of release 89ce7dbb.
+fn assert_unfixed_by(defect: &str, known: &str, edits: &[(&str, &str)]) {
+    let keys = format!("known: [{known}]");
+    let mut arguments = format!("row-locks {defect}");
+    let project = orders(&arguments, &keys);
+    project.run("shrink 3").expect(1, &[]);
+
+    // The outcomes in series precede the first attempt.
+    let mut saved: serde_json::Value = serde_json::from_str(&project.read("shrunk-3.json")).unwrap();
+    saved["config"]["parameters"]["pairs"]["tries"] = 1.into();
+    let project = project.with("bug.json", &saved.to_string());
+    saved["config"]["parameters"]["pairs"].as_object_mut().unwrap().remove("failed").unwrap();
+    let mut project = project.with("old.json", &crate::fixes::without_broken_check(&saved.to_string()));
+
+    let wrong = edits.iter().map(|(edit, harm)| (*edit, 3, format!("{harm} even one after the other")));
+    for (edit, status, says) in wrong.chain([("row-locks", 0, "not found".to_owned())]) {
+        project = project.edited(&arguments, edit);
+        for file in ["bug.json", "old.json"] {
+            project.run(&format!("replay {file} --nearby 1")).expect(status, &[&says]);
+        }
+        edit.clone_into(&mut arguments);
+    }
+}
+
+#[needs(python3)]
+#[test]
+fn a_double_payment_is_not_fixed_by_removing_its_guard() {
+    let edits =
+        [("row-locks no-guard", "succeeds twice"), ("row-locks no-guard refuses-late", "takes effect twice")];
+    assert_unfixed_by("pays-twice", "", &edits);
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_a_race_is_not_fixed_by_the_same_harm_in_series() {
+    assert_unfixed_by("duplicates", "", &[("no-unique-key", "the item is duplicated")]);
+    assert_unfixed_by("loses-updates", "", &[("row-locks overwrites", "an update is lost")]);
+    assert_unfixed_by(
+        "loses-updates",
+        &format!("'{LOST_UPDATE}'"),
+        &[("row-locks revives", "a deleted item is back")],
+    );
+}

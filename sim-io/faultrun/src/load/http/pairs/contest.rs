@@ -7,7 +7,9 @@
 
 use std::rc::Rc;
 
+use sim_io::test_results::TestLog;
 use sim_io::time::sleep;
+use sim_runtime::Handle;
 use sim_runtime::check::Reason;
 
 use super::attempt::{Target, has_failed};
@@ -17,9 +19,10 @@ use super::moves::{Move, Pair, Role};
 use super::race::{Race, Sighted, shape_of_double_effect};
 use super::serial::{BOTH_ORDERS, CONTROLS, Order, Serial, Unusable, receipt};
 use super::snapshot::Snapshot;
-use super::{offsets, reports};
+use super::{guarantees, offsets, proof, reports};
 use crate::load::http::store::Reading;
 use crate::load::note;
+use crate::model::parameters::FailedPair;
 
 /// After so many outcomes that only seemed wrong, the pair costs more than it shows.
 const MOST_DOUBTS: u32 = 6;
@@ -128,7 +131,7 @@ impl<'a, 'b> Contest<'a, 'b> {
 
     pub(super) async fn try_once(&mut self) {
         let context = self.target.stores[0].session.context;
-        reports::note_current(context, Some((self.name().to_owned(), self.tries + 1)));
+        reports::note_current(context, Some((self.as_failed(), self.tries + 1)));
         self.attempt().await;
         reports::note_current(context, None);
     }
@@ -148,8 +151,17 @@ impl<'a, 'b> Contest<'a, 'b> {
 
     /// The run gets each result at once, since the server may exit at the next request.
     fn confirm(&mut self, race: Race) {
-        reports::add(self.target.stores[0].session.context, &race, self.tries);
+        reports::add(self.target.stores[0].session.context, self.as_failed(), &race, self.tries);
         self.races.push(race);
+    }
+
+    /// The pair as a timeline stores it.
+    fn as_failed(&self) -> FailedPair {
+        let guarantees = match &self.stage {
+            Stage::Racing(moves) => self.serial.guarantees(moves),
+            _ => Vec::new(),
+        };
+        FailedPair { name: self.name().to_owned(), guarantees }
     }
 
     fn count_verdict(&mut self) {
@@ -169,10 +181,25 @@ impl<'a, 'b> Contest<'a, 'b> {
             }
             self.serial = Serial::new(self.target);
             if self.serial.learn(&moves).await.is_ok() {
+                self.judge_guarantees(&moves).await;
                 return Stage::Racing(moves.into());
             }
         }
         Stage::Ended
+    }
+
+    /// Compares the outcomes in series with those of a stored failure. The attempts go on, since they may still prove a race.
+    async fn judge_guarantees(&mut self, moves: &[Move; 2]) {
+        let plan = self.target.stores[0].session.context.run.parameters().pairs.as_ref();
+        let needed = plan.and_then(proof::failed_pair).map(|pair| pair.guarantees).unwrap_or_default();
+        if let Some(lost) = self.serial.lost_guarantees(&needed, moves).await.first() {
+            return super::check().undecided(Reason::Inconclusive, guarantees::why_lost(self.name(), *lost));
+        }
+
+        let log = TestLog::of(&Handle::current());
+        for guarantee in needed.into_iter().chain(self.serial.guarantees(moves)) {
+            log.has_part(&guarantees::name_of_part(self.name(), guarantee));
+        }
     }
 
     async fn race(&mut self, moves: &[Move; 2]) -> Result<(), Unusable> {

@@ -1,7 +1,7 @@
 //! What the state after two requests at once must have in common with one after the same requests in series.
 
 use super::serial::{BOTH_ORDERS, Order, Serial};
-use super::snapshot::{Key, Snapshot, is_of_server};
+use super::snapshot::{Key, Snapshot, is_doubled, is_of_server};
 
 /// What is demanded of the members that an action changes. They may be random, and two actions may share one run.
 #[derive(Copy, Clone)]
@@ -48,15 +48,6 @@ impl Serial<'_, '_> {
         let mut known = orders.iter().filter(|order| self.states.contains_key(*order));
         known.any(|order| state.differences(&self.expected(order, state, demand)).next().is_none())
     }
-}
-
-/// Takes the values of a member in a new item, after one action, and now.
-fn is_doubled(values: [Option<&String>; 3]) -> bool {
-    let [Some(initial), Some(once), Some(now)] = values.map(|value| value?.parse::<f64>().ok()) else {
-        return false;
-    };
-    let step = once - initial;
-    (now - once - step).abs() < step.abs() / 1e6
 }
 
 /// A request that was not acknowledged may be missing.

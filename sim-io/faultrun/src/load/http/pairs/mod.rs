@@ -15,6 +15,8 @@
 //! | `controls` | new attempts in series, which confirm a difference |
 //! | `contest` | compares the outcomes in series and at once, for one pair |
 //! | `race` | what is wrong, in words |
+//! | `guarantees` | the rules in series that a fix must keep |
+//! | `frozen` | the pair of a released timeline |
 //! | `proof` | the number of attempts that a fix must pass |
 //! | `reports` | the failures of the run, and their order |
 //! | `schedule` | the order of the attempts |
@@ -30,6 +32,8 @@ mod expectation;
 mod controls;
 mod contest;
 mod race;
+mod guarantees;
+mod frozen;
 pub(crate) mod proof;
 mod reports;
 mod schedule;
@@ -47,7 +51,7 @@ use super::{progress, replicas};
 use crate::load::Context;
 use crate::model::choices::Part;
 use crate::model::http::plan::Collection;
-use crate::model::parameters::Pairs;
+use crate::model::parameters::{FailedPair, Pairs};
 use attempt::Target;
 use contest::Contest;
 pub(super) use reports::watch;
@@ -65,8 +69,9 @@ pub(super) fn declare(world: &Handle) {
 
 /// Whether `plan` sends a pair of `collection`.
 pub(crate) fn uses(plan: &Pairs, collection: &Collection) -> bool {
-    let has_pair = |kind| moves::pairs_of(collection).iter().any(|pair| race::is_of_pair(kind, &pair.name));
-    plan.only.as_deref().is_none_or(has_pair)
+    let has_pair =
+        |failed: FailedPair| moves::pairs_of(collection).iter().any(|pair| pair.name == failed.name);
+    proof::failed_pair(plan).is_none_or(has_pair)
 }
 
 /// `stores` have their first items. `sessions` has one for each site of the plan.
@@ -95,8 +100,8 @@ pub(super) async fn run<'a>(
         contests
             .extend(moves::pairs_of(target.collection()).into_iter().map(|pair| Contest::new(target, pair)));
     }
-    if let Some(kind) = &plan.only {
-        contests.retain(|contest| race::is_of_pair(kind, contest.name()));
+    if let Some(failed) = proof::failed_pair(plan) {
+        contests.retain(|contest| contest.name() == failed.name);
     }
     if !contests.is_empty() {
         check().need(Need::Requested);

@@ -8,7 +8,7 @@ use crate::model::http::plan::Collection;
 use crate::model::http::request::{Body, MARKER, Request, VALUE, filled_json};
 
 /// What the two updates of a pair write. These are as long as any other value.
-const TEXTS: [&str; 2] = ["{marker}west", "{marker}east"];
+pub(super) const TEXTS: [&str; 2] = ["{marker}west", "{marker}east"];
 
 /// The order is that in which later seeds try the pairs.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]

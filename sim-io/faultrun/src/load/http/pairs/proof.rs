@@ -7,7 +7,8 @@
 use sim_io::simulation::attempts::Demand;
 use sim_runtime::words::counted;
 
-use crate::model::parameters::Pairs;
+use super::frozen;
+use crate::model::parameters::{FailedPair, Pairs};
 
 /// The factor for a confidence of 95 %.
 const EXPECTED_HITS: u32 = 3;
@@ -34,10 +35,16 @@ fn attempts_and_rarity(showed_within: Option<u32>) -> (u32, u32) {
 }
 
 /// The plan that looks only for the failure with this `shape`, which has just taken so many `tries`.
-pub(super) fn narrowed(plan: &Pairs, shape: &str, tries: u32) -> Pairs {
+pub(super) fn narrowed(plan: &Pairs, pair: FailedPair, shape: &str, tries: u32) -> Pairs {
     let showed_within = plan.showed_within.max(Some(tries.max(1)));
     let (attempts, _) = attempts_and_rarity(showed_within);
-    Pairs { only: Some(shape.to_owned()), showed_within, ..with_attempts(plan, attempts) }
+    Pairs { only: Some(shape.to_owned()), showed_within, failed: Some(pair), ..with_attempts(plan, attempts) }
+}
+
+/// The only pair that `plan` sends, or `None` if it has all.
+pub(super) fn failed_pair(plan: &Pairs) -> Option<FailedPair> {
+    let kind = plan.only.as_ref()?;
+    Some(plan.failed.clone().unwrap_or_else(|| frozen::failed_pair(kind)))
 }
 
 pub(crate) fn with_attempts(plan: &Pairs, tries: u32) -> Pairs {

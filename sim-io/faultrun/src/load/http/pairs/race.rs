@@ -37,11 +37,6 @@ pub(super) struct Sighted<'a> {
     pub(super) tries: u32,
 }
 
-/// Whether the failures with this `shape` are of the pair with this `name`.
-pub(super) fn is_of_pair(shape: &str, name: &str) -> bool {
-    shape.strip_prefix(name).is_some_and(|rest| rest.starts_with(": "))
-}
-
 pub(super) fn shape_of_double_effect(name: &str) -> String {
     format!("{name}: {TWICE}")
 }

@@ -4,15 +4,17 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use sim_io::simulation::attempts::note_verdict;
+use sim_io::test_results::TestLog;
 use sim_io::{Category, Findings};
 use sim_runtime::verdict::Failure;
 use sim_runtime::{Handle, World};
 
+use super::guarantees::name_of_part;
 use super::race::Race;
 use super::{PROPERTY, proof};
 use crate::load::Context;
 use crate::load::http::call::Call;
-use crate::model::parameters::Pairs;
+use crate::model::parameters::{FailedPair, Pairs};
 use crate::services::at_end::AtEnd;
 use crate::services::exits::EXITED;
 
@@ -20,9 +22,9 @@ use crate::services::exits::EXITED;
 #[derive(Default)]
 struct MereErrors(RefCell<Vec<String>>);
 
-/// The name of the pair that is being sent, and the number of its attempt.
+/// The pair that is being sent, and the number of its attempt.
 #[derive(Default)]
-struct CurrentPair(RefCell<Option<(String, u32)>>);
+struct CurrentPair(RefCell<Option<(FailedPair, u32)>>);
 
 /// The notes about a race of the present attempt that is still being confirmed.
 #[derive(Default)]
@@ -35,14 +37,20 @@ pub(super) fn note_unconfirmed(context: &Context, race: &Race, calls: &[Rc<Call>
     context.run.shared::<Unconfirmed>().0.replace(notes.collect());
 }
 
-pub(super) fn note_current(context: &Context, attempt: Option<(String, u32)>) {
+pub(super) fn note_current(context: &Context, attempt: Option<(FailedPair, u32)>) {
     context.run.shared::<CurrentPair>().0.replace(attempt);
     context.run.shared::<Unconfirmed>().0.take();
 }
 
 /// Reports a `race` that has taken so many `tries`.
-pub(super) fn add(context: &Context, race: &Race, tries: u32) {
+pub(super) fn add(context: &Context, pair: FailedPair, race: &Race, tries: u32) {
     context.run.shared::<Unconfirmed>().0.take();
+
+    // A race that needs the other pairs too gets no plan of its own, which would have the guarantees.
+    let log = TestLog::of(&Handle::current());
+    for guarantee in &pair.guarantees {
+        log.needs_part(&race.shape, &name_of_part(&pair.name, *guarantee));
+    }
 
     let opening = match super::has_holds(context) {
         false => "no fault is needed: the two requests only overlap",
@@ -52,7 +60,7 @@ pub(super) fn add(context: &Context, race: &Race, tries: u32) {
     };
     let mut details = race.details.clone();
     details.notes.insert(0, opening.to_owned());
-    details.simpler_parameters = Some(with_one_pair(context, &race.shape, tries));
+    details.simpler_parameters = Some(with_one_pair(context, pair, &race.shape, tries));
 
     let failure = Failure {
         category: Category::Invariant,
@@ -72,9 +80,9 @@ pub(super) fn add(context: &Context, race: &Race, tries: u32) {
 }
 
 /// The parameters, as JSON, of a run that only looks for the failure with this `shape`.
-fn with_one_pair(context: &Context, shape: &str, tries: u32) -> String {
+fn with_one_pair(context: &Context, pair: FailedPair, shape: &str, tries: u32) -> String {
     let mut parameters = context.run.parameters().clone();
-    parameters.pairs = parameters.pairs.map(|plan| proof::narrowed(&plan, shape, tries));
+    parameters.pairs = parameters.pairs.map(|plan| proof::narrowed(&plan, pair, shape, tries));
     serde_json::Value::from(parameters).to_string()
 }
 
@@ -90,11 +98,12 @@ pub(crate) fn watch(context: &Context, world: &mut World) {
 
 /// An exit that has ended the run during a pair probably needs only that pair.
 fn propose_for_exit(context: &Context, found: &mut Findings) {
-    let Some((name, tries)) = context.run.shared::<CurrentPair>().0.take() else { return };
+    let Some((pair, tries)) = context.run.shared::<CurrentPair>().0.take() else { return };
     let Some(exit) = found.failures.iter().position(|failure| failure.property == EXITED) else { return };
 
+    let shape = format!("{}: {EXITED}", pair.name);
     found.amend(exit, |mut details| {
-        details.simpler_parameters = Some(with_one_pair(context, &format!("{name}: {EXITED}"), tries));
+        details.simpler_parameters = Some(with_one_pair(context, pair, &shape, tries));
         details.notes(context.run.shared::<Unconfirmed>().0.take())
     });
 }

@@ -10,7 +10,7 @@ use sim_io::time::sleep;
 
 use super::attempt::{Subject, Target};
 use super::moves::{Move, Role};
-use super::snapshot::{Key, Snapshot};
+use super::snapshot::{Key, Snapshot, is_doubled};
 use crate::load::http::call::Call;
 use crate::load::http::store::Reading;
 
@@ -30,6 +30,8 @@ pub(super) struct Serial<'a, 'b> {
     pub(super) receipts: [BTreeSet<String>; 2],
     /// Whether a request is refused when it comes second.
     pub(super) refuses_second: bool,
+    /// Whether an action that is refused the second time then has no effect.
+    pub(super) acts_once: bool,
     /// A new item, and the values in which other new items differ from it.
     pub(super) initial: Option<Snapshot>,
     pub(super) varying: BTreeSet<Key>,
@@ -52,6 +54,7 @@ impl<'a, 'b> Serial<'a, 'b> {
             latencies: Default::default(),
             receipts: Default::default(),
             refuses_second: false,
+            acts_once: false,
             initial: None,
             varying: BTreeSet::new(),
         }
@@ -59,17 +62,34 @@ impl<'a, 'b> Serial<'a, 'b> {
 
     pub(super) async fn learn(&mut self, moves: &[Move; 2]) -> Result<(), Unusable> {
         for order in BOTH_ORDERS {
-            let subject = self.in_series(moves, order).await?;
-            sleep(self.target.collection().lag).await;
-            let state = Snapshot::take(self.target, &subject, moves).await;
+            let state = self.state_after(moves, order).await?;
+            self.states.insert(order, state);
+        }
 
-            self.target.clean_up(subject).await;
-            self.states.insert(order, state?);
+        if self.refuses_second && moves.iter().all(|own| own.role == Role::Action) {
+            let once = self.state_after(moves, &[0]).await;
+            self.acts_once = once.is_ok_and(|once| !self.doubles_effect(&once));
         }
 
         let has_refused_update = self.refuses_second && moves.iter().all(|own| own.role == Role::Update);
         let shows_nothing = self.states.values().any(|state| state.values.is_empty());
         if has_refused_update || shows_nothing { Err(Unusable) } else { Ok(()) }
+    }
+
+    async fn state_after(&mut self, moves: &[Move; 2], order: Order) -> Result<Snapshot, Unusable> {
+        let subject = self.in_series(moves, order).await?;
+        sleep(self.target.collection().lag).await;
+        let state = Snapshot::take(self.target, &subject, moves).await;
+
+        self.target.clean_up(subject).await;
+        Ok(state?)
+    }
+
+    /// Whether two actions change a number by twice as much as the one that has left the state `once`.
+    fn doubles_effect(&self, once: &Snapshot) -> bool {
+        let states = [self.initial.as_ref(), Some(once), self.states.get(BOTH_ORDERS[0])];
+        let mut steady = once.values.keys().filter(|key| !self.varying.contains(key));
+        steady.any(|key| is_doubled(states.map(|state| state?.values.get(key))))
     }
 
     /// A new subject. For an action, it also learns which members differ between new items.

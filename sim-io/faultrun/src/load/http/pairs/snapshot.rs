@@ -161,6 +161,15 @@ pub(super) fn is_of_server(key: &Key, value: &str) -> bool {
     key.aspect != Aspect::Copies && !value.contains(MARKER)
 }
 
+/// Takes the values of a member in a new item, after one action, and now.
+pub(super) fn is_doubled(values: [Option<&String>; 3]) -> bool {
+    let [Some(initial), Some(once), Some(now)] = values.map(|value| value?.parse::<f64>().ok()) else {
+        return false;
+    };
+    let step = once - initial;
+    (now - once - step).abs() < step.abs() / 1e6
+}
+
 /// The words in `leaves` that begin with the marker of `item`.
 fn own_words(leaves: &[&Leaf], item: &Item) -> String {
     let mut words = BTreeSet::new();

@@ -176,7 +176,7 @@ impl ExploreOptions {
                 if settings.stop.load(Ordering::Relaxed) {
                     break;
                 }
-                shrinking::shrink_to(
+                _ = shrinking::shrink_to(
                     &scenario,
                     (&origin, &finding.timeline),
                     &settings,

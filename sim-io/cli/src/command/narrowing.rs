@@ -18,8 +18,8 @@ use crate::files::timeline::{CoreFile, Origin, TracedRun};
 
 pub(super) enum Narrowing {
     Done(Box<NarrowedRun>),
-    /// The timeline does not fail.
-    Passes,
+    /// The timeline passes, or is undecided.
+    NoFailure(Box<RunReport>),
     /// The failure needs more than its own attempts.
     Impossible,
 }
@@ -43,7 +43,7 @@ impl Narrower {
         if simulation.demand(start).is_some() {
             let run = self.run(start.clone());
             return match run.report.findings.category() {
-                verdict if !verdict.is_failure() => Narrowing::Passes,
+                verdict if !verdict.is_failure() => Narrowing::NoFailure(run.report.into()),
                 // A recorded run is slower, and can hang by real time where another would not.
                 verdict if verdict == Category::Hung || run.has_compiled_holds => Narrowing::Impossible,
                 _ => Narrowing::Done(run),
@@ -59,7 +59,7 @@ impl Narrower {
 
         let report = simulation.run_to_verdict(start);
         if !report.findings.category().is_failure() {
-            return Narrowing::Passes;
+            return Narrowing::NoFailure(report.into());
         }
         let lead = Lead::of(&report);
         if lead != earlier {

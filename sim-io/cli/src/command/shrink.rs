@@ -10,16 +10,17 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use serde_json::json;
 use sim_io::simulation::causes::Part;
+use sim_runner::conclusion::{Ending, Evidence};
 use sim_runner::overrun::{self, Cutoff};
-use sim_runtime::verdict::Category;
+use sim_runtime::verdict::{Category, RunReport};
 
 use super::options::{ResultFile, Workers, heading};
-use super::shrinking::{Explained, Size, Target, USUAL_TIME, settings, shrink_to};
+use super::shrinking::{Explained, NoFailure, Size, Target, USUAL_TIME, settings, shrink_to};
 use super::time_limit::Deadline;
 use crate::configured::Configured;
-use crate::files::timeline::free_path;
+use crate::files::timeline::{CoreFile, free_path};
 use crate::files::{Kind, Outputs, write_json, write_text};
-use crate::out::{Out, print_error};
+use crate::out::{Out, escaped, print_error};
 use crate::report::comparison::SIMULATOR_CHANGED;
 use crate::report::run::tell_briefly;
 use crate::seed_or_file::{SeedOrFile, is_json};
@@ -95,7 +96,7 @@ impl ShrinkOptions {
         deadline.end_preparation();
         let began = Instant::now();
         let before = Size::of(&start.timeline());
-        let Some(Explained { shrunk, story, runs, holds, causes, .. }) = shrink_to(
+        let result = shrink_to(
             &simulation,
             (&origin, &start.timeline()),
             &settings,
@@ -103,22 +104,14 @@ impl ShrinkOptions {
             Target::File(&file),
             false,
             out,
-        )?
-        else {
-            if settings.stop.load(Ordering::Relaxed) {
+        )?;
+        let Explained { shrunk, story, runs, holds, causes, .. } = match result {
+            Ok(explained) => explained,
+            Err(_) if settings.stop.load(Ordering::Relaxed) => {
                 print_error("interrupted: no run has failed yet, so nothing is saved");
                 return Ok(Status::NotAPass);
             }
-            if overrun::is_past(Cutoff::Saving) {
-                print_error("not a pass: no run has failed within `--time`, so nothing is saved");
-                return Ok(Status::NotAPass);
-            }
-            program.check_preparation_of(&self.what)?;
-            let passes = Error::Passes(self.what.clone());
-            if start.is_failure() && start.simulator_changed() {
-                return Err(Error::Other(format!("{passes}, but {SIMULATOR_CHANGED}")));
-            }
-            return Err(passes);
+            Err(NoFailure(report)) => return self.end_without_failure(program, &start, report.as_deref()),
         };
         let recorded = start.expected.as_ref().map(|expected| expected.verdict);
         if shrunk.failure.category == Category::Hung && recorded.is_some_and(|it| it != Category::Hung) {
@@ -160,5 +153,38 @@ impl ShrinkOptions {
         }
         write_json(json_file, &value)?;
         Ok(Status::Failed)
+    }
+
+    /// Says why `start` was not shrunk. `report` is that of its run.
+    fn end_without_failure(
+        &self,
+        program: &Configured<'_>,
+        start: &CoreFile,
+        report: Option<&RunReport>,
+    ) -> Result<Status, Error> {
+        if overrun::is_past(Cutoff::Saving) {
+            print_error("not a pass: no run has failed within `--time`, so nothing is saved");
+            return Ok(Status::NotAPass);
+        }
+        program.check_preparation_of(&self.what)?;
+
+        let what = &self.what;
+        let report = report
+            .ok_or_else(|| Error::Other(format!("nothing to shrink: {what} has ended without a verdict")))?;
+        let conclusion = Evidence::of_run(report).conclude();
+        if conclusion.ending == Ending::NotAPass {
+            print_error(&format!("not a pass: {what} is undecided, and only a failure can be shrunk"));
+            for line in conclusion.gaps.iter().chain(&conclusion.explanation(None)) {
+                print_error(&format!("  {}", escaped(line)));
+            }
+            print_error("help: `replay` shows the run");
+            return Ok(Status::NotAPass);
+        }
+
+        let passes = Error::Passes(what.clone());
+        if start.is_failure() && start.simulator_changed() {
+            return Err(Error::Other(format!("{passes}, but {SIMULATOR_CHANGED}")));
+        }
+        Err(passes)
     }
 }

@@ -24,7 +24,7 @@ use sim_io::story::{Limit, Story, Style};
 use sim_runner::interruption::is_overdue;
 use sim_runner::overrun::{self, Cutoff};
 use sim_runner::shrink::{Settings, Shrunk, Watch};
-use sim_runtime::verdict::{Category, Failure};
+use sim_runtime::verdict::{Category, Failure, RunReport};
 use sim_runtime::words::counted;
 
 use super::narrowing::{NarrowedRun, Narrower, Narrowing};
@@ -104,8 +104,10 @@ impl Target<'_> {
     }
 }
 
-/// Shrinks `start` for at most `time`, saves the result at `target` and prints a summary. `settings.stop` is set by signals. Returns
-/// `None` when `start` passes, or a signal or `--time` has left no time for its run.
+/// The result for a timeline that has not failed. It has the report, unless a signal or `--time` has left no time for the run.
+pub(super) struct NoFailure(pub(super) Option<Box<RunReport>>);
+
+/// Shrinks `start` for at most `time`, saves the result at `target` and prints a summary. `settings.stop` is set by signals.
 ///
 /// # Errors
 /// When the file cannot be written.
@@ -118,7 +120,7 @@ pub(super) fn shrink_to(
     target: Target<'_>,
     quiet: bool,
     out: &mut Out,
-) -> Result<Option<Explained>, Error> {
+) -> Result<Result<Explained, NoFailure>, Error> {
     // Announcements would be about runs that the user cannot repeat.
     crate::watch::set_quiet(true);
     if simulation.makes_attempts(start) {
@@ -126,9 +128,10 @@ pub(super) fn shrink_to(
         match narrow(simulation.counting_runs(runs.clone()), (origin, start), quiet)? {
             Some(Narrowing::Done(run)) => {
                 return save_narrowed(simulation, start, *run, runs.load(Ordering::Relaxed), target, out)
-                    .map(Some);
+                    .map(Ok);
             }
-            Some(Narrowing::Passes) | None => return Ok(None),
+            Some(Narrowing::NoFailure(report)) => return Ok(Err(NoFailure(Some(report)))),
+            None => return Ok(Err(NoFailure(None))),
             Some(Narrowing::Impossible) => {}
         }
     }
@@ -184,7 +187,7 @@ pub(super) fn shrink_to(
         if overrun::is_past(Cutoff::Saving) {
             print_error(&format!("seed {} is not shrunk: its run did not end within `--time`", start.seed));
         }
-        return Ok(None);
+        return Ok(Err(NoFailure(watch.first_report().cloned().map(Box::new))));
     };
     let mut shrunk = Shrunk { interrupted, ..best };
 
@@ -251,7 +254,7 @@ pub(super) fn shrink_to(
     if !is_explained {
         say!(out, "  explain: {} --trace", reproduce_file(file));
     }
-    Ok(Some(result))
+    Ok(Ok(result))
 }
 
 /// `None` if a signal leaves no time for it.

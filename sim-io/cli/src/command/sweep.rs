@@ -261,7 +261,7 @@ impl SweepOptions {
             }
             let (start, file) = ((origin, &finding.timeline), shrinking::Target::Beside(path));
             let shrunk = shrinking::shrink_to(simulation, start, &settings, None, file, self.quiet, out)?;
-            if let Some(story) = shrunk.and_then(|shrunk| shrunk.story).filter(|_| !self.quiet) {
+            if let Some(story) = shrunk.ok().and_then(|shrunk| shrunk.story).filter(|_| !self.quiet) {
                 tell_briefly(&story, out);
             }
         }

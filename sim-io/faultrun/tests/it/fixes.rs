@@ -125,3 +125,11 @@ fn a_final_check_that_is_removed_is_not_fixed() {
         }
     }
 }
+
+#[test]
+fn shrink_does_not_say_that_an_undecided_run_passes() {
+    let cluster = "services: {s: {command: sleep 1d}}\nx-faultrun: {faults: none, tests: sh suite.sh}";
+    let project = Project::new(cluster).with("suite.sh", "echo 1..1; echo not ok 1 - adds");
+    project.run("shrink 1").expect(3, &["seed 1 is undecided", "adds"]);
+    project.with("suite.sh", "echo 1..1; echo ok 1 - adds").run("shrink 1").expect(2, &["seed 1 passes"]);
+}

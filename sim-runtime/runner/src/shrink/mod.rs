@@ -177,7 +177,7 @@ fn shrink_in<S: Scenario<Config: PartialEq, Plan: PartialEq>>(
     progress: impl FnMut(&Shrunk<S::Config, S::Plan>),
 ) -> Option<Shrunk<S::Config, S::Plan>> {
     let runner = Runner::new(scenario, settings, &watch.runs);
-    let Failed { failure, report } = runner.failure_of(&start)?;
+    let Failed { failure, report } = runner.failure_of_start(&start, &watch.first)?;
     let wanted = Wanted {
         failure: failure.fingerprint(),
         origin: trial::origin_of(&report),

@@ -28,7 +28,7 @@ impl<'a, S: Scenario> Trials<'a, S> {
         watch: &'a Watch<S::Config, S::Plan>,
     ) -> Option<Self> {
         let runner = Runner::new(scenario, settings, &watch.runs);
-        let Failed { failure, report } = runner.failure_of(&start)?;
+        let Failed { failure, report } = runner.failure_of_start(&start, &watch.first)?;
         let wanted = Wanted {
             failure: failure.fingerprint(),
             origin: trial::origin_of(&report),

@@ -8,6 +8,7 @@
 
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::thread;
@@ -142,12 +143,28 @@ impl<'a, S: Scenario> Runner<'a, S> {
         self.first_finding(timeline).filter(|found| found.failure.category.is_failure())
     }
 
+    /// The same for the timeline that shrinking begins with. `first` gets its report, also if it does not fail.
+    pub(super) fn failure_of_start(
+        &self,
+        start: &Timeline<S::Config, S::Plan>,
+        first: &OnceLock<RunReport>,
+    ) -> Option<Failed> {
+        let report = self.report_of(start)?;
+        first.get_or_init(|| report.clone());
+
+        let failure = report.findings.first().filter(|found| found.category.is_failure())?.clone();
+        Some(Failed { failure, report })
+    }
+
     fn first_finding(&self, timeline: &Timeline<S::Config, S::Plan>) -> Option<Failed> {
+        let report = self.report_of(timeline)?;
+        Some(Failed { failure: report.findings.first()?.clone(), report })
+    }
+
+    fn report_of(&self, timeline: &Timeline<S::Config, S::Plan>) -> Option<RunReport> {
         self.runs.fetch_add(1, Ordering::Relaxed);
         // A candidate may make no sense to the scenario, which may say so by a panic.
-        let run = catch_unwind(AssertUnwindSafe(|| self.scenario.replay(timeline)));
-        let report = run.ok()?;
-        Some(Failed { failure: report.findings.first()?.clone(), report })
+        catch_unwind(AssertUnwindSafe(|| self.scenario.replay(timeline))).ok()
     }
 
     /// How `timeline`, which fails as `failure` says, fails without its faults; `None` when it passes, or when the

@@ -12,7 +12,7 @@ use super::Shrunk;
 pub struct Watch<C, P> {
     pub(super) runs: AtomicU64,
     best: Mutex<Option<(Shrunk<C, P>, RunReport)>>,
-    first: OnceLock<RunReport>,
+    pub(super) first: OnceLock<RunReport>,
 }
 
 impl<C, P> Default for Watch<C, P> {
@@ -28,7 +28,7 @@ impl<C: Clone, P: Clone> Watch<C, P> {
         Some((Shrunk { tried: self.runs.load(Ordering::Relaxed), ..best }, report))
     }
 
-    /// The report of the run that shrinking began with, once that has failed.
+    /// The report of the run that shrinking began with, once that has ended.
     #[doc(hidden)]
     pub fn first_report(&self) -> Option<&RunReport> {
         self.first.get()

@@ -442,7 +442,7 @@ impl<'a> Campaign<'a> {
                 options.quiet,
                 out,
             )?;
-            let Some(shrunk) = shrunk else { continue };
+            let Ok(shrunk) = shrunk else { continue };
             if let Some(story) = shrunk.story.as_ref().filter(|_| !options.quiet) {
                 tell_briefly(story, out);
             }

@@ -125,7 +125,10 @@ fn slow_the_search_around_a_whole_seed_tries_the_pair_that_has_failed() {
 #[test]
 #[ignore = "slow"]
 fn slow_a_lost_count_is_no_pass() {
-    pairs(&orders("row-locks loses-likes", "")).expect(3, &["like twice: both succeed, but `likes` is 1"]);
+    let project = orders("row-locks loses-likes", "");
+    for command in ["replay 3", "shrink 3"] {
+        project.run(command).expect(3, &["like twice: both succeed, but `likes` is 1"]);
+    }
 }
 
 #[needs(python3)]

@@ -154,6 +154,7 @@ impl<'a> Composer<'a> {
                 let service = &cluster.services[command.service].name;
                 let details = Details::new(format!("`{service}` has exited, so {} cannot run", command.path))
                     .advice(["keep it running, for example with `sleep infinity`".to_owned()]);
+                TestLog::of(&Handle::current()).needs_part("start", &command.path);
                 return give_up(Category::Stuck, "start", "test commands", details);
             }
         }
@@ -261,7 +262,10 @@ impl<'a> Composer<'a> {
                 sleep(SETUP_POLL).await;
             }
         };
-        context.awaiting(format!("{} does not end", command.path), run).await;
+
+        let shape = format!("{} does not end", command.path);
+        TestLog::of(&Handle::current()).needs_part(&shape, &command.path);
+        context.awaiting(shape, run).await;
     }
 
     /// Returns whether a host could run it.

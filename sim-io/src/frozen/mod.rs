@@ -25,7 +25,7 @@ mod built_in;
 mod custom;
 mod timeline;
 mod edit;
-mod broken_check;
+pub(crate) mod broken_check;
 pub mod active_conditions;
 pub(crate) mod deprecated;
 #[cfg(test)]

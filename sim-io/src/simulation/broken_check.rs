@@ -13,6 +13,7 @@ use sim_runtime::check::{Check, Reason, State};
 use sim_runtime::verdict::{Category, Failure, Findings, RunReport};
 
 use super::{Core, CoreTimeline};
+use crate::frozen::broken_check::ItemRequest;
 use crate::plan::FullPlan;
 use crate::test_results::{BrokenTest, Mention, PARTS, SERVER_ERROR, TestCounts, TestLog, TestResults};
 
@@ -35,6 +36,9 @@ pub struct BrokenCheck {
     /// The [parts](TestLog::has_part) of those checks that a fix must keep.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parts: Vec<String>,
+    /// Whether the failure may need a part that it does not name. No run can then show a fix.
+    #[serde(default, rename = "unknown_part", skip_serializing_if = "std::ops::Not::not")]
+    pub has_unknown_part: bool,
     /// Whether the run has not ended, so that any of its tests may be the cause.
     #[serde(default, rename = "hung", skip_serializing_if = "std::ops::Not::not")]
     pub has_hung: bool,
@@ -44,6 +48,9 @@ pub struct BrokenCheck {
     /// The evidence of that failure.
     #[serde(skip)]
     pub(crate) evidence: String,
+    /// The request of that failure, whose collection each run looks up.
+    #[serde(skip)]
+    pub(crate) request: Option<ItemRequest>,
 }
 
 /// A run that may have made the check.
@@ -103,6 +110,9 @@ impl BrokenCheck {
             Self { test: Some(_), .. } | Self { has_hung: true, .. } => {
                 "the timeline does not say which test had failed; save the failure again without the fix, with a runner that names each test, or check the fix with a campaign"
             }
+            Self { has_unknown_part: true, .. } => {
+                "the timeline does not say which page, health check or command had failed; run `shrink` on it without the fix and check the new file, or check the fix with a campaign"
+            }
             _ => {
                 "restore the check that had failed; if it still exists, save the failure again without the fix, with a runner that names each test if there is one"
             }
@@ -116,6 +126,10 @@ impl BrokenCheck {
     }
 
     pub(super) fn has_held_in(&self, run: &LaterRun<'_>) -> bool {
+        if self.has_unknown_part {
+            return false;
+        }
+
         let checks = run.report.findings.checks();
         let has_held = |check: &Check| match check.state {
             State::Held { .. } => true,
@@ -138,6 +152,9 @@ impl BrokenCheck {
             }
         }
 
+        let has_collection = self.request.as_ref().is_none_or(|request| {
+            checks.iter().any(|check| request.belongs_to(&check.name) && has_held(check))
+        });
         let has_assertion = self.assertion.as_ref().is_none_or(|message| {
             let mut sites = run.report.assertions.iter();
             sites.any(|(site, hits)| {
@@ -155,7 +172,7 @@ impl BrokenCheck {
             None => !run.tests.iter().any(|results| is_concerned(results) && results.counts.is_some()),
         };
 
-        names.iter().all(holds) && has_assertion && has_parts && has_test
+        names.iter().all(holds) && has_collection && has_assertion && has_parts && has_test
     }
 }
 
@@ -302,7 +319,13 @@ impl fmt::Display for BrokenCheck {
                 f.write_str("the test that had failed")
             }
             Self { assertion: Some(message), .. } => write!(f, "the assertion \"{message}\""),
-            Self { property: Some((_, property)), .. } => write!(f, "the check of \"{property}\""),
+            Self { has_unknown_part: true, .. } => f.write_str("the check that had failed"),
+            Self { request: Some(request), .. } => write!(f, "the collection of {}", request.path),
+            Self { property: Some((_, property)), names, parts, .. }
+                if names.is_empty() && parts.is_empty() =>
+            {
+                write!(f, "the check of \"{property}\"")
+            }
             Self { names, parts, .. } => {
                 write!(f, "the check \"{}\"", [&names[..], parts].concat().join("\" with \""))
             }

@@ -51,10 +51,13 @@ fn a_worse_failure_comes_first_and_is_not_fixed_by_removing_its_page() {
     let saved = project.path("found").read_dir().unwrap().next().unwrap().unwrap().file_name();
     let check = format!("replay found/{} --nearby 1", saved.display());
 
-    let project = project.edited("breaks:/about", "drops:/about");
+    let released = crate::fixes::without_broken_check(&project.read(&format!("found/{}", saved.display())));
+
+    let project = project.with("old.json", &released).edited("breaks:/about", "drops:/about");
     project.run(&check).expect(3, &["page /about"]);
-    project
-        .edited("drops:/about", "")
-        .run(&check)
-        .expect(0, &["does not count against this fix", "not found"]);
+    project.run("replay old.json --nearby 1").expect(3, &["page /about"]);
+
+    let project = project.edited("drops:/about", "");
+    project.run("replay old.json --nearby 1").expect(0, &["not found"]);
+    project.run(&check).expect(0, &["does not count against this fix", "not found"]);
 }

@@ -3,6 +3,7 @@
 use std::fs;
 
 use super::{CHECKED, LOADS, Row, row};
+use crate::fixes::without_broken_check;
 use crate::project::Project;
 
 /// Stores the failure of `broken`, and checks it with the files of the other two.
@@ -11,11 +12,20 @@ fn expect_only_the_fix_to_pass(broken: &Project, unchecked: Project, fixed: Proj
     broken.run("campaign --seeds 1 --corpus found").expect(1, &[]);
     let saved = broken.path("found").read_dir().unwrap().next().unwrap().unwrap();
     let saved = fs::read_to_string(saved.path()).unwrap();
+    let released = without_broken_check(&saved);
 
-    let check =
-        |project: Project| project.with("bug.json", &saved).run("replay bug.json --nearby 2 --jobs 1");
-    check(unchecked).expect(3, &["was judged and held"]);
-    check(fixed).expect(0, &["not found"]);
+    let check = |project: &Project, timeline: &str| {
+        fs::write(project.path("bug.json"), timeline).unwrap();
+        project.run("replay bug.json --nearby 2 --jobs 1")
+    };
+    for timeline in [&saved, &released] {
+        check(&unchecked, timeline).expect(3, &["was judged and held"]);
+        check(&fixed, timeline).expect(0, &["not found"]);
+    }
+
+    let mut withheld: serde_json::Value = serde_json::from_str(&released).unwrap();
+    withheld["expected"]["evidence"] = "not recorded, since it may quote a secret".into();
+    check(&unchecked, &withheld.to_string()).expect(3, &["the timeline does not say which"]);
 }
 
 #[test]
@@ -45,7 +55,9 @@ fn a_test_command() {
         let project = Row { faults: "none", ..row("tool serve", "") }.project(LOADS[1]);
         project.with("v1/main/eventually_b", &format!("#!/bin/sh\n{script}"))
     };
-    let unchecked = project("true");
-    fs::rename(unchecked.path("v1/main/eventually_b"), unchecked.path("v1/main/eventually_c")).unwrap();
-    expect_only_the_fix_to_pass(&project("false"), unchecked, project("true"));
+    for bug in ["false", "sleep 1d"] {
+        let unchecked = project("true");
+        fs::rename(unchecked.path("v1/main/eventually_b"), unchecked.path("v1/main/eventually_c")).unwrap();
+        expect_only_the_fix_to_pass(&project(bug), unchecked, project("true"));
+    }
 }

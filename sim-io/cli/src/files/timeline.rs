@@ -410,12 +410,13 @@ impl Origin {
             WITHHELD.clone_into(&mut expected.evidence);
         }
 
-        // The run has not kept the results of its tests, so only its property says that a test has failed.
+        // The run has not kept the results of its tests, so only its property says that a test or a part has failed.
         let stored = file.broken_check.take();
-        let test = file.broken_check().test;
+        let derived = file.broken_check();
         file.broken_check = stored;
         if let Some(check) = &mut file.broken_check {
-            check.test = test;
+            check.test = derived.test;
+            check.has_unknown_part = derived.has_unknown_part;
         }
         file
     }

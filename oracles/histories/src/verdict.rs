@@ -63,11 +63,22 @@ impl Anomaly {
     }
 }
 
-/// The ends of the reasons for a search that has used up its budget.
-pub(crate) const SEARCH_STEPS: &str = "search steps";
-pub(crate) const USED_UP: &str = "has used up its budget";
+/// The ends of the reasons for a search that has used up its budget. [`Verdict::Undecided`] has no room for a flag, so this file
+/// both writes and reads them.
+const SEARCH_STEPS: &str = "search steps";
+const USED_UP: &str = "has used up its budget";
 
 impl Verdict {
+    /// For a search that has ended with `result` after its budget of `steps`.
+    pub(crate) fn out_of_steps(result: &str, steps: u64) -> Self {
+        Self::Undecided(format!("{result} after {steps} {SEARCH_STEPS}"))
+    }
+
+    /// For a `search` that has another kind of budget.
+    pub(crate) fn out_of_budget(search: &str) -> Self {
+        Self::Undecided(format!("{search} {USED_UP}"))
+    }
+
     /// Whether the verdict is undecided because a search was too long.
     #[doc(hidden)]
     pub fn is_over_budget(&self) -> bool {

@@ -30,6 +30,7 @@
 //!
 //! | module | contents |
 //! |---|---|
+//! | `phrases` | the phrases of an explanation that are changed afterwards |
 //! | [`history`], [`read`] | recorded operations; histories from files |
 //! | [`spec`], [`models`], [`table`] | sequential objects, and the compiled form for the search |
 //! | [`check`](mod@check) | entry point: splits by key, chooses the algorithm, shares the budget |
@@ -39,6 +40,8 @@
 //!
 //! Not here: recording the calls of clients, Raft's safety properties (both in crate `oracles`).
 
+#[doc(hidden)]
+pub mod phrases;
 pub mod history;
 pub mod spec;
 pub mod models;

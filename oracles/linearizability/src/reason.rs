@@ -8,6 +8,7 @@ use sim_ordered::CompactSort;
 use crate::case::{Atom, atoms};
 use crate::explain::{Explainer, at_time};
 use crate::history::{OpId, Outcome};
+use crate::phrases::never_written;
 use crate::ranks::Reason;
 use crate::spec::Spec;
 
@@ -108,7 +109,7 @@ impl<K: PartialEq, S: Spec> Explainer<'_, K, S> {
         };
         let (Atom::Value(value) | Atom::Element(value)) = atom;
         match writers(atom).min_by_key(|id| (self.has_failed(*id), *id)) {
-            None => format!("No operation writes {value}."),
+            None => never_written(value),
             Some(writer) if self.has_failed(writer) => {
                 format!(
                     "Only {} would have written {value}, and it failed, so it did not happen.",

@@ -15,7 +15,6 @@ use super::transfers::Transfer;
 use crate::note::{NoteKind, Notes};
 use crate::operation::Operation;
 use crate::value::integer;
-use crate::verdict::SEARCH_STEPS;
 use crate::{Anomaly, Kind, Malformed, Options, Verdict};
 
 /// Maximum number of other operations that an explanation names.
@@ -126,7 +125,7 @@ fn one_order(adds: &[Valued<'_>], reads: &[Valued<'_>], initial: i128, options: 
         Ok(Some(read)) => read,
         Ok(None) => return Verdict::Valid,
         Err(OutOfBudget) => {
-            return Verdict::Undecided(format!("no result after {} {SEARCH_STEPS}", options.budget_nodes));
+            return Verdict::out_of_steps("no result", options.budget_nodes);
         }
     };
     let earlier = || reads.iter().copied().filter(|(other, _)| other.last_event() < read.invoked);

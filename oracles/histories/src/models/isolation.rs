@@ -7,7 +7,6 @@ use transactions::{Initial, MicroOp, Names, Outcome, Settings, Transaction, chec
 use super::steps::{Numbers, steps};
 use crate::note::{NoteKind, Notes};
 use crate::operation::Operation;
-use crate::verdict::USED_UP;
 use crate::{Anomaly, Kind, Malformed, Model, Options, Verdict};
 
 /// Maximum number of transactions that an explanation lists with their processes and times.
@@ -78,8 +77,8 @@ pub fn check(
     });
     Ok(match anomalies.next() {
         Some(first) => Verdict::Invalid(Anomaly { others: anomalies.collect(), ..first }),
-        None if report.is_undecided() => Verdict::Undecided(format!(
-            "the search for an order of the writes that {} allows {USED_UP}",
+        None if report.is_undecided() => Verdict::out_of_budget(&format!(
+            "the search for an order of the writes that {} allows",
             options.level
         )),
         None => blind_spot.map_or(Verdict::Valid, |reason| Verdict::Undecided(reason.to_owned())),

@@ -11,7 +11,6 @@ use super::transfers::{Transfer, Transfers};
 use crate::note::{NoteKind, Notes};
 use crate::operation::Operation;
 use crate::value::brief;
-use crate::verdict::SEARCH_STEPS;
 use crate::{Anomaly, Options, Verdict};
 
 /// Enough for one flow problem of ten accounts: about 20 paths, each after a few passes over 45 edges.
@@ -46,10 +45,9 @@ impl Ledger<'_> {
                 Ok(false) => {
                     Verdict::Invalid(self.lost(read, &expected).affecting(self.least_lost(&changes)))
                 }
-                Err(OutOfBudget) => Verdict::Undecided(format!(
-                    "no result on the final {read} after {} {SEARCH_STEPS}",
-                    options.budget_nodes
-                )),
+                Err(OutOfBudget) => {
+                    Verdict::out_of_steps(&format!("no result on the final {read}"), options.budget_nodes)
+                }
             }
         });
         if unknown.can_make(&difference(&self.initial, &expected), &mut Budget(STEPS_PER_READ)) == Ok(true) {

@@ -1,6 +1,7 @@
 //! The models whose promise is linearizability. The crate `linearizability` checks them.
 
 use linearizability::models::{CasRegister, Kv, Mutex, Queue, Set};
+use linearizability::phrases::{never_written_to_key, renumbered};
 use linearizability::read::raw;
 use linearizability::read::{File, Format, Reading, Recorded};
 use linearizability::{History, Spec, check_keys, check_until_violation};
@@ -8,7 +9,6 @@ use serde_json::Value;
 
 use crate::operation::Operation;
 use crate::value::{brief, datum, is_miscoded_number, key_name, pair};
-use crate::verdict::SEARCH_STEPS;
 use crate::{Anomaly, Event, Kind, Malformed, Model, Options, Verdict};
 
 /// Maximum number of operations whose processes an explanation names.
@@ -33,10 +33,7 @@ pub fn check(
     let violation = match found {
         Found::Linearizable(_) => return Ok(Verdict::Valid),
         Found::Undecided(_) => {
-            return Ok(Verdict::Undecided(format!(
-                "no result after {} {SEARCH_STEPS}",
-                options.budget_nodes
-            )));
+            return Ok(Verdict::out_of_steps("no result", options.budget_nodes));
         }
         Found::Violation(violation) => violation,
     };
@@ -63,10 +60,7 @@ pub fn check(
     if matches!(model, Model::Register | Model::CasRegister) && last.is_read() {
         if let Some(write) = write_to_other_key(last, operations) {
             let (value, key) = (brief(last.result), write.key.map(brief).unwrap_or_default());
-            sentences = sentences.replace(
-                &format!("No operation writes {value}."),
-                &format!("No operation writes {value} to this key."),
-            );
+            sentences = never_written_to_key(&sentences, &value);
             sentences += &format!(" {write} wrote {value} to key {key}.");
             involved.push(write);
         }
@@ -78,20 +72,6 @@ pub fn check(
     }
     let explanation = format!("{key}{sentences} ({})", actors.join(", "));
     Ok(Verdict::Invalid(Anomaly::new("not-linearizable", explanation, involved)))
-}
-
-/// `text` with another number after each `#`, where `number` has one.
-fn renumbered(text: &str, number: &dyn Fn(usize) -> Option<u64>) -> String {
-    let mut parts = text.split('#');
-    let mut result = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let rest = part.trim_start_matches(|c: char| c.is_ascii_digit());
-        result += &match part[..part.len() - rest.len()].parse().ok().and_then(number) {
-            Some(number) => format!("#{number}{rest}"),
-            None => format!("#{part}"),
-        };
-    }
-    result
 }
 
 /// The operation that wrote the result of a register's `read` to another key, if none wrote it to the key of the read.

@@ -9,6 +9,7 @@ use std::time::Duration;
 use crate::context;
 use crate::device::DeviceApi;
 use crate::handle::Handle;
+use crate::marks::HELP_IN_EVIDENCE;
 use crate::node::{NodeId, Owner};
 use crate::verdict::{Category, ENDS_ITS_PROCESS, NEEDS_PROCESS};
 use crate::waiting_loops::{self, WaitingLoop};
@@ -105,7 +106,7 @@ fn end_task_node(shape: &str, what: &str) {
     const HELP: &str =
         "use `on_tokio` in place of `on_tokio_task`, or run an `async fn` test without `SIM_TOKIO=task`";
     let world = Handle::current();
-    let evidence = format!("{} {what}\n  help: {HELP}", world.owner().node);
+    let evidence = format!("{} {what}{HELP_IN_EVIDENCE}{HELP}", world.owner().node);
     world.fail(Category::Undecided, NEEDS_PROCESS, shape, evidence);
     world.core.end();
 }

@@ -80,6 +80,7 @@
 //! | `process_exit` | report when the process exits during a run |
 //! | [`frames`] | finds the program's own line in a backtrace |
 //! | [`words`] | text of reports |
+//! | `marks` | the marks between the parts of a text that must be one string |
 //!
 //! Programs use the free functions ([`spawn`], [`task()`], [`time::sleep`], [`rng()`], [`trace::emit`]). They find the
 //! running world through one thread-local slot. Devices and test harnesses hold a [`Handle`].
@@ -159,6 +160,8 @@ pub mod shell;
 mod process_exit;
 pub mod frames;
 pub mod words;
+#[doc(hidden)]
+pub mod marks;
 mod deprecated;
 
 pub use cancel::cancellable;

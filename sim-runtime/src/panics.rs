@@ -11,6 +11,7 @@ use crate::export::{Exported, export};
 use crate::external::needs_process;
 use crate::guest;
 use crate::handle::Handle;
+use crate::marks::HELP_IN_EVIDENCE;
 use crate::process_exit::{self, CurrentCode};
 use crate::rng::hash_bytes;
 use crate::trace::TaskPanicked;
@@ -153,7 +154,7 @@ impl Handle {
         let captured = CAPTURED.with(|captured| std::mem::take(&mut *captured.borrow_mut())).pop();
         let place = captured.map_or_else(|| "an unknown place".to_owned(), |panic| panic.place);
         if message.contains(NO_TOKIO_RUNTIME) {
-            return self.report_panic(&place, &format!("{message}\n  help: {USE_ON_TOKIO}"));
+            return self.report_panic(&place, &format!("{message}{HELP_IN_EVIDENCE}{USE_ON_TOKIO}"));
         }
         self.report_panic(&place, message)
     }

@@ -18,6 +18,7 @@ use std::task::Waker;
 use sim_ordered::{CompactSort, OrderedMap};
 
 use crate::context;
+use crate::marks::BETWEEN_CLAUSES;
 use crate::node::{NodeId, Owner};
 use crate::task::{TaskEntry, take_woken_outside};
 use crate::world::Core;
@@ -180,7 +181,7 @@ pub(crate) fn waiting_list(core: &Core) -> WaitingList {
     let more = (tasks.len() > SHOWN).then(|| format!("and {} more tasks", tasks.len() - SHOWN));
     all.extend(more.clone());
     abridged.extend(more);
-    WaitingList { all: all.join("; "), abridged: abridged.join("; ") }
+    WaitingList { all: all.join(BETWEEN_CLAUSES), abridged: abridged.join(BETWEEN_CLAUSES) }
 }
 
 /// The latest nested wait of each task that has not ended. A future that is done or dropped wakes nobody.

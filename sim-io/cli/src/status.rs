@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use sim_runner::conclusion::Ending;
+use sim_runtime::marks;
 
 use crate::out::{escaped, print_error, print_help};
 use crate::seed_or_file::SeedOrFile;
@@ -107,8 +108,8 @@ impl From<Error> for Diagnostic {
     fn from(error: Error) -> Self {
         let Error::Other(message) = error else { return Self { cause: error.to_string(), help: Vec::new() } };
         // `Error` cannot gain a variant, so programs put their advice into the message, as `Program::try_new` documents.
-        let mut parts = message.split("\nhelp: ").map(str::to_owned);
-        Self { cause: parts.next().unwrap_or_default(), help: parts.collect() }
+        let (cause, help) = marks::cause_and_help(&message);
+        Self { cause, help }
     }
 }
 

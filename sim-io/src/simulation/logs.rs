@@ -9,6 +9,7 @@ use std::rc::Rc;
 
 use sim_runner::variables::Logged;
 use sim_runtime::NodeId;
+use sim_runtime::marks::HELP;
 use sim_runtime::observer::RunContext;
 use sim_runtime::observer::RunObserver;
 use sim_runtime::remark::{Remark, Topic};
@@ -104,7 +105,7 @@ impl Core {
             let Some(found) = meanings.into_iter().map(meant).find(|found| !found.is_empty()) else {
                 let known = escaped(&known.into_values().collect::<Vec<_>>().join(", "));
                 return Err(format!(
-                    "unknown host `{}`\nhelp: the hosts of this run are {known}",
+                    "unknown host `{}`{HELP}the hosts of this run are {known}",
                     escaped(name)
                 ));
             };

@@ -8,6 +8,7 @@ use sim_ordered::CompactSort;
 use sim_runtime::NodeId;
 use sim_runtime::details::Details;
 use sim_runtime::event::{Event, Value};
+use sim_runtime::marks;
 use sim_runtime::verdict::{Category, Failure, Findings};
 
 use super::description::without_middle;
@@ -32,7 +33,7 @@ pub(super) fn sentences(failure: &Failure, found: &Findings, entries: &TimelineE
     if failure.category == Category::Stuck && text.len() > LONGEST_PARAGRAPH {
         // The first line is long: each of its clauses gets a line.
         let mut all = abridged.as_ref().unwrap_or(&text).lines();
-        lines = all.next().unwrap_or_default().split("; ").chain(all).collect();
+        lines = marks::clauses(all.next().unwrap_or_default()).chain(all).collect();
     }
     lines.retain(|line| !line.trim().is_empty());
     let is_paragraph = text.len() <= LONGEST_PARAGRAPH || lines.len() <= 1;
@@ -46,11 +47,13 @@ pub(super) fn sentences(failure: &Failure, found: &Findings, entries: &TimelineE
         sentences.extend(lines.iter().map(|line| format!("  {}", line.trim_end())));
         return sentences;
     }
+
+    let first_line = |start: usize| failure.evidence[start..].lines().find(|line| !line.is_empty());
+    let notes = Vec::from_iter(found.note_starts(failure).into_iter().filter_map(first_line));
     // The frames of a stack are indented further than other quoted lines.
     let is_frame = |line: &str| {
-        line.strip_prefix("    ").unwrap_or(line).starts_with(['\t', ' '])
-            && !line.starts_with("  note: ")
-            && !line.starts_with("  help: ")
+        let is_ours = notes.contains(&line) || marks::is_help(line);
+        !is_ours && line.strip_prefix("    ").unwrap_or(line).starts_with(['\t', ' '])
     };
     let mut places: Vec<usize> = (0..lines.len())
         .filter(|place| failure.category != Category::Crash || !is_frame(lines[*place]))
@@ -74,7 +77,7 @@ pub(super) fn sentences(failure: &Failure, found: &Findings, entries: &TimelineE
     sentences
 }
 
-/// Evidence such as "n2 returned ..", with the program's name for that node.
+/// Replaces the id of a node at the start of `evidence` by the program's name for it. Users' own evidence can begin so too.
 fn with_names(evidence: &str, entries: &TimelineEntries) -> String {
     let named = |(node, name): (&NodeId, &String)| {
         Some(format!("{name} {}", evidence.strip_prefix(&format!("{node} "))?))

@@ -9,6 +9,7 @@ use super::state::ExecutorState;
 use crate::details::Details;
 use crate::handle::Handle;
 use crate::invariant::AtLimit;
+use crate::marks::BETWEEN_CLAUSES;
 use crate::node::NodeId;
 use crate::task::TaskEntry;
 use crate::verdict::Category;
@@ -68,7 +69,7 @@ impl World {
         let core = &self.handle.core;
         let WaitingList { all, abridged } = waiting_list(core);
         let why_stuck = (!why.is_empty()).then(|| why.to_owned());
-        let why = if why.is_empty() { String::new() } else { format!("{why}; ") };
+        let why = if why.is_empty() { String::new() } else { format!("{why}{BETWEEN_CLAUSES}") };
         let mut devices = String::new();
         for device in self.handle.devices() {
             let mut held = String::new();

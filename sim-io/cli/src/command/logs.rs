@@ -6,6 +6,7 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, ValueEnum};
 use sim_io::story::{LineKind, LogBound, LogFilter};
 use sim_runner::conclusion::{Ending, Evidence};
+use sim_runtime::marks::HELP;
 use sim_runtime::words::{counted, millis};
 
 use super::options::{Waiting, heading};
@@ -133,7 +134,7 @@ impl LogsOptions {
             | (Some(LogBound::Record(from)), Some(LogBound::Record(until)))
                 if from > until =>
             {
-                Err(Error::Other("`--from` is after `--until`\nhelp: exchange their values".to_owned()))
+                Err(Error::Other(format!("`--from` is after `--until`{HELP}exchange their values")))
             }
             _ => Ok(()),
         }

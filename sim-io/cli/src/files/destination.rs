@@ -6,6 +6,8 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use sim_runtime::marks::HELP;
+
 use super::identity::Identity;
 use super::kind::Kind;
 use crate::out::{data, escaped};
@@ -88,7 +90,7 @@ impl Destination {
 
 /// The error for an output by which something would be lost.
 pub(super) fn refusal(path: &Path, why: &str, help: &str) -> Error {
-    Error::Other(escaped(&format!("cannot write {}: {why}", path.display())) + "\nhelp: " + help)
+    Error::Other(escaped(&format!("cannot write {}: {why}", path.display())) + HELP + help)
 }
 
 impl Sink {

@@ -29,6 +29,7 @@ use gdbstub::target::ext::base::reverse_exec::ReplayLogPosition;
 use gdbstub::target::ext::breakpoints::WatchKind;
 use sim_io::simulation::debugging::{Debugged, Request};
 use sim_io::simulation::{Core, CoreTimeline};
+use sim_runtime::marks::HELP;
 
 use crate::session::files::gdb_command;
 use crate::session::{Moment, say};
@@ -75,10 +76,9 @@ pub(crate) fn serve(
     let thread = moment.thread_of(&program);
     let traveller = Traveller::new(core, timeline, moment.replay, moment.stop, program, thread);
     if traveller.look(|process| process.can_be_followed()) != Some(true) {
-        return Err(
-            "gdb is served only on x86-64, and not for a program with a loop that waits\nhelp: use `--core FILE`"
-                .to_owned(),
-        );
+        return Err(format!(
+            "gdb is served only on x86-64, and not for a program with a loop that waits{HELP}use `--core FILE`"
+        ));
     }
     let failed = |error: io::Error| format!("cannot serve gdb: {error}");
     let sysroot = Sysroot::new().map_err(failed)?;

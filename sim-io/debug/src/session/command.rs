@@ -9,6 +9,7 @@ use std::rc::Rc;
 use std::sync::mpsc::channel;
 
 use sim_process::{Effect, ProcessError, guest};
+use sim_runtime::marks::HELP;
 use sim_runtime::words::escaped;
 use sim_runtime::{Handle, NodeId, World};
 
@@ -79,7 +80,7 @@ fn run_in(
     let on_effect = Box::new(move |effect| listener.note(effect));
     let Some(process) = guest(host, &words, &[("PS1", &prompt)], on_effect) else {
         let help = "choose a later moment with `--at`; `logs` shows when hosts start";
-        return Err(format!("{} has not started a program yet\nhelp: {help}", escaped(name)));
+        return Err(format!("{} has not started a program yet{HELP}{help}", escaped(name)));
     };
     let lines = std::iter::from_fn(move || {
         reader.last_input_ns.set(Handle::current().now_ns());

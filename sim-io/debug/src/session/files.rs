@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use sim_io::simulation::debugging::Request;
 use sim_process::inspect::{Ending, ProcessView, ThreadView};
+use sim_runtime::marks::HELP;
 use sim_runtime::shell;
 use sim_runtime::words::escaped;
 
@@ -28,7 +29,7 @@ fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
 pub(super) fn check_core(path: &Path) -> Result<(), String> {
     const CORE: [u8; 2] = 4_u16.to_ne_bytes();
     let refuse =
-        |path, why: &str| Err(cannot_write(path, &why) + "\nhelp: name a new file, or remove this one first");
+        |path, why: &str| Err(cannot_write(path, &why) + HELP + "name a new file, or remove this one first");
     let root = with_suffix(path, ".root");
     match fs::metadata(path) {
         Ok(file) if !file.is_file() => return refuse(path, "it is not a regular file"),

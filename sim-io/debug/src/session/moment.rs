@@ -5,6 +5,7 @@ use sim_io::simulation::{Core, CoreTimeline};
 use sim_process::inspect::Ending;
 use sim_runtime::NodeId;
 use sim_runtime::details::Details;
+use sim_runtime::marks::HELP;
 use sim_runtime::verdict::Category;
 use sim_runtime::words::escaped;
 
@@ -36,9 +37,9 @@ impl Moment {
         if stop.reason == Reason::RunEnded {
             return Err(match request.at {
                 At::Failure => {
-                    "the run has no failure\nhelp: choose a moment, as in `--at 4006ms` or `--at end`".into()
+                    format!("the run has no failure{HELP}choose a moment, as in `--at 4006ms` or `--at end`")
                 }
-                _ => format!("the run ends earlier, {}\nhelp: `--at end` is that moment", describe(&stop)),
+                _ => format!("the run ends earlier, {}{HELP}`--at end` is that moment", describe(&stop)),
             });
         }
         let cause = cause_of_failure(&stop).filter(|_| request.at == At::Failure);
@@ -114,7 +115,7 @@ impl Moment {
         });
         if all.is_empty() {
             let help = "choose another moment with `--at`; `logs` shows when hosts start and stop";
-            return Err(format!("{host_name} has no process at this moment\nhelp: {help}"));
+            return Err(format!("{host_name} has no process at this moment{HELP}{help}"));
         }
         let list: Vec<_> =
             all.iter().map(|(it, name)| format!("{} ({})", it.process.1, escaped(name))).collect();
@@ -130,7 +131,7 @@ impl Moment {
             all.iter().filter(is_wanted).max_by_key(|(program, _)| (is_cause(program), program.stretches));
         let Some((program, name)) = best else {
             let wanted = escaped(request.process.as_deref().unwrap_or_default());
-            return Err(format!("{host_name} has no process `{wanted}`\nhelp: it has {}", list.join(", ")));
+            return Err(format!("{host_name} has no process `{wanted}`{HELP}it has {}", list.join(", ")));
         };
         if all.len() > 1 && request.process.is_none() && !is_cause(program) {
             let id = program.process.1;
@@ -173,7 +174,7 @@ fn cause_of_failure(stop: &Stop) -> Option<Exit> {
 fn find_host(core: &Core, timeline: &CoreTimeline, name: &str) -> Result<NodeId, String> {
     match core.nodes_named(timeline, &[name.to_owned()])?[..] {
         [host] => Ok(host),
-        _ => Err(format!("`{0}` has several hosts\nhelp: name one, as in `{0}-1`", escaped(name))),
+        _ => Err(format!("`{0}` has several hosts{HELP}name one, as in `{0}-1`", escaped(name))),
     }
 }
 

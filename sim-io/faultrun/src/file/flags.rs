@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use clap::parser::ValueSource;
 use clap::{Arg, Args, Command};
+use sim_runtime::marks::HELP;
 
 pub(super) const DEFAULT_FILE: &str = "cluster.yaml";
 
@@ -145,8 +146,8 @@ pub(crate) fn combine(recorded: &[String], given: &[String]) -> Result<Vec<Strin
     for (flag, value) in &given {
         if !CHANGEABLE.contains(flag) && values(&flags, flag) != values(&given, flag) {
             return Err(format!(
-                "`{flag} {value}` cannot be combined with a timeline file\n\
-                 help: only `--path`, `--set` and `--upgrade` can change its flags; to change the cluster, edit its file"
+                "`{flag} {value}` cannot be combined with a timeline file\
+                 {HELP}only `--path`, `--set` and `--upgrade` can change its flags; to change the cluster, edit its file"
             ));
         }
     }

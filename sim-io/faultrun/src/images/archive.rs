@@ -18,6 +18,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 use sim_cli::out::escaped;
 use sim_images::{Digest, ImageName, Kind};
+use sim_runtime::marks::HELP;
 
 use super::manifest::{self, Blob, Manifest, Source, list};
 use super::tar::{self, Type};
@@ -212,9 +213,11 @@ impl Source for Archive {
     }
 }
 
-fn not_an_image() -> &'static str {
-    "it has neither the `manifest.json` of `docker save` nor the `index.json` of an OCI layout\n\
-     help: use `docker save`; the output of `docker export` has no configuration"
+fn not_an_image() -> String {
+    format!(
+        "it has neither the `manifest.json` of `docker save` nor the `index.json` of an OCI layout\
+         {HELP}use `docker save`; the output of `docker export` has no configuration"
+    )
 }
 
 /// A relative path without `.` and `..`.

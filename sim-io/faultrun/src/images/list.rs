@@ -6,6 +6,7 @@ use clap::Args;
 use sim_cli::out::{Out, escaped};
 use sim_cli::{Error, Status, say};
 use sim_images::{Cache, ImageName};
+use sim_runtime::marks::HELP;
 
 use super::size::Size;
 use super::unpack::complete;
@@ -65,7 +66,7 @@ impl PruneArgs {
         let mut names = cache.names()?;
         if let Some(unknown) = self.images.iter().find(|name| !names.contains(name)) {
             return Err(
-                format!("the image `{unknown}` is not in the cache\nhelp: list it: faultrun images").into()
+                format!("the image `{unknown}` is not in the cache{HELP}list it: faultrun images").into()
             );
         }
         names.retain(|name| self.all || self.images.contains(name));

@@ -7,6 +7,7 @@ use clap::Args;
 use sim_cli::out::{Out, escaped};
 use sim_cli::{Error, Status, say};
 use sim_images::{Cache, ImageName};
+use sim_runtime::marks::HELP;
 
 use super::archive::{Archive, Listed};
 use super::size::{Limit, Size};
@@ -53,9 +54,10 @@ impl LoadArgs {
             images = vec![Listed { names: vec![name.clone()], ..select(images, name)? }];
         }
         if images.iter().any(|image| image.names.is_empty()) {
-            return Err(
-                "an image in it has no name\nhelp: give it one with --name, as in `--name app:1`".into()
-            );
+            return Err(format!(
+                "an image in it has no name{HELP}give it one with --name, as in `--name app:1`"
+            )
+            .into());
         }
         for Listed { names, packed, .. } in images {
             let image = packed.and_then(|packed| store.unpack(&archive, &packed, &names[0]));

@@ -5,6 +5,7 @@ use std::io::Read;
 use serde_json::Value;
 use sim_cli::out::escaped;
 use sim_images::Digest;
+use sim_runtime::marks::HELP;
 
 use super::{Fallible, tar};
 
@@ -69,7 +70,9 @@ impl Manifest {
 
     fn read(manifest: &Value) -> Fallible<Self> {
         if manifest["schemaVersion"] == 1 {
-            return Err("its manifest has the obsolete schema 1\nhelp: convert it with `skopeo copy`".into());
+            return Err(
+                format!("its manifest has the obsolete schema 1{HELP}convert it with `skopeo copy`").into()
+            );
         }
         let layers = list(&manifest["layers"]).iter().map(Blob::described_by).collect::<Fallible<_>>()?;
         Ok(Self { config: Blob::described_by(&manifest["config"])?, layers })

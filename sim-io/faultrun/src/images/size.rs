@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use clap::Args;
+use sim_runtime::marks::HELP;
 
 const UNITS: [&str; 4] = ["K", "M", "G", "T"];
 
@@ -52,7 +53,7 @@ impl Limit {
         if bytes <= self.max_size.0 {
             return Ok(());
         }
-        let message = format!("it is larger than {}\nhelp: raise the limit with --max-size", self.max_size);
+        let message = format!("it is larger than {}{HELP}raise the limit with --max-size", self.max_size);
         Err(std::io::Error::other(message))
     }
 }

@@ -23,6 +23,7 @@ use sim_io::simulation::{Core, CoreTimeline};
 use sim_io::story::{LineKind, Log, Tape};
 use sim_runner::isolation::as_repeat;
 use sim_runtime::NodeId;
+use sim_runtime::marks::HELP;
 use sim_runtime::trace::{Down, NodeDown, NodeUp, Record};
 use sim_runtime::words::millis;
 
@@ -71,7 +72,7 @@ impl ExportArgs {
             Ok(true) => {
                 let cause = format!("cannot export to {}: the folder is not empty", folder.display());
                 return Err(Error::Other(
-                    escaped(&cause) + "\nhelp: name a new folder, or remove this one first",
+                    escaped(&cause) + HELP + "name a new folder, or remove this one first",
                 ));
             }
             Err(error) if error.kind() != ErrorKind::NotFound => {

@@ -8,6 +8,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use sim_images::Image;
+use sim_runtime::marks::HELP;
 
 use super::project::{EXTENSION, Project};
 use super::service;
@@ -227,7 +228,7 @@ impl Reader<'_> {
         let mut help =
             format!("get {them} with `{}`, or with `faultrun load ARCHIVE`", self.flags.pull_command());
         if self.misses_built_image {
-            help += "\nhelp: for a service with `build`, run `docker compose build` first";
+            help += &format!("{HELP}for a service with `build`, run `docker compose build` first");
         }
         Err(Problem::new(&self.missing_images[0].1, cause, help))
     }

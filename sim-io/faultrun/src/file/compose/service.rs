@@ -4,6 +4,8 @@ use std::ops::RangeInclusive;
 use std::path::{Component, Path, PathBuf};
 use std::time::Duration;
 
+use sim_runtime::marks::HELP;
+
 use super::images::Lookup;
 use super::topology::Role;
 use crate::file::syntax::env_file;
@@ -294,7 +296,7 @@ pub(crate) fn replicas(service: Value<'_>) -> Result<u16> {
 /// Adds the way to test the other services.
 pub(crate) fn or_leave_out(help: &str, service: &str) -> String {
     format!(
-        "{help}\nhelp: to leave `{service}` out, give it `deploy: {{replicas: 0}}`, for example in an override file"
+        "{help}{HELP}to leave `{service}` out, give it `deploy: {{replicas: 0}}`, for example in an override file"
     )
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use sim_runtime::marks::HELP;
 use ureq_proto::http::{HeaderName, HeaderValue, Uri};
 
 use crate::file::Reader;
@@ -320,6 +321,6 @@ fn checked(request: Request, place: Value<'_>, known: &Known) -> Result<Request>
     Err(Problem::new(
         place.line,
         cause,
-        format!("{help}\nhelp: braces with a space in them are sent as they are"),
+        format!("{help}{HELP}braces with a space in them are sent as they are"),
     ))
 }

@@ -2,6 +2,8 @@
 
 use std::fmt::{self, Display};
 
+use sim_runtime::marks::HELP;
+
 /// Longer words are not compared, since that takes the product of their lengths in time and memory.
 const LONGEST_NAME: usize = 100;
 
@@ -31,7 +33,7 @@ impl Display for Problem {
         if let Some(place) = &self.place {
             write!(out, "{place}: ")?;
         }
-        write!(out, "{}\nhelp: {}", self.cause, self.help)
+        write!(out, "{}{HELP}{}", self.cause, self.help)
     }
 }
 

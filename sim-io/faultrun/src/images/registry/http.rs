@@ -11,6 +11,7 @@ use std::time::Duration;
 use std::{env, thread};
 
 use sim_cli::out::{escaped, print_error};
+use sim_runtime::marks::HELP;
 use ureq::http::{Response, Uri};
 use ureq::unversioned::resolver::DefaultResolver;
 use ureq::unversioned::transport::{ConnectProxyConnector, Connector, SocksConnector, TcpConnector};
@@ -123,16 +124,16 @@ impl Client {
         let has_plain_proxy = ["HTTP_PROXY", "http_proxy"].iter().any(|name| env::var_os(name).is_some());
         let help = match of_tls {
             Some(rustls::Error::InvalidCertificate(rustls::CertificateError::UnknownIssuer)) => {
-                "\nhelp: to trust the certificate or its authority, name its file in SSL_CERT_FILE"
+                format!("{HELP}to trust the certificate or its authority, name its file in SSL_CERT_FILE")
             }
-            None if proxy.is_some() => "\nhelp: check that variable, or add the host to NO_PROXY",
+            None if proxy.is_some() => format!("{HELP}check that variable, or add the host to NO_PROXY"),
             None if has_plain_proxy && self.proxy.is_none() && !is_loopback(url) => {
-                "\nhelp: HTTP_PROXY does not apply to HTTPS; set HTTPS_PROXY"
+                format!("{HELP}HTTP_PROXY does not apply to HTTPS; set HTTPS_PROXY")
             }
-            _ => "",
+            _ => String::new(),
         };
         let route = proxy.map(|proxy| format!(" through {proxy}")).unwrap_or_default();
-        escaped(&format!("cannot reach {}{route}: {error}", origin(url))) + help
+        escaped(&format!("cannot reach {}{route}: {error}", origin(url))) + &help
     }
 
     fn may_pass(&self, error: &ureq::Error) -> bool {

@@ -6,6 +6,7 @@ use std::fmt;
 use std::path::PathBuf;
 
 use sim_runtime::details::{Cause, Details, UNKNOWN_CAUSE};
+use sim_runtime::marks::HELP_IN_EVIDENCE;
 use sim_runtime::notes::embed;
 use sim_runtime::verdict::NOTE;
 
@@ -116,7 +117,7 @@ impl fmt::Display for HiddenFiles {
         write!(f, "the node looked for real files that it cannot see: {names}")?;
         write!(
             f,
-            "\n  help: {} exists outside the simulation: to let the node read it, {advice}",
+            "{HELP_IN_EVIDENCE}{} exists outside the simulation: to let the node read it, {advice}",
             first.display()
         )
     }

@@ -8,6 +8,7 @@ use clap::{Args, ValueEnum};
 use sim_cli::files::resolved;
 use sim_cli::out::{Out, escaped};
 use sim_cli::{Error, Status, say};
+use sim_runtime::marks::HELP;
 use sim_runtime::words::counted;
 
 use super::scaffold::{self, Language, Learned, Scaffold};
@@ -77,8 +78,8 @@ impl InitArgs {
             Some(outline) => self.write_scaffold(&outline, out)?,
             None if self.language.is_some() || self.workload.is_some() => {
                 return Err(Error::Other(format!(
-                    "`--language` and `--workload` need a Compose file, and {} has none\n\
-                     help: name the folder of your compose.yaml, or leave them out to get an example",
+                    "`--language` and `--workload` need a Compose file, and {} has none\
+                     {HELP}name the folder of your compose.yaml, or leave them out to get an example",
                     self.folder.display()
                 )));
             }
@@ -167,7 +168,7 @@ impl InitArgs {
         let mut entries = files.iter().filter_map(|(name, _)| name.split('/').next());
         if let Some(taken) = entries.find(|entry| folder.join(entry).symlink_metadata().is_ok()) {
             return Err(Error::Other(format!(
-                "{} exists already\nhelp: {help}",
+                "{} exists already{HELP}{help}",
                 self.folder.join(taken).display()
             )));
         }

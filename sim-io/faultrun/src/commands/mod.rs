@@ -18,6 +18,7 @@ use sim_cli::app::{self, App, Conventions, Examples, Forecast, OwnCommand, Selec
 use sim_cli::files::{Digests, Tracer};
 use sim_cli::out::{escaped, print_error};
 use sim_engines::EngineFlags;
+use sim_runtime::marks::HELP;
 use sim_runtime::words::listed;
 
 use crate::file::{self, ClusterFlags};
@@ -343,7 +344,7 @@ impl Subjects {
     /// Runs the cluster without faults. A campaign ends if it does not serve then.
     fn measure_pace(&self, flags: &ClusterFlags, words: &[String]) -> Result<Forecast, String> {
         let words = sim_runtime::shell::line(words.iter().map(String::as_str));
-        let with_help = |error| format!("{error}\nhelp: for all logs: faultrun logs 1 {words}");
+        let with_help = |error| format!("{error}{HELP}for all logs: faultrun logs 1 {words}");
         let subject = self.get(flags)?;
         let pace = subject.pace().map_err(with_help)?;
         let cluster = &subject.cluster;

@@ -11,6 +11,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::AtomicU8;
 
 use sim_runner::isolation;
+use sim_runtime::marks::HELP;
 
 use super::memory::Memory;
 use super::tree::RealGroup;
@@ -109,7 +110,7 @@ impl Obstacle {
             }
             Self::Proc(error) => (format!("/proc does not show its processes: {error}"), "run `mount -t proc proc /proc`"),
         };
-        format!("this machine cannot run simulated processes: {cause}\nhelp: {cure}")
+        format!("this machine cannot run simulated processes: {cause}{HELP}{cure}")
     }
 }
 

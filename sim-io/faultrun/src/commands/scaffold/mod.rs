@@ -21,6 +21,8 @@ pub(crate) use language::Language;
 pub(crate) use learned::Learned;
 pub(crate) use operations::workload_parser;
 
+use sim_runtime::marks::HELP;
+
 use crate::file::{Outline, ServiceOutline, yaml_text};
 use crate::model::http::has_word;
 
@@ -45,12 +47,10 @@ impl<'a> Scaffold<'a> {
     ) -> Result<Self, String> {
         let file = outline.file.display();
         if outline.has_extension {
-            return Err(format!("{file} has `x-faultrun` already\nhelp: run it with `faultrun campaign`"));
+            return Err(format!("{file} has `x-faultrun` already{HELP}run it with `faultrun campaign`"));
         }
         let server = server(&outline.services).ok_or_else(|| {
-            format!(
-                "no service of {file} starts\nhelp: choose profiles with COMPOSE_PROFILES in the file .env"
-            )
+            format!("no service of {file} starts{HELP}choose profiles with COMPOSE_PROFILES in the file .env")
         })?;
         let folder = outline.file.parent().unwrap_or(Path::new("."));
         let language = language.unwrap_or_else(|| Language::of_project(server.source.as_deref(), folder));

@@ -63,6 +63,11 @@ impl MomentFault {
         })
     }
 
+    /// Removes the prefix that the names of these faults share. Files have those names, so it never changes.
+    pub fn short_name(name: &str) -> &str {
+        name.strip_prefix("moment: ").unwrap_or(name)
+    }
+
     pub fn named(name: FaultName) -> Option<Self> {
         Self::ALL.into_iter().find(|fault| fault.name() == name)
     }

@@ -12,6 +12,43 @@ use std::ops::AddAssign;
 
 use sim_runtime::words::{millis, seconds};
 
+/// The number of a record within a sentence: `#7`.
+///
+/// The sentences of a [`Proof`](super::Proof) are strings, and users' programs write them too. So the notation never changes, and
+/// this type both writes and finds it.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct Mention(pub u64);
+
+impl Mention {
+    const MARK: &str = "#";
+
+    /// Splits `text` into pieces, each with the mention that follows it.
+    pub(super) fn split(text: &str) -> Vec<(&str, Option<Self>)> {
+        let mut pieces = Vec::new();
+        let mut done = 0;
+        for (start, mark) in text.match_indices(Self::MARK) {
+            let before = &text[done..start];
+            let after = &text[start + mark.len()..];
+            let digits = after.split(|c: char| !c.is_ascii_digit()).next().unwrap_or_default();
+            let Ok(record) = digits.parse::<u64>() else { continue };
+
+            // `c2#4` is the name of an operation, and `#007` is a program's own number.
+            if !before.ends_with(char::is_alphanumeric) && digits == record.to_string() {
+                pieces.push((before, Some(Self(record))));
+                done = start + mark.len() + digits.len();
+            }
+        }
+        pieces.push((&text[done..], None));
+        pieces
+    }
+}
+
+impl fmt::Display for Mention {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}", Self::MARK, self.0)
+    }
+}
+
 /// A sentence, or a part of one. It is displayed in full.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Cited {
@@ -43,12 +80,12 @@ impl Cited {
 
     /// ` (#7)`, which only the full form has.
     pub(super) fn record(record: u64) -> Self {
-        Self::aside(record, format!(" (#{record})"))
+        Self::aside(record, format!(" ({})", Mention(record)))
     }
 
     /// `#7` in both forms, for a sentence that would be incomplete without it.
     pub(super) fn number(record: u64) -> Self {
-        Self { records: vec![record], ..format!("#{record}").into() }
+        Self { records: vec![record], ..Mention(record).to_string().into() }
     }
 
     pub(super) fn moment(time_ns: u64) -> Self {

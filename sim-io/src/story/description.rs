@@ -222,9 +222,16 @@ fn shortened(text: &str) -> Cow<'_, str> {
     }
 }
 
+/// Stands in place of the middle of a long text.
+const GAP: &str = " .. ";
+
+/// Whether [`without_middle`] may have shortened a part of `text`.
+pub(super) fn has_gap(text: &str) -> bool {
+    text.contains(GAP)
+}
+
 /// At most `longest` characters of a text: its beginning and its end.
 pub(super) fn without_middle(text: &str, longest: usize) -> String {
-    const GAP: &str = " .. ";
     let count = text.chars().count();
     if count <= longest {
         return text.to_owned();

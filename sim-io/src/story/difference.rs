@@ -22,6 +22,7 @@ use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
 
 use super::causal_slice::steps_back;
+use super::cited::Mention;
 use super::description::{Description, Origin, Weight};
 use super::entries::{Passage, TimelineEntries};
 use super::labels::Label;
@@ -166,7 +167,7 @@ impl<'a> Comparison<'a> {
         let sentence = self.other.sentence(event);
         match (self.end, self.roots.iter().max()) {
             (Some(end), Some(last)) if event < end => {
-                Some(format!("{sentence} before {} (#{last})", self.entries.sentence(*last)))
+                Some(format!("{sentence} before {} ({})", self.entries.sentence(*last), Mention(*last)))
             }
             _ => Some(sentence),
         }
@@ -192,7 +193,7 @@ impl<'a> Comparison<'a> {
         let sentence = self.other.sentence(instead);
         let (text, other) = (&self.entries[missing].description.text, &self.other[instead].description.text);
         let begin = sentence.strip_suffix(other.as_str()).unwrap_or_default();
-        format!("{begin}{} (#{missing})", contrasted(other, text))
+        format!("{begin}{} ({})", contrasted(other, text), Mention(missing))
     }
 
     fn never(&self, missing: u64) -> String {
@@ -205,7 +206,9 @@ impl<'a> Comparison<'a> {
         let text = &self.entries[missing].description.text;
         let name = |node| self.entries.name(node);
         match track(self.entries, missing) {
-            (by, Some(to)) => format!("{} never sends {} {text}{again} (#{missing})", name(by), name(to)),
+            (by, Some(to)) => {
+                format!("{} never sends {} {text}{again} ({})", name(by), name(to), Mention(missing))
+            }
             // The name of an event need not be a verb.
             (by, None)
                 if matches!(
@@ -213,9 +216,9 @@ impl<'a> Comparison<'a> {
                     Some(Label::Event | Label::LogLine | Label::Operation)
                 ) =>
             {
-                format!("{} never reports \"{text}\"{again} (#{missing})", name(by))
+                format!("{} never reports \"{text}\"{again} ({})", name(by), Mention(missing))
             }
-            (by, None) => format!("{} never {text}{again} (#{missing})", name(by)),
+            (by, None) => format!("{} never {text}{again} ({})", name(by), Mention(missing)),
         }
     }
 }

@@ -20,7 +20,7 @@ use sim_runtime::trace::{Down, NodeDown, NodePaused, NodeUp, Record, TaskPanicke
 use sim_runtime::verdict::{Failure, Findings};
 use sim_runtime::words::escaped;
 
-use super::description::{Origin, Weight};
+use super::description::{Origin, Weight, has_gap};
 use super::entries::{Passage, TimelineEntries};
 use super::labels::Track;
 use super::tape::Tape;
@@ -222,7 +222,7 @@ fn words(
     let entry = &entries[ordinal];
     let told = &entry.description;
     let kind = if told.span.is_on(Track::Operation) {
-        let in_full = tape.event(ordinal).filter(|_| told.text.contains(GAP)).map(operation_in_full);
+        let in_full = tape.event(ordinal).filter(|_| has_gap(&told.text)).map(operation_in_full);
         return Some((LineKind::Operation, in_full.unwrap_or_else(|| told.text.clone())));
     } else if let Some(event) = tape.event(ordinal) {
         return Some(event_in_words(event));
@@ -245,9 +245,6 @@ fn words(
     };
     Some((kind, told.text.clone()))
 }
-
-/// A story has this in place of the middle of a long value.
-const GAP: &str = " .. ";
 
 /// With its whole value, so that a search finds each part of that.
 fn operation_in_full(event: &Event) -> String {

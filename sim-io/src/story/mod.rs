@@ -8,7 +8,7 @@
 //! | [`description`] | what a record says in words; what a program adds to that ([`Program`]) |
 //! | `labels` | the labels and tracks that stories interpret |
 //! | `cited` | sentences that cite records and moments, in full and in brief |
-//! | [`frames`] | messages in byte streams: HTTP/1, lines of text, length-prefixed frames; `resp`: those of Redis; `postgres`, `mysql`: those of these databases; `sql`: their statements |
+//! | [`frames`] | messages in byte streams: HTTP/1, lines of text, length-prefixed frames; `resp`: those of Redis; `postgres`, `mysql`: those of these databases; `sql`: their statements; `gist`: their messages in brief |
 //! | `plain` | the words for a program that says nothing of itself |
 //! | `output`, `operations` | the words for printed lines, and for operations of clients |
 //! | `devices`, `files`, `connections` | the words for what runtime, network, disks and nemesis record |
@@ -45,6 +45,7 @@ mod cited;
 pub mod frames;
 mod resp;
 mod sql;
+mod gist;
 mod postgres;
 mod mysql;
 mod plain;

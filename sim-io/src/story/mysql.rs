@@ -10,7 +10,8 @@
 use sim_ordered::OrderedMap;
 use sim_runtime::words::counted;
 
-use super::postgres::{Item, Meaning, Transaction};
+use super::gist::Transaction;
+use super::postgres::{Item, Meaning};
 use super::sql::{Dialect, one_line};
 
 /// The first byte of a server's greeting.
@@ -110,7 +111,7 @@ fn statement_id(fields: &[u8]) -> Option<u32> {
 fn outcome(body: &[u8]) -> Option<Meaning> {
     match body {
         [ERROR, low, high, b'#', _, _, _, _, _, message @ ..] | [ERROR, low, high, message @ ..] => Some(
-            Meaning::Words(format!("ERROR {}: {}", u16::from_le_bytes([*low, *high]), one_line(message))),
+            Meaning::Error(format!("ERROR {}: {}", u16::from_le_bytes([*low, *high]), one_line(message))),
         ),
         [OK, fields @ ..] => {
             let (rows, fields) = number(fields)?;
@@ -168,7 +169,7 @@ mod tests {
     fn statements_are_told_with_their_outcomes() {
         let [requests, answers] = session(PROTOCOL_41);
         assert_eq!(
-            read(&requests, &answers).expect("MySQL").map(|items| decode(&items).brief),
+            read(&requests, &answers).expect("MySQL").map(|items| decode(&items).brief.text()),
             [
                 "logs in; SELECT size FROM t; DELETE FROM t WHERE id = ?; ALTER TABLE t ADD size int",
                 "rows; OK, 300 rows; ERROR 1060: Duplicate column name 'size' [in a transaction]"
@@ -182,7 +183,7 @@ mod tests {
         let answers = stream(&[(0, b"\x0a8.0\0"), (1, b"\0\0\0\x0a\0"), (2, b"\xff\x1b\x04#42S02no table")]);
 
         let [_, answered] = read(&requests, &answers).expect("MySQL");
-        assert_eq!(decode(&answered).brief, "OK, 0 rows; ERROR 1051: no table");
+        assert_eq!(decode(&answered).brief.text(), "OK, 0 rows; ERROR 1051: no table");
     }
 
     #[test]

@@ -17,16 +17,17 @@ use sim_ordered::CompactSort;
 use sim_runtime::NodeId;
 
 use super::account::Story;
+use super::cited::Mention;
 use super::description::{Origin, Weight};
 use super::devices::millis;
 use super::entries::{Passage, TimelineEntries, TimelineEntry};
 use super::labels::Track;
 use super::operations::TimedOperation;
 use super::proof::Proof;
-use super::removable::THROUGHOUT;
+use super::removable::is_condition;
 use super::side_by_side::SideBySide;
 use super::spans::{TimelineSpan, spans};
-use crate::plan::{IDLE, PROBING};
+use crate::plan::{IDLE, MomentFault, PROBING};
 
 /// The page of a run. `told` are the records that a story of it has.
 pub(super) fn as_page(story: &Story, told: &BTreeSet<u64>, title: &str) -> String {
@@ -78,7 +79,7 @@ impl Story {
     /// The number of conditions of the whole run that the failure needs.
     #[doc(hidden)]
     pub fn needed_conditions(&self) -> usize {
-        self.proof.needs.iter().filter(|need| need.fault.starts_with(THROUGHOUT)).count()
+        self.proof.needs.iter().filter(|need| is_condition(&need.fault)).count()
     }
 }
 
@@ -132,7 +133,7 @@ fn lasting(entries: &TimelineEntries, span: &TimelineSpan) -> Value {
     json!({
         "node": span.node.0,
         "track": if Track::Fault.has(&span.track) && !is_fault(span) { "workload" } else { &span.track },
-        "name": span.name.strip_prefix("moment: ").unwrap_or(&span.name),
+        "name": MomentFault::short_name(&span.name),
         "begins": span.begins,
         "ends": span.ends,
         "from": span.from_ns,
@@ -165,24 +166,13 @@ fn explanation(sentences: &[String], observations: &[String], proof: &Proof) -> 
 
 /// A text as HTML, in which `#76` leads to that record.
 fn linked(text: &str) -> String {
-    let mut parts = text.split('#');
-    let mut html = escaped(parts.next().unwrap_or_default());
-    for part in parts {
-        let digits = part.find(|c: char| !c.is_ascii_digit()).unwrap_or(part.len());
-        let (number, rest) = part.split_at(digits);
-        let follows_word = html.ends_with(|c: char| c.is_alphanumeric());
-        if number.is_empty() || follows_word {
-            write!(html, "#{}", escaped(part)).expect("a string takes it");
-        } else {
-            let rest = escaped(rest);
-            write!(
-                html,
-                r##"<button type="button" class="record" data-record="{number}">#{number}</button>{rest}"##
-            )
-            .expect("a string takes it");
-        }
-    }
-    html
+    let piece = |(words, mention): (&str, Option<Mention>)| {
+        let link = mention.map(|it| {
+            format!(r#"<button type="button" class="record" data-record="{}">{it}</button>"#, it.0)
+        });
+        escaped(words) + &link.unwrap_or_default()
+    };
+    Mention::split(text).into_iter().map(piece).collect()
 }
 
 #[cfg(test)]
@@ -195,6 +185,6 @@ mod tests {
             format!(r##"<button type="button" class="record" data-record="{number}">#{number}</button>"##)
         };
         assert_eq!(linked("n1 <b> (#76), then #8"), format!("n1 &lt;b&gt; ({}), then {}", link(76), link(8)));
-        assert_eq!(linked("c2#4 # 5 #"), "c2#4 # 5 #");
+        assert_eq!(linked("c2#4 # 5 # #007"), "c2#4 # 5 # #007");
     }
 }

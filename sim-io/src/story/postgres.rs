@@ -13,6 +13,7 @@ use sim_runtime::words::counted;
 
 use super::description::without_middle;
 use super::frames::{as_text, describe as describe_bytes};
+use super::gist::{Gist, GistPart, PartKind, SEPARATOR, Transaction};
 use super::sql::{Dialect, one_line};
 
 const VERSION: u32 = 3;
@@ -35,6 +36,8 @@ pub(super) enum Meaning {
     /// A step of the protocol that says nothing about the application.
     Routine,
     Words(String),
+    /// The server refuses a statement.
+    Error(String),
     /// A `Parse`. It is told only if no `Bind` follows at once.
     Statement(String),
     Row(String),
@@ -43,19 +46,11 @@ pub(super) enum Meaning {
     Done(String, Transaction),
 }
 
-/// The state of a session after an answer.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Transaction {
-    Idle,
-    Open,
-    Failed,
-}
-
 /// Messages that were sent together.
 #[derive(Clone, Debug)]
 pub(super) struct Decoded {
     /// With the first rows only.
-    pub brief: String,
+    pub brief: Gist,
     pub full: String,
     pub transaction: Option<Transaction>,
 }
@@ -97,7 +92,7 @@ pub(super) fn decode(items: &[Item]) -> Decoded {
     let (mut brief, mut full, mut transaction, mut rows) = (Vec::new(), Vec::new(), None, 0);
     for (at, item) in items.iter().enumerate() {
         rows = if matches!(item.meaning, Meaning::Row(_)) { rows + 1 } else { 0 };
-        let text = match &item.meaning {
+        let (kind, text) = match &item.meaning {
             Meaning::Routine => continue,
             Meaning::Ready(state) => {
                 transaction = Some(*state);
@@ -105,7 +100,7 @@ pub(super) fn decode(items: &[Item]) -> Decoded {
             }
             Meaning::Done(text, state) => {
                 transaction = Some(*state);
-                text.clone()
+                (PartKind::Other, text.clone())
             }
             Meaning::Statement(query) => {
                 let is_bound =
@@ -113,28 +108,25 @@ pub(super) fn decode(items: &[Item]) -> Decoded {
                 if items[at + 1..].iter().take(3).any(is_bound) {
                     continue;
                 }
-                format!("prepares {query}")
+                (PartKind::Preparation, format!("prepares {query}"))
             }
-            Meaning::Words(text) | Meaning::Row(text) => text.clone(),
+            Meaning::Words(text) | Meaning::Row(text) => (PartKind::Other, text.clone()),
+            Meaning::Error(text) => (PartKind::Error, text.clone()),
         };
         if rows <= MOST_ROWS {
-            brief.push(without_middle(&text, LONGEST_WORDS));
+            brief.push(GistPart::new(kind, without_middle(&text, LONGEST_WORDS)));
         } else if rows == MOST_ROWS + 1 {
-            brief.push("..".to_owned());
+            brief.push(GistPart::new(PartKind::Other, "..".to_owned()));
         }
         full.push(text);
     }
-    let mut brief = match (brief.is_empty(), transaction) {
-        (false, _) => brief.join("; "),
-        (true, Some(_)) => "ready".to_owned(),
-        (true, None) => "a step of the protocol".to_owned(),
-    };
-    brief += match transaction {
-        Some(Transaction::Open) => " [in a transaction]",
-        Some(Transaction::Failed) => " [in a failed transaction]",
-        Some(Transaction::Idle) | None => "",
-    };
-    Decoded { brief, full: full.join("; "), transaction }
+
+    let last = brief.pop().unwrap_or_else(|| match transaction {
+        Some(_) => GistPart::new(PartKind::Ready, "ready".to_owned()),
+        None => GistPart::new(PartKind::Other, "a step of the protocol".to_owned()),
+    });
+    brief.push(GistPart { transaction, ..last });
+    Decoded { brief: Gist(brief), full: full.join(SEPARATOR), transaction }
 }
 
 /// The rest of a message.
@@ -289,7 +281,11 @@ fn answer(tag: u8, mut fields: Fields<'_>, columns: &mut Vec<Column>) -> Option<
             while let Some(kind) = fields.number(1).filter(|kind| *kind != 0) {
                 parts.insert(kind as u8, fields.text()?);
             }
-            format!("{} {}: {}", parts.get(&b'S')?, parts.get(&b'C')?, parts.get(&b'M')?)
+            let text = format!("{} {}: {}", parts.get(&b'S')?, parts.get(&b'C')?, parts.get(&b'M')?);
+
+            // `S` may be translated. `FATAL` ends the session, and says nothing about the statement.
+            let severity = parts.get(&b'V').or(parts.get(&b'S'))?;
+            return Some(if severity == "ERROR" { Meaning::Error(text) } else { Meaning::Words(text) });
         }
         b'T' => {
             let count = fields.number(2)?;
@@ -355,7 +351,7 @@ pub(super) fn assert_reads_damaged(
                 items.is_sorted_by(|a, b| a.start < b.start)
                     && items.iter().all(|item| item.start < stream.len())
             );
-            assert!(!decode(&items).brief.is_empty());
+            assert!(!decode(&items).brief.text().is_empty());
             read_ones += 1;
         }
     }
@@ -405,18 +401,36 @@ mod tests {
         let [requests, answers] = session();
         let [asked, answered] = read(&requests, &answers).expect("PostgreSQL");
         assert_eq!(
-            decode(&asked).brief,
+            decode(&asked).brief.text(),
             "asks for encryption; logs in as test; authenticates; BEGIN; \
              select v from t where id > $1 and name = $2 [$1=30026, $2=ann]; \
              select v from t where id > $1 and name = $2 [$1=7, $2=NULL]; prepares select 1"
         );
         let rows = decode(&answered[1..8]);
-        assert_eq!(rows.brief, "(-2); (2); (NULL); ..; SELECT 4 [in a transaction]");
+        assert_eq!(rows.brief.text(), "(-2); (2); (NULL); ..; SELECT 4 [in a transaction]");
         assert!(rows.full.contains("(10012)") && rows.transaction == Some(Transaction::Open));
         assert_eq!(
-            decode(&answered[8..]).brief,
+            decode(&answered[8..]).brief.text(),
             "ERROR 40001: could not serialize [in a failed transaction]"
         );
+    }
+
+    #[test]
+    fn an_error_is_known_by_its_message_and_not_by_its_words() {
+        let gist = |answers: &[&[u8]]| {
+            let stream = [b"N".to_vec(), messages(answers)].concat();
+            decode(&read(&session()[0], &stream).expect("PostgreSQL")[1][1..]).brief
+        };
+
+        let row = gist(&[b"D\0\x01\0\0\0\x07ERROR 1", b"CSELECT 1\0", b"ZT"]);
+        assert!(!row.has_error());
+        assert_eq!(row.outcome(), "(ERROR 1); SELECT 1");
+
+        let mut refusal = gist(&[b"CBEGIN\0", b"ESFEHLER\0VERROR\0C1\0Mnein\0\0"]);
+        refusal.0.extend(gist(&[b"ZE"]).0);
+        assert!(refusal.has_error());
+        assert_eq!(refusal.quote(), "FEHLER 1: nein; ready [in a failed transaction]");
+        assert_eq!(refusal.outcome(), "FEHLER 1: nein");
     }
 
     #[test]

@@ -14,6 +14,7 @@ use sim_runtime::details::Details;
 use sim_runtime::event::Event;
 use sim_runtime::verdict::{Category, Compared, Failure, Findings};
 
+use super::cited::Mention;
 use super::description::Weight;
 use super::devices::millis;
 use super::entries::{Passage, TimelineEntries};
@@ -78,7 +79,7 @@ impl Proof {
         let operations: Vec<String> = roots
             .iter()
             .filter(|root| label(root) == Some(Label::Operation))
-            .map(|root| format!("#{root}"))
+            .map(|root| Mention(*root).to_string())
             .collect();
         sentences
             .extend((!operations.is_empty()).then(|| format!("  operations: {}", operations.join(", "))));
@@ -111,7 +112,7 @@ impl Proof {
 
 /// A record as a line of evidence.
 fn cited(record: u64, entries: &TimelineEntries) -> String {
-    format!("  {}, at {} (#{record})", entries.sentence(record), millis(entries[record].time_ns))
+    format!("  {}, at {} ({})", entries.sentence(record), millis(entries[record].time_ns), Mention(record))
 }
 
 /// The record after the last of the operations that are a violation.

@@ -37,7 +37,7 @@ pub struct Removable<T> {
 }
 
 /// Stands before a condition, in place of a time.
-pub(super) const THROUGHOUT: &str = "throughout: ";
+const THROUGHOUT: &str = "throughout: ";
 
 const WITHOUT_IT: &str = "without it";
 const DATA_KEPT: &str = "if no unsynced data is lost";
@@ -91,6 +91,11 @@ pub fn condition<T>(what: &str, without: T) -> Removable<T> {
         is_condition: true,
         without: vec![(WITHOUT_IT, without)],
     }
+}
+
+/// Whether [`condition`] has written `fault`. A [`Need`](super::Need) has only that text.
+pub(super) fn is_condition(fault: &str) -> bool {
+    fault.starts_with(THROUGHOUT)
 }
 
 /// `None` unless shrinking has found that the test does not rely on its scripted faults.

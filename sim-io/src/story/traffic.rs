@@ -16,10 +16,10 @@ use sim_runtime::words::without_numbers;
 use super::connections::{CLIENT, SERVER};
 use super::description::{Origin, Weight};
 use super::entries::{Passage, TimelineEntries};
+use super::gist::{Gist, SEPARATOR, Transaction};
 use super::labels::Label;
-use super::postgres::{self, Transaction};
 use super::tape::Tape;
-use super::{mysql, search};
+use super::{mysql, postgres, search};
 use crate::records as io;
 
 /// Writes to a stream within this time are one message.
@@ -42,6 +42,8 @@ pub(super) struct Message<'a> {
     pub is_request: bool,
     pub bytes: &'a [u8],
     pub text: String,
+    /// The parts of `text`.
+    pub gist: Gist,
     /// All that it says, if its protocol is binary and known.
     pub decoded: String,
     pub transaction: Option<Transaction>,
@@ -109,6 +111,7 @@ pub(super) fn read<'a>(entries: &TimelineEntries, tape: &'a Tape, end: u64) -> V
             is_request: false,
             bytes: &[],
             text: entry.description.text.clone(),
+            gist: decoded.map_or_else(|| Gist::of_text(&entry.description.text), |it| it.brief.clone()),
             decoded: decoded.map(|decoded| decoded.full.clone()).unwrap_or_default(),
             transaction: decoded.and_then(|decoded| decoded.transaction),
             arrival: None,
@@ -141,8 +144,9 @@ pub(super) fn read<'a>(entries: &TimelineEntries, tape: &'a Tape, end: u64) -> V
             Some((place, range)) => {
                 let message = &mut all[place];
                 if !is_rest {
-                    message.text += &format!("; {}", new.text);
-                    message.decoded.extend(decoded.map(|decoded| format!("; {}", decoded.full)));
+                    message.text += &format!("{SEPARATOR}{}", new.text);
+                    message.gist.0.append(&mut new.gist.0);
+                    message.decoded.extend(decoded.map(|decoded| format!("{SEPARATOR}{}", decoded.full)));
                 }
                 (message.last, message.arrival) = (at, None);
                 message.transaction = new.transaction.or(message.transaction);
@@ -214,7 +218,7 @@ pub(crate) fn decode_sessions(entries: &mut TimelineEntries, tape: &Tape) {
         }
         let decoded = postgres::decode(&items[first..limit]);
         (description.text, description.weight, description.origin) =
-            (decoded.brief.clone(), Weight::Cause, Origin::Program);
+            (decoded.brief.text(), Weight::Cause, Origin::Program);
         if record.get::<io::FlightSent>().is_some() {
             *description = std::mem::take(description).labelled(Label::Message);
             entries.decoded.insert(at, decoded);

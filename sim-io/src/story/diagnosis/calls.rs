@@ -14,6 +14,7 @@ use super::{Caption, Case, Diagnosis, TELLING};
 use crate::story::cited::{Cited, cited};
 use crate::story::description::without_middle;
 use crate::story::devices::millis;
+use crate::story::gist::SEPARATOR;
 use crate::story::labels::Track;
 use crate::story::search::has_text;
 use crate::story::spans::spans;
@@ -115,11 +116,11 @@ fn brief(case: &Case<'_>, message: &Message<'_>) -> String {
     if text.is_empty() {
         return "empty".to_owned();
     }
-    let each = (longest / text.split("; ").count()).max(SHORTEST_PART);
+    let each = (longest / text.split(SEPARATOR).count()).max(SHORTEST_PART);
     let mut brief = text.clone();
     if text.chars().count() > longest {
-        let parts: Vec<String> = text.split("; ").map(|part| without_middle(part, each)).collect();
-        brief = without_middle(&parts.join("; "), longest);
+        let parts: Vec<String> = text.split(SEPARATOR).map(|part| without_middle(part, each)).collect();
+        brief = without_middle(&parts.join(SEPARATOR), longest);
     }
     match case.promise().map(|request| request.value.as_str()) {
         Some(value) if !has_text(brief.as_bytes(), value) && message.has(value) => {

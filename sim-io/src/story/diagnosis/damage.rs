@@ -8,7 +8,7 @@ use sim_runtime::words::counted;
 
 use super::{Case, Diagnosis, NEEDED, Reruns, losses};
 use crate::fs::FileId;
-use crate::story::cited::{Cited, cited};
+use crate::story::cited::{Cited, Mention, cited};
 use crate::story::files::{ChangeKind, Contents, Loss};
 
 const MOST_READ: usize = 2;
@@ -33,7 +33,7 @@ pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) 
             states(case, loss).concat(),
             Cited::record(*at),
             case.who(*at),
-            Cited::aside(*read, format!(" (before #{read})"))
+            Cited::aside(*read, format!(" (before {})", Mention(*read)))
         ));
     }
     // The search for a missing file leaves no trace.

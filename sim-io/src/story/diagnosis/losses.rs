@@ -15,7 +15,7 @@ use sim_runtime::words::counted;
 use super::requests::Request;
 use super::{Case, Diagnosis, NEEDED, Reruns, TELLING};
 use crate::records::{CrashedFile, CrashedNames};
-use crate::story::cited::{Cited, cited};
+use crate::story::cited::{Cited, Mention, cited};
 use crate::story::description::{Origin, Weight, without_middle};
 use crate::story::entries::Passage;
 use crate::story::files::{ChangeKind, FileChange, Loss};
@@ -173,7 +173,7 @@ fn told(case: &Case<'_>, (at, bytes): &(u64, Vec<u8>)) -> Cited {
     cited!(
         "{noun} (at {}{})",
         Cited::moment(case.entries[*at].time_ns),
-        Cited::aside(*at, format!(", #{at}"))
+        Cited::aside(*at, format!(", {}", Mention(*at)))
     )
 }
 

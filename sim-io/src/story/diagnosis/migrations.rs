@@ -11,7 +11,6 @@ use crate::story::traffic::Message;
 const CHANGES: [&str; 4] = ["alter", "create", "drop", "rename"];
 /// A program that has changed the schema longer ago has finished its migration.
 const RECENT_NS: u64 = 2_000_000_000;
-const ERROR: &str = "ERROR ";
 const SHOWN_STATEMENTS: usize = 4;
 const LONGEST_QUOTE: usize = 120;
 
@@ -38,10 +37,7 @@ fn changes_schema(request: &Message<'_>) -> bool {
 }
 
 fn quoted(message: &Message<'_>) -> Cited {
-    // The results of the earlier statements of a query precede its error.
-    let start = message.text.find(ERROR).filter(|_| !message.is_request).unwrap_or(0);
-    let text = message.text[start..].trim_end_matches("; ready");
-    cited!("`{}`{}", without_middle(text, LONGEST_QUOTE), Cited::record(message.at))
+    cited!("`{}`{}", without_middle(&message.gist.quote(), LONGEST_QUOTE), Cited::record(message.at))
 }
 
 /// If the record `stop` has ended a node at either end of a migration, or the connection of its client.
@@ -83,7 +79,7 @@ fn interruption(case: &Case<'_>, requests: &[usize], stop: u64, diagnosis: &mut 
 fn refusal(case: &Case<'_>, requests: &[usize], diagnosis: &mut Diagnosis) -> Option<Cited> {
     let all = &case.traffic;
     let place = *requests.iter().rfind(|place| changes_schema(&all[**place]))?;
-    let error = all[place].answers.iter().map(|it| &all[*it]).find(|it| it.decoded.contains(ERROR))?;
+    let error = all[place].answers.iter().map(|it| &all[*it]).find(|it| it.gist.has_error())?;
     let first_fault = case.faults().next().filter(|fault| *fault < error.at).unwrap_or(0);
     if all.iter().any(|earlier| earlier.at < first_fault && earlier.decoded == error.decoded) {
         return None;

@@ -5,8 +5,8 @@ use sim_ordered::OrderedMap;
 use super::operations::{calls_of, end_of};
 use super::{Case, Diagnosis, NEEDED, TELLING, calls};
 use crate::story::cited::{Cited, cited};
+use crate::story::gist::Transaction;
 use crate::story::operations::{Completion, completion};
-use crate::story::postgres::Transaction;
 use crate::story::spans::TimelineSpan;
 
 const MOST_CALLS: usize = 10;

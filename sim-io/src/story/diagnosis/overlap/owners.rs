@@ -3,7 +3,7 @@
 use sim_ordered::OrderedMap;
 
 use super::{Case, Served, Step};
-use crate::story::postgres::Transaction;
+use crate::story::gist::Transaction;
 use crate::story::traffic::Message;
 
 /// A server works on two messages that arrive within this time in their order. After a longer time, it is done with the earlier one.

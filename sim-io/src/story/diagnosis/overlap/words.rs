@@ -7,6 +7,7 @@ use super::super::calls::without_ids;
 use super::conflicts::{self, Relevance, Statement};
 use super::{Case, Served, Step, first_line};
 use crate::story::description::without_middle;
+use crate::story::gist::Gist;
 use crate::story::side_by_side::Row;
 use crate::story::sql::{one_line, without_columns};
 use crate::story::traffic::Message;
@@ -100,15 +101,12 @@ fn of_call(case: &Case<'_>, call: &Message<'_>, side: usize) -> Vec<Entry> {
     let text = without_middle(&without_ids(&statement), LONGEST_REQUEST);
 
     let answers = Vec::from_iter(call.answers.iter().map(|place| &case.traffic[*place]));
-    let answer = Vec::from_iter(answers.iter().map(|answer| answer.text.as_str())).join("; ");
-    let answer = answer.replace(" [in a transaction]", "").replace(" [in a failed transaction]", "");
-    let answer = answer.trim_end_matches("; ready");
-    let error = answer.find("ERROR ");
-    let answer = without_middle(&without_ids(&answer[error.unwrap_or(0)..]), LONGEST_ANSWER);
+    let gist = Gist(answers.iter().flat_map(|answer| &answer.gist.0).cloned().collect());
+    let answer = without_middle(&without_ids(&gist.outcome()), LONGEST_ANSWER);
 
     let waited =
         answers.first().filter(|it| case.entries[it.at].time_ns > case.entries[at].time_ns + WAITED_NS);
-    let is_essential = error.is_some() || waited.is_some();
+    let is_essential = gist.has_error() || waited.is_some();
     let sql = call.is_sql_request().then(|| call.decoded.to_lowercase());
     let entry = |at, text| Entry { at, side, text, sql: sql.clone(), is_essential };
 
@@ -118,7 +116,7 @@ fn of_call(case: &Case<'_>, call: &Message<'_>, side: usize) -> Vec<Entry> {
             Entry { sql: None, ..entry(first.at, format!("⇒ {answer}")) },
         ],
         // The statement comes again when it is executed.
-        None if text.starts_with("prepares ") && !is_essential => Vec::new(),
+        None if call.gist.is_preparation() && !is_essential => Vec::new(),
         // As for `BEGIN` and `COMMIT`.
         None if answers.is_empty() || text.starts_with(&answer) => vec![entry(at, text)],
         None => vec![entry(at, format!("{text} ⇒ {answer}"))],

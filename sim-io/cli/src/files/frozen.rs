@@ -1,8 +1,16 @@
-//! Reads the facts that the released format of a campaign's result has only as text.
+//! Reads the facts that the files of releases have only as text.
 //!
 //! Invariant: the texts here are those of releases, and never change.
 
 use serde::{Deserialize, Serialize};
+
+/// The beginning of a file of `--junit`. Other programs write that format, too.
+pub(crate) const JUNIT_HEAD: &str =
+    "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<!-- The result of a campaign of simulated runs. -->\n";
+
+/// A file in the folder of `--export`, and one of its lines.
+pub(crate) const EXPORT_README: &str = "README.txt";
+pub(crate) const EXPORT_LAYOUT: &str = "logs of the whole run: NODE/log.txt; root of each disk: NODE/disk";
 
 const NOTE: &str = "\n  note: ";
 
@@ -38,4 +46,42 @@ impl NoteStarts {
     pub(crate) fn within(&self, evidence: &str) -> Vec<usize> {
         self.0.clone().unwrap_or_else(|| evidence.match_indices(NOTE).map(|(start, _)| start).collect())
     }
+}
+
+/// Whether `text` is a summary to which nobody has added anything. Released summaries have no mark, only their form: a heading
+/// with the verdict, failures with their blocks of code, and the table of checks.
+pub(super) fn is_released_summary(text: &str) -> bool {
+    const VERDICTS: [&str; 9] = [
+        "not a pass: ",
+        ": faults were enabled, but none struck",
+        ": no failure in ",
+        ": no new failure in ",
+        ": a known failure cut ",
+        ": no seeds run",
+        ": interrupted: ",
+        " corpus timeline",
+        " skipped: not a valid timeline",
+    ];
+    const AFTER_RUNS: [&str; 3] = ["failed: ", "undecided", "idle, "];
+    const BEGINNINGS: [&str; 4] = ["    ", "**`", "<details><summary>What happened", "</details>"];
+    let mut lines = text.lines();
+    let heading = lines.next().and_then(|line| line.strip_prefix("### ")).unwrap_or_default();
+    let counts_runs =
+        |word| [" run ", " runs "].iter().any(|runs| heading.contains(&format!("{runs}{word}")));
+    if !VERDICTS.iter().any(|verdict| heading.contains(verdict)) && !AFTER_RUNS.into_iter().any(counts_runs) {
+        return false;
+    }
+    let mut is_in_table = false;
+    while let Some(line) = lines.next() {
+        is_in_table = line.starts_with(if is_in_table { "| " } else { "| check | held |" });
+        let is_ours = match line.strip_suffix("text").filter(|fence| fence.starts_with("```")) {
+            Some(fence) => lines.any(|line| line == fence),
+            None if is_in_table => true,
+            None => line.is_empty() || BEGINNINGS.iter().any(|beginning| line.starts_with(beginning)),
+        };
+        if !is_ours {
+            return false;
+        }
+    }
+    true
 }

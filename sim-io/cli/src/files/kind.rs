@@ -10,7 +10,10 @@ use std::path::Path;
 use serde_json::Value;
 use sim_runner::page::is_page;
 
+use super::frozen::is_released_summary;
 use super::input::decode;
+
+pub(crate) use super::frozen::{EXPORT_LAYOUT, EXPORT_README, JUNIT_HEAD};
 
 /// The kind of an output. It may replace an earlier one of the same kind.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -35,14 +38,6 @@ pub(crate) const TIMELINE: &str = "a timeline";
 pub(crate) const CAMPAIGN: &str = "the result of `campaign`";
 pub(crate) const SWEEP: &str = "the result of `sweep`";
 const TRACE: &str = "a trace for ui.perfetto.dev";
-
-/// The beginning of a file of `--junit`. Other programs write that format, too.
-pub(crate) const JUNIT_HEAD: &str =
-    "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<!-- The result of a campaign of simulated runs. -->\n";
-
-/// A file in the folder of `--export`, and one of its lines.
-pub(crate) const EXPORT_README: &str = "README.txt";
-pub(crate) const EXPORT_LAYOUT: &str = "logs of the whole run: NODE/log.txt; root of each disk: NODE/disk";
 
 /// Fields that only these JSON files have, as JSON pointers.
 const JSON_FILES: [(Kind, &str, &[&str]); 15] = [
@@ -151,47 +146,30 @@ fn json_file(value: &Value) -> Option<(Kind, &'static str)> {
     JSON_FILES.iter().find(|(_, _, fields)| has_all(fields)).map(|(kind, name, _)| (*kind, *name))
 }
 
-/// Whether `text` is a summary to which nobody has added anything. Released summaries have no mark, only their form: a heading
-/// with the verdict, failures with their blocks of code, and the table of checks.
+/// Completes a summary, so that it is recognized in any wording. One in the words of a release needs nothing.
+pub(crate) fn recognizable_summary(text: String) -> String {
+    if is_released_summary(&text) {
+        return text;
+    }
+    let mark = summary_mark(text.lines().count());
+    text + &mark + "\n"
+}
+
+/// The last line of a summary in other words. Its number shows whether somebody has added lines.
+fn summary_mark(lines: usize) -> String {
+    format!("<!-- campaign-summary lines={lines} -->")
+}
+
+/// Whether `text` is a summary to which nobody has added anything.
 fn is_summary(text: &str) -> bool {
-    const VERDICTS: [&str; 9] = [
-        "not a pass: ",
-        ": faults were enabled, but none struck",
-        ": no failure in ",
-        ": no new failure in ",
-        ": a known failure cut ",
-        ": no seeds run",
-        ": interrupted: ",
-        " corpus timeline",
-        " skipped: not a valid timeline",
-    ];
-    const AFTER_RUNS: [&str; 3] = ["failed: ", "undecided", "idle, "];
-    const BEGINNINGS: [&str; 4] = ["    ", "**`", "<details><summary>What happened", "</details>"];
     let mut lines = text.lines();
-    let heading = lines.next().and_then(|line| line.strip_prefix("### ")).unwrap_or_default();
-    let counts_runs =
-        |word| [" run ", " runs "].iter().any(|runs| heading.contains(&format!("{runs}{word}")));
-    if !VERDICTS.iter().any(|verdict| heading.contains(verdict)) && !AFTER_RUNS.into_iter().any(counts_runs) {
-        return false;
-    }
-    let mut is_in_table = false;
-    while let Some(line) = lines.next() {
-        is_in_table = line.starts_with(if is_in_table { "| " } else { "| check | held |" });
-        let is_ours = match line.strip_suffix("text").filter(|fence| fence.starts_with("```")) {
-            Some(fence) => lines.any(|line| line == fence),
-            None if is_in_table => true,
-            None => line.is_empty() || BEGINNINGS.iter().any(|beginning| line.starts_with(beginning)),
-        };
-        if !is_ours {
-            return false;
-        }
-    }
-    true
+    let has_mark = lines.next_back().is_some_and(|last| last == summary_mark(lines.count()));
+    has_mark || is_released_summary(text)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{CAMPAIGN, Kind, TIMELINE, other_kind};
+    use super::{CAMPAIGN, Kind, TIMELINE, other_kind, recognizable_summary};
 
     #[test]
     fn files_are_recognized_by_their_fields() {
@@ -212,6 +190,17 @@ mod tests {
         ] {
             assert_eq!(Kind::of(text), None, "{text}");
         }
+    }
+
+    #[test]
+    fn a_summary_in_new_words_is_recognized_too() {
+        let released = "### raft: no failure in 1 run\n\n";
+        assert_eq!(recognizable_summary(released.to_owned()), released);
+
+        let reworded = recognizable_summary("### raft: all is well\n\n".to_owned());
+        assert_eq!(Kind::of(&reworded), Some(Kind::Summary));
+        assert_eq!(Kind::of(&format!("{reworded}My analysis\n")), None);
+        assert_eq!(Kind::of(&format!("# My analysis\n{reworded}")), None);
     }
 
     #[test]

@@ -12,6 +12,7 @@ use super::checks::Grid;
 use super::failures::known_mark;
 use super::{notes, summary};
 use crate::background::unless_interrupted;
+use crate::files::kind::recognizable_summary;
 use crate::files::outcome::{Failed, Outcome};
 use crate::files::verdict::Verdict;
 use crate::out::escaped;
@@ -34,7 +35,7 @@ pub(crate) fn summary(simulation: &Core, outcome: &Outcome, verdict: &Verdict) -
     ];
     // Indented lines are code, so none of their text is read as Markdown.
     text.extend(remarks.concat().iter().map(|line| format!("    {}\n", escaped(line))));
-    text + "\n"
+    recognizable_summary(text + "\n")
 }
 
 /// Our own words, which can quote the name of a check.

@@ -9,8 +9,10 @@
 //! Invariant: a file that was read can be run. Unknown, contradictory or absurd values are refused with a one-line
 //! error. Not here: comparison with the expected result (`report/comparison.rs`).
 
+mod traced_run;
+mod origin;
+
 use std::collections::BTreeMap;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
@@ -24,17 +26,19 @@ use sim_io::simulation::{
 };
 use sim_runner::scenario::Timeline;
 use sim_runtime::condition::Override;
-use sim_runtime::verdict::{Category, Failure, Findings, RunReport};
+use sim_runtime::verdict::{Category, Failure, RunReport};
 use sim_runtime::waiting_loops::WaitingLoop;
 
 use super::files_read::{FilesRead, Watch};
 use super::input::read_text;
 use super::inputs::{Inputs, checksum};
 use super::kind::{TIMELINE, other_kind};
-use super::milestones::{Milestones, Survey, survey};
+use super::milestones::{Milestones, Survey};
 use super::processor::Processor;
-use crate::background::unless_interrupted;
-use crate::status::{Error, TIMELINE_FORMAT, Unreadable};
+use crate::status::{TIMELINE_FORMAT, Unreadable};
+
+pub(crate) use origin::Origin;
+pub(crate) use traced_run::TracedRun;
 
 /// The version of the simulator. Increase the last number with every change that makes a stored timeline run differently.
 const SIMULATOR: &str = concat!(env!("CARGO_PKG_VERSION"), "+11");
@@ -329,114 +333,6 @@ impl CoreFile {
         let derived =
             || BrokenCheck::of_released(&self.simulation, was.verdict, &was.property, &was.evidence);
         self.broken_check.clone().unwrap_or_else(derived)
-    }
-}
-
-/// A run, and the files that it has read.
-#[derive(Clone)]
-pub(crate) struct TracedRun {
-    survey: Survey,
-    files_read: FilesRead,
-}
-
-impl TracedRun {
-    pub(crate) fn of(simulation: &Core, timeline: &CoreTimeline, watch: &Watch) -> Self {
-        Self::made_by(simulation, timeline, watch, &mut survey)
-    }
-
-    /// The same with another function for the run.
-    pub(crate) fn made_by(
-        simulation: &Core,
-        timeline: &CoreTimeline,
-        watch: &Watch,
-        survey: &mut dyn FnMut(&Core, &CoreTimeline) -> Survey,
-    ) -> Self {
-        let mut surveyed = None;
-        let loops = simulation.found_loops();
-        let mut run = || surveyed = Some(loops.until_known(timeline.seed, || survey(simulation, timeline)));
-        let files_read = watch.during(&mut run).summary();
-        Self { survey: surveyed.expect("the function was called"), files_read }
-    }
-
-    pub(crate) fn findings(&self) -> &Findings {
-        &self.survey.report.findings
-    }
-
-    /// The same run without its other failures, if it has this one.
-    pub(crate) fn with_only(&self, failure: &Failure) -> Self {
-        let mut run = self.clone();
-        let failures = &mut run.survey.report.findings.failures;
-
-        let is_same = |other: &Failure| other.fingerprint() == failure.fingerprint();
-        if failures.iter().any(is_same) {
-            failures.retain(is_same);
-        }
-        run
-    }
-}
-
-/// What a simulation was built from. It is taken before the first run, since files may change while a command runs.
-#[derive(Clone, Debug)]
-pub(crate) struct Origin {
-    /// The flags of the program.
-    pub(crate) arguments: Vec<String>,
-    pub(crate) inputs: Inputs,
-    pub(crate) watch: Watch,
-    pub(crate) processor: Option<Processor>,
-    /// The lead in the timeline file that the command was given.
-    pub(crate) lead: Option<Lead>,
-}
-
-impl Origin {
-    /// The file for a timeline of `simulation`, without a result.
-    pub(crate) fn file(&self, simulation: &Core, timeline: CoreTimeline) -> CoreFile {
-        CoreFile {
-            inputs: self.inputs.clone(),
-            processor: self.processor.clone(),
-            waiting_loops: simulation.found_loops().of_seed(timeline.seed),
-            ..CoreFile::of(simulation.name(), &self.arguments, timeline)
-        }
-    }
-
-    /// The same with the result of a finished run. Its files were not traced, so it may have read a secret.
-    pub(crate) fn file_of_run(
-        &self,
-        simulation: &Core,
-        timeline: CoreTimeline,
-        report: &RunReport,
-    ) -> CoreFile {
-        let mut file = self.file(simulation, timeline).with_report(report, Milestones::default());
-        if let Some(expected) = file.expected.as_mut().filter(|_| self.watch.can_trace()) {
-            WITHHELD.clone_into(&mut expected.evidence);
-        }
-
-        // The run has not kept the results of its tests, so only its property says that a test or a part has failed.
-        let stored = file.broken_check.take();
-        let derived = file.broken_check();
-        file.broken_check = stored;
-        if let Some(check) = &mut file.broken_check {
-            check.test = derived.test;
-            check.has_unknown_part = derived.has_unknown_part;
-        }
-        file
-    }
-
-    /// The same with the result of a further run, or `None` if a signal leaves no time for that. A run that hangs is not repeated,
-    /// and one that panics outside its world has no result.
-    pub(crate) fn file_of_failure(
-        &self,
-        simulation: &Core,
-        timeline: CoreTimeline,
-        failure: &Failure,
-    ) -> Result<Option<CoreFile>, Error> {
-        let (file, simulation, watch) =
-            (self.file(simulation, timeline), simulation.clone(), self.watch.clone());
-        if failure.category == Category::Hung {
-            return Ok(Some(CoreFile { broken_check: Some(BrokenCheck::of_hang()), ..file }));
-        }
-        unless_interrupted(move || {
-            catch_unwind(AssertUnwindSafe(|| file.clone().surveyed(&simulation, &watch))).unwrap_or(file)
-        })
     }
 }
 

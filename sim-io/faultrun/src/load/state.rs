@@ -170,11 +170,14 @@ impl Context {
     /// The other side of [`Context::let_load_learn`].
     pub(super) async fn learn(&self, attempts: impl Future<Output = Result<(), Details>>) {
         self.state.until(|state| state.study.change(|lessons| lessons.has_begun)).await;
-        let error = attempts
-            .await
-            .err()
-            .map(|details| self.cluster.masked.masked_output(&details.to_string()).into_owned());
-        self.study().change(|lessons| (lessons.error, lessons.has_ended) = (error, true));
+        let failure = attempts.await.err();
+
+        let masked = |text: &str| self.cluster.masked.masked_output(text).into_owned();
+        self.study().change(|lessons| {
+            lessons.error = failure.as_ref().map(|details| masked(&details.to_string()));
+            lessons.error_headline = failure.as_ref().map(|details| masked(&details.headline()));
+            lessons.has_ended = true;
+        });
     }
 
     pub(crate) fn change_client<T>(&self, node: NodeId, change: impl FnOnce(&mut ClientState) -> T) -> T {

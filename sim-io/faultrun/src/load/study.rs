@@ -21,6 +21,8 @@ pub(crate) struct Lessons {
     pub(crate) suite: Option<Suite>,
     /// Something that the file asks for does not work.
     pub(crate) error: Option<String>,
+    /// The error without output and notes.
+    pub(crate) error_headline: Option<String>,
     /// Something does not work, which may be due to the saved installation.
     pub(crate) doubt: Option<String>,
     /// A create has had no answer, or 5xx. The installation or our guess of its body may be the cause.

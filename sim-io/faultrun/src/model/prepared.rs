@@ -129,10 +129,12 @@ pub(crate) struct TestTotals {
     pub(crate) skipped: u64,
 }
 
-/// The failure that has ended the first start.
-#[derive(Clone)]
+/// The failure that has ended the first start or a pilot run.
+#[derive(Clone, Default)]
 pub(crate) struct FailedStart {
     pub(crate) shape: String,
+    /// The evidence without output and notes.
+    pub(crate) headline: String,
     pub(crate) evidence: String,
 }
 

@@ -61,8 +61,8 @@ pub(super) fn run(main: Paced, explored: &Plan, steps: &Steps) -> Paced {
 }
 
 fn pilot(cluster: &Arc<Prepared>, runs: &mut Runs) -> Result<Completed, String> {
-    let Pilot { pace, lessons, .. } = Pilot::run(cluster, runs)?;
-    match lessons.error.or(lessons.doubt) {
+    let Pilot { pace, lessons, .. } = Pilot::run(cluster, runs).map_err(|failed| failed.headline)?;
+    match lessons.error_headline.or(lessons.doubt) {
         Some(why) => Err(why),
         None if !lessons.has_ended => Err("a service has failed while they were tried".to_owned()),
         None => Ok(Completed { plan: lessons.plan, pace }),

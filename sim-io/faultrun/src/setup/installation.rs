@@ -84,10 +84,7 @@ fn once(
     let snapshot = simulation.snapshot(&simulation.timeline(seed), None, Side::Visible);
     let report = snapshot.report.expect("a snapshot has a report");
     runs.note(&report);
-    let (times, outline) = result.get().cloned().ok_or_else(|| FailedStart {
-        shape: report.findings.first().map(|failure| failure.shape.clone()).unwrap_or_default(),
-        evidence: survey::evidence(&report),
-    })?;
+    let (times, outline) = result.get().cloned().ok_or_else(|| survey::failure(&report))?;
     let first_client = NodeId(cluster.hosts.len() as u16 + 1);
     let has_setup = cluster.test.setup.is_some() && cluster.test.saves_setup();
     let mut disks = Disks::default();

@@ -50,7 +50,9 @@ impl Subject {
 
     pub(crate) fn pace(&self) -> Result<Pace, String> {
         let measure = || {
-            self.steps.result(&self.cluster, "pilot run", |runs| Ok(Pilot::run(&self.cluster, runs)?.pace))
+            self.steps.result(&self.cluster, "pilot run", |runs| {
+                Ok(Pilot::run(&self.cluster, runs).map_err(|failed| failed.evidence)?.pace)
+            })
         };
         self.pace.get_or_init(|| measure().map_err(settling::does_not_serve)).clone()
     }

@@ -31,7 +31,7 @@ use crate::load::study::{Lessons, Study};
 use crate::load::{Context, Mode, Stage};
 use crate::model::cluster::{Cluster, Load, Test, Version};
 use crate::model::pace::{LONGEST_CLIENT, Pace, SHORTEST_RECOVERY, duration};
-use crate::model::prepared::Prepared;
+use crate::model::prepared::{FailedStart, Prepared};
 use crate::model::template::pilot_seeds;
 use crate::services::deploy;
 use crate::services::exits::KEEPS_FAILING;
@@ -50,13 +50,13 @@ const MOST_CHANGES: usize = 64;
 pub(super) struct Pilot {
     pub(super) pace: Pace,
     /// The error is a failure before any fault.
-    pub(super) outline: Result<Outline, String>,
+    pub(super) outline: Result<Outline, FailedStart>,
     pub(super) lessons: Lessons,
 }
 
 impl Pilot {
     /// The error says why the cluster does not start.
-    pub(super) fn run(cluster: &Arc<Prepared>, runs: &mut Runs) -> Result<Self, String> {
+    pub(super) fn run(cluster: &Arc<Prepared>, runs: &mut Runs) -> Result<Self, FailedStart> {
         let mut first = Self::of_seed(cluster, 1, None, runs)?;
         // If a crash has ended the survey, it can end this run too, and the seeds report it.
         if starts_again(&cluster.test, &first.pace)
@@ -83,7 +83,7 @@ impl Pilot {
         seed: u64,
         surveyed: Option<Pace>,
         runs: &mut Runs,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, FailedStart> {
         let once = |study: &Study| Self::once(cluster, seed, surveyed.clone(), study.clone(), runs);
         let (pilot, lessons) = Study::until_harmless(&cluster.plan, once);
         Ok(Self { lessons, ..pilot? })
@@ -95,7 +95,7 @@ impl Pilot {
         surveyed: Option<Pace>,
         study: Study,
         runs: &mut Runs,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, FailedStart> {
         let work_from_ms = surveyed.as_ref().map_or(0, |pace| pace.settled.as_millis() as u64);
         let measured = Measured::default();
         let (pilot_cluster, result) = (cluster.clone(), measured.clone());
@@ -114,7 +114,7 @@ impl Pilot {
             ));
         }
         let keeps_failing = report.findings.failures.iter().any(|failure| failure.property == KEEPS_FAILING);
-        let mut pace = measured.get().filter(|_| !keeps_failing).ok_or_else(|| survey::evidence(&report))?;
+        let mut pace = measured.get().filter(|_| !keeps_failing).ok_or_else(|| survey::failure(&report))?;
         pace.costs.cpu_s = cpu_seconds() - before_s;
         let is_clean = |outline: &&Outline| {
             report
@@ -124,7 +124,7 @@ impl Pilot {
                 .all(|it| !it.category.is_failure() || it.time_ns >= outline.time_ns)
         };
         let outline =
-            measured.outline.get().filter(is_clean).cloned().ok_or_else(|| survey::evidence(&report));
+            measured.outline.get().filter(is_clean).cloned().ok_or_else(|| survey::failure(&report));
         Ok(Self { pace, outline, lessons: Lessons::default() })
     }
 }

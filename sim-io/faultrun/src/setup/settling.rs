@@ -25,7 +25,7 @@ use crate::model::cluster::{Cluster, FirstStarts, Load};
 use crate::model::http::gaps::{Gap, Topic};
 use crate::model::http::plan::Plan;
 use crate::model::pace::Pace;
-use crate::model::prepared::{Disks, FirstStartTimes, Installation, Prepared, Suite};
+use crate::model::prepared::{Disks, FailedStart, FirstStartTimes, Installation, Prepared, Suite};
 
 const UNSAVED_SETUP: &str = "`setup` may leave its state in the memory of a service that no fault restarts";
 const NO_REQUESTS: &str = "HTTP requests";
@@ -81,9 +81,7 @@ pub(super) fn run(cluster: &mut Prepared, steps: &Steps) -> Result<Option<Result
 fn settle(fresh: &Arc<Prepared>, runs: &mut Runs) -> Settled {
     let (is_wanted, explores) = (fresh.wants_installation(), matches!(fresh.test.load, Load::Http(_)));
     let first = (is_wanted || explores).then(|| installation::run(fresh, is_wanted, runs));
-    let reason = |evidence: &str| {
-        evidence.lines().next().unwrap_or_default().trim_end_matches("; it printed:").to_owned()
-    };
+    let reason = |why: &str| why.lines().next().unwrap_or_default().to_owned();
     match first {
         None => from_empty_disks(fresh, Plan::default(), runs),
         Some(Ok(first)) if !is_wanted || first.lessons.error.is_some() => after_exploring(fresh, first, runs),
@@ -92,7 +90,7 @@ fn settle(fresh: &Arc<Prepared>, runs: &mut Runs) -> Settled {
             ..after_exploring(fresh, first, runs)
         }),
         Some(Err(failed)) => {
-            let why = format!("the first start has failed: {}", reason(&failed.evidence));
+            let why = format!("the first start has failed: {}", reason(&failed.headline));
             let doubtful = Prepared { failed_start: Some(failed), ..Prepared::clone(fresh) };
             let mut settled = from_empty_disks(&doubtful, Plan::default(), runs);
             // Its date or its seed may be the cause.
@@ -125,7 +123,7 @@ fn with_new_version(fresh: &Prepared, mut settled: Settled, runs: &mut Runs) -> 
     settled
 }
 
-fn pilot(cluster: Prepared, runs: &mut Runs) -> Result<Pilot, String> {
+fn pilot(cluster: Prepared, runs: &mut Runs) -> Result<Pilot, FailedStart> {
     watch::during("pilot run", || Pilot::run(&cluster.into(), runs))
 }
 
@@ -141,9 +139,10 @@ fn from_saved_disks(fresh: &Prepared, first: &FirstStart, runs: &mut Runs) -> Re
         postponed: postponed.clone(),
         ..fresh.clone()
     };
-    let pilot = pilot(cluster, runs)?;
-    let doubt = pilot.lessons.error.clone().or(pilot.lessons.doubt.clone());
-    if let Some(why) = first.outline.difference(pilot.outline.as_ref()?, fresh).or(doubt) {
+    let pilot = pilot(cluster, runs).map_err(|failed| failed.headline)?;
+    let outline = pilot.outline.as_ref().map_err(|failed| &failed.headline)?;
+    let doubt = pilot.lessons.error_headline.clone().or(pilot.lessons.doubt.clone());
+    if let Some(why) = first.outline.difference(outline, fresh).or(doubt) {
         return Err(why);
     }
     if pilot.lessons.has_failed_creates && pilot.lessons.plan.collections().next().is_none() {
@@ -167,7 +166,7 @@ fn after_exploring(fresh: &Prepared, first: FirstStart, runs: &mut Runs) -> Sett
 fn from_empty_disks(fresh: &Prepared, plan: Plan, runs: &mut Runs) -> Settled {
     Settled::of(match pilot(Prepared { plan, ..fresh.clone() }, runs) {
         Ok(Pilot { lessons: Lessons { error: Some(error), .. }, .. }) => Err(does_not_work(&error)),
-        other => other.map_err(does_not_serve),
+        other => other.map_err(|failed| does_not_serve(failed.evidence)),
     })
 }
 

@@ -10,6 +10,7 @@ use crate::judge::deadlines::end_as_stuck;
 use crate::judge::services::{SHORTEST_WATCH, WATCH_CALLS, overdue, wait_while_cheap};
 use crate::model::cluster::{Cluster, Host, Load};
 use crate::model::parameters::Lasting;
+use crate::model::prepared::FailedStart;
 use crate::services::exits::{KEEPS_FAILING, OBSERVED};
 use crate::services::state::{effort_of_run, since};
 use crate::services::{Services, ports};
@@ -81,8 +82,13 @@ fn lasting(services: &Services, fits: impl Fn(&Host) -> bool) -> Lasting {
 }
 
 /// Why a run has ended early.
-pub(super) fn evidence(report: &RunReport) -> String {
-    report.findings.first().map(|failure| failure.evidence.clone()).unwrap_or_default()
+pub(super) fn failure(report: &RunReport) -> FailedStart {
+    let Some(first) = report.findings.first() else { return FailedStart::default() };
+    FailedStart {
+        shape: first.shape.clone(),
+        headline: report.findings.details(first).headline(),
+        evidence: first.evidence.clone(),
+    }
 }
 
 /// What a survey has seen of each host, to compare a second start with the first.

@@ -214,7 +214,7 @@ impl<'a> Report<'a> {
         }
         print(table, out);
         let command = command_line(&["replay", "FIRST", "--mutant", "DEFECT"], &self.measurement.flags);
-        say!(out, "reproduce: {command}");
+        out.command(format_args!("reproduce: {command}"));
     }
 
     /// Prints for each oracle the number of catches in which it found a violation.

@@ -7,7 +7,7 @@
 //! Invariant: no control character of a node, a history or a file name passes through here. Callers use [`escaped`] only to keep
 //! such text in one line.
 
-use std::fmt::{Arguments, Display};
+use std::fmt::{self, Arguments, Display};
 use std::io::{self, ErrorKind, IsTerminal, Write};
 use std::os::fd::AsFd;
 
@@ -59,7 +59,17 @@ impl Out {
         self.write(&fitted(&text.to_string(), self.columns));
     }
 
-    /// The same for a line that begins with `label`, which stands out on a terminal.
+    /// The same for a line that ends with a command. It continues after a backslash, so that it can be pasted into a shell.
+    #[doc(hidden)]
+    pub fn command(&mut self, text: Arguments<'_>) {
+        self.print(&Line::Command(text.to_string()));
+    }
+
+    pub(crate) fn print(&mut self, line: &Line) {
+        self.write(&line.fitted(self.columns));
+    }
+
+    /// Writes a line that begins with `label`, which stands out on a terminal.
     pub(crate) fn labelled(&mut self, label: &str, colour: Colour, text: &str) {
         let line = fitted(&format!("{label}{text}"), self.columns);
         match line.strip_prefix(label).filter(|_| self.style().colour) {
@@ -95,6 +105,38 @@ impl Out {
     /// The first one, except for a closed pipe.
     pub fn finish(self) -> io::Result<()> {
         self.failure.map_or(Ok(()), Err)
+    }
+}
+
+/// A line of a report. Its kind says how it is broken on a narrow terminal.
+#[derive(Clone, Debug)]
+pub(crate) enum Line {
+    Prose(String),
+    /// A label, and a command for a shell.
+    Command(String),
+}
+
+impl Line {
+    fn fitted(&self, columns: Option<usize>) -> String {
+        match (self, columns) {
+            (Self::Command(text), Some(columns)) => wrapped_command(&printable(text), columns),
+            (Self::Command(text) | Self::Prose(text), _) => fitted(text, columns),
+        }
+    }
+
+    /// Writes it to standard error, in place of the live line of a terminal.
+    pub(crate) fn print_as_news(&self) {
+        let mut stderr = io::stderr();
+        let clear = if stderr.is_terminal() { "\r\x1b[2K" } else { "" };
+        let text = format!("{clear}{}\n", self.fitted(columns(&stderr)));
+        let _ = stderr.write_all(text.as_bytes());
+    }
+}
+
+impl Display for Line {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (Self::Prose(text) | Self::Command(text)) = self;
+        f.write_str(text)
     }
 }
 
@@ -149,24 +191,30 @@ fn coloured_data(text: &str) -> String {
     })
 }
 
-/// `text` in lines of at most `columns`, unless a word is longer. A command continues after a backslash, so that it can be
-/// pasted into a shell.
+/// `text` in lines of at most `columns`, unless a word is longer.
 fn wrapped(text: &str, columns: usize) -> String {
     let lines: Vec<_> = text.split('\n').map(|line| wrapped_line(line, columns)).collect();
     lines.join("\n")
 }
 
 fn wrapped_line(line: &str, columns: usize) -> String {
-    let content = line.trim_start();
-    let is_command = ["reproduce: ", "logs: ", "explain: "].iter().any(|start| content.starts_with(start));
     // A quoted word may be an argument with a server's text. A break within it would change the text, and after a break before it, a
     // shell would take the text for the name of a program.
-    let has_quoted_word = line.contains(" '") || (is_command && line.contains('\''));
-    if line.chars().count() <= columns || has_quoted_word {
+    if line.chars().count() <= columns || line.contains(" '") {
         return line.to_owned();
     }
-    let (room, line_break) = if is_command { (columns.saturating_sub(2), " \\\n") } else { (columns, "\n") };
-    let indent = " ".repeat(line.len() - content.len() + 4);
+    broken(line, columns, "\n")
+}
+
+fn wrapped_command(line: &str, columns: usize) -> String {
+    if line.chars().count() <= columns || line.contains('\'') {
+        return line.to_owned();
+    }
+    broken(line, columns.saturating_sub(2), " \\\n")
+}
+
+fn broken(line: &str, room: usize, line_break: &str) -> String {
+    let indent = " ".repeat(line.len() - line.trim_start().len() + 4);
     let options = Options::new(room)
         .subsequent_indent(&indent)
         .break_words(false)
@@ -211,10 +259,7 @@ pub(crate) fn print_labelled(label: &str, text: &str) {
 
 /// The same while runs are under way, in place of the live line of a terminal.
 pub(crate) fn print_news(text: &str) {
-    let mut stderr = io::stderr();
-    let clear = if stderr.is_terminal() { "\r\x1b[2K" } else { "" };
-    let text = format!("{clear}{}\n", fitted(text, columns(&stderr)));
-    let _ = stderr.write_all(text.as_bytes());
+    Line::Prose(text.to_owned()).print_as_news();
 }
 
 /// The same for help that follows an error. It may be a long list, so lines in files are broken, too.
@@ -262,9 +307,12 @@ mod tests {
 
     #[test]
     fn broken_commands_can_be_pasted() {
-        assert_eq!(wrapped("  reproduce: program replay 1", 22), "  reproduce: program \\\n      replay 1");
+        let text = "  any label: program replay 1";
+        assert_eq!(Line::Command(text.into()).fitted(Some(22)), "  any label: program \\\n      replay 1");
+        assert_eq!(wrapped("logs: are not a command", 18), "logs: are not a\n    command");
+
         let quoted = "reproduce: program replay 'a file.json'";
-        assert_eq!(wrapped(quoted, 20), quoted);
+        assert_eq!(wrapped_command(quoted, 20), quoted);
     }
 
     #[test]

@@ -120,7 +120,7 @@ fn check<S: Scenario<Config: PartialEq, Plan: PartialEq> + Send + 'static>(
             say!(out, "{line}");
         }
         if let Some(first) = checked.divergences.first() {
-            say!(out, "  reproduce: {}", reproduce(flags, first.seed));
+            out.command(format_args!("  reproduce: {}", reproduce(flags, first.seed)));
         }
         say!(out, "in {}.{} s", wall_ms / 1_000, wall_ms / 100 % 10);
         if checked.interrupted {

@@ -252,7 +252,7 @@ pub(super) fn shrink_to(
     };
     summarise(start, &result, cut_short, out);
     if !is_explained {
-        say!(out, "  explain: {} --trace", reproduce_file(file));
+        out.command(format_args!("  explain: {} --trace", reproduce_file(file)));
     }
     Ok(Ok(result))
 }
@@ -295,7 +295,7 @@ fn save_narrowed(
     print_further(&also, out);
     say!(out, "  shrunk to one pair of requests in {}", counted(runs, "run"));
     crate::report::run::print_reproduction(&reproduce_file(&file), out);
-    say!(out, "  check a fix: {} --nearby", reproduce_file(&file));
+    out.command(format_args!("  check a fix: {} --nearby", reproduce_file(&file)));
 
     Ok(Explained {
         evidence: failure.evidence.clone(),
@@ -340,7 +340,10 @@ fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mu
     }
     crate::report::run::print_reproduction(&reproduce_file(file), out);
     if shrunk.interrupted {
-        say!(out, "  continue: {}", command_line(&["shrink", &file.display().to_string()], &[]));
+        out.command(format_args!(
+            "  continue: {}",
+            command_line(&["shrink", &file.display().to_string()], &[])
+        ));
     }
 }
 

@@ -28,7 +28,7 @@ use crate::files::timeline::{Origin, program_version};
 use crate::files::{Kind, Outputs, write_json, write_text};
 use crate::invocation::{reproduce, reproduce_file, reproduce_file_with};
 use crate::numbers::grouped;
-use crate::out::Out;
+use crate::out::{Out, escaped};
 use crate::progress::Progress;
 use crate::report::checks;
 use crate::report::run::tell_briefly;
@@ -148,8 +148,12 @@ impl SweepOptions {
         for finding in &mut report.findings {
             let name = format!("{:016x}-{}.json", finding.failure.fingerprint(), finding.timeline.seed);
             let path = finds.keep(&name, &finding.timeline, &finding.failure)?;
-            finding.reproduce = Some(reproduce_file(&path));
+
+            // The command is set afterwards, since a terminal needs other line breaks in it than in sentences.
             finding.lines().iter().for_each(|line| say!(out, "{line}"));
+            let command = finding.reproduce.insert(reproduce_file(&path));
+            out.command(format_args!("  reproduce: {}", escaped(command)));
+
             if let Some(advice) = program.conventions.advice(&finding.failure).filter(|_| !finding.is_known) {
                 say!(out, "{}", known::advice_line(&advice));
             }

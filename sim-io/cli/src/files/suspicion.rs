@@ -8,7 +8,7 @@ use sim_runner::conclusion::Conclusion;
 use sim_runtime::check::{CheckRow, CheckTable};
 use sim_runtime::verdict::{Category, Failure};
 
-use crate::out::escaped;
+use crate::out::{Line, escaped};
 
 /// The first suspicious seed of each check.
 pub(super) fn seeds(checks: &CheckTable) -> BTreeSet<u64> {
@@ -37,7 +37,7 @@ pub(crate) fn explanation(
     conclusion: &Conclusion,
     commands: &BTreeMap<u64, String>,
     marking: Option<fn(&str) -> String>,
-) -> Vec<String> {
+) -> Vec<Line> {
     let of_check = |row: &CheckRow| {
         let alone =
             Conclusion { ending: conclusion.ending, gaps: Vec::new(), open_checks: vec![row.clone()] };
@@ -45,9 +45,11 @@ pub(crate) fn explanation(
 
         if let Some(run) = row.suspicious_run() {
             lines[0] += &format!(", as in seed {}", run.seed);
-            lines.extend(commands.get(&run.seed).map(|command| format!("  reproduce: {}", escaped(command))));
         }
-        lines
+
+        let command = row.suspicious_run().and_then(|run| commands.get(&run.seed));
+        let command = command.map(|command| Line::Command(format!("  reproduce: {}", escaped(command))));
+        lines.into_iter().map(Line::Prose).chain(command)
     };
     conclusion.open_checks.iter().flat_map(of_check).collect()
 }

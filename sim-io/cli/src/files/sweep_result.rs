@@ -136,7 +136,7 @@ impl SweepResult {
             let Failure { verdict, property, evidence, .. } = failure;
             let mark = if failure.known.is_some() { "known: " } else { "" };
             say!(out, "{mark}{verdict}: {}: {}", escaped(property), escaped_lines(evidence));
-            say!(out, "  in {}; reproduce: {}", counted(*times, "run"), escaped(reproduce));
+            out.command(format_args!("  in {}; reproduce: {}", counted(*times, "run"), escaped(reproduce)));
         }
         self.abandoned_strikes
             .iter()

@@ -11,6 +11,7 @@ use sim_runtime::verdict::Category;
 use super::outcome::Outcome;
 use super::suspicion;
 use crate::numbers::{counted, grouped, seed_list};
+use crate::out::Line;
 use crate::status::Status;
 
 /// The result of a campaign in words.
@@ -27,8 +28,13 @@ pub(crate) struct Verdict {
 
 impl Verdict {
     /// Explains the checks that keep the campaign from passing. `marking` says how the user accepts one.
-    pub(crate) fn explanation(&self, marking: Option<fn(&str) -> String>) -> Vec<String> {
+    pub(crate) fn explanation_lines(&self, marking: Option<fn(&str) -> String>) -> Vec<Line> {
         suspicion::explanation(&self.conclusion, &self.suspicious_runs, marking)
+    }
+
+    /// The explanation for a report in a file.
+    pub(crate) fn explanation(&self, marking: Option<fn(&str) -> String>) -> Vec<String> {
+        self.explanation_lines(marking).iter().map(Line::to_string).collect()
     }
 
     /// The headline with its remarks.

@@ -64,7 +64,7 @@ fn print_failure(kind: &KindOfFailure<'_>, out: &mut Out) {
         .iter()
         .for_each(|others| say!(out, "  in other runs, it leads to: {}", escaped(others)));
 
-    run.command("explain").iter().for_each(|command| say!(out, "  explain: {command}"));
+    run.command("explain").iter().for_each(|command| out.command(format_args!("  explain: {command}")));
     run.command("reproduce").iter().for_each(|command| super::run::print_reproduction(command, out));
     kind.advice.iter().for_each(|advice| say!(out, "{}", known::advice_line(advice)));
 }
@@ -80,7 +80,10 @@ fn print_briefly(kind: &KindOfFailure<'_>, out: &mut Out) {
     let text = format!("  {}: {}: {}", runs_in_words(kind), escaped(kind.property), escaped_lines(sentence));
     out.labelled(label, Colour::Yellow, &text);
     print_notes(&notes, out);
-    kind.first.command("reproduce").iter().for_each(|command| say!(out, "  reproduce: {command}"));
+    kind.first
+        .command("reproduce")
+        .iter()
+        .for_each(|command| out.command(format_args!("  reproduce: {command}")));
 }
 
 fn print_notes(notes: &[&str], out: &mut Out) {

@@ -75,9 +75,9 @@ fn without_consequences(findings: &Findings) -> (Vec<&Failure>, Vec<&str>) {
 
 /// Prints the command that repeats a failure, and for node processes the one that prints its log.
 pub(crate) fn print_reproduction(reproduce: &str, out: &mut Out) {
-    say!(out, "  reproduce: {reproduce}");
+    out.command(format_args!("  reproduce: {reproduce}"));
     if let Some(logs) = logs_of(reproduce) {
-        say!(out, "  logs: {logs}");
+        out.command(format_args!("  logs: {logs}"));
     }
 }
 

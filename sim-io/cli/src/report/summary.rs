@@ -55,7 +55,7 @@ pub(crate) fn print(outcome: &Outcome, verdict: &Verdict, layout: &Layout<'_>, o
         checks::print_table(&outcome.checks, out);
         overlap_of_checks(outcome).iter().for_each(|line| say!(out, "  {line}"));
     }
-    verdict.explanation(layout.marking).iter().for_each(|line| say!(out, "{line}"));
+    verdict.explanation_lines(layout.marking).iter().for_each(|line| out.print(line));
 
     if !is_quiet {
         print_unjudged(outcome, verdict, layout, out);

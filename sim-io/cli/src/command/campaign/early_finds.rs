@@ -19,7 +19,7 @@ use sim_runtime::words::printable;
 
 use crate::command::{finds, time_limit};
 use crate::invocation::{command_line, reproduce};
-use crate::out::{escaped, print_news};
+use crate::out::{Line, escaped};
 
 /// A broken build can fail every test of a suite.
 const MOST_KINDS: usize = 10;
@@ -39,7 +39,7 @@ pub(super) struct EarlyFinds<'a> {
     tested: Tested<'a>,
     known: &'a KnownFailures,
     kinds: BTreeSet<u64>,
-    unprinted: Vec<String>,
+    unprinted: Vec<Line>,
 }
 
 impl<'a> EarlyFinds<'a> {
@@ -72,7 +72,8 @@ impl<'a> EarlyFinds<'a> {
 
         let Some(file) = file else { return };
         if !is_shown {
-            self.unprinted.push(escaped(&format!("saved seed {seed}; timeline: {}", file.display())));
+            self.unprinted
+                .push(Line::Prose(escaped(&format!("saved seed {seed}; timeline: {}", file.display()))));
         }
         // A campaign that is killed has no other way to name the file.
         self.print();
@@ -80,7 +81,7 @@ impl<'a> EarlyFinds<'a> {
 
     /// Prints the finds that were added since the last call.
     pub(super) fn print(&mut self) {
-        self.unprinted.drain(..).for_each(|find| find.lines().for_each(print_news));
+        self.unprinted.drain(..).for_each(|line| line.print_as_news());
     }
 
     /// Returns whether the failure will be shown.
@@ -96,8 +97,10 @@ impl<'a> EarlyFinds<'a> {
         }
         let headline = finds::headline(&format!("seed {seed}"), failure, file);
         let evidence = printable(&lines.join("\n  "));
-        self.unprinted.push(format!("{headline}\n  {evidence}"));
-        self.unprinted.extend(self.reproduction(seed).map(|command| format!("  reproduce: {command}")));
+        self.unprinted
+            .extend(format!("{headline}\n  {evidence}").lines().map(str::to_owned).map(Line::Prose));
+        self.unprinted
+            .extend(self.reproduction(seed).map(|command| Line::Command(format!("  reproduce: {command}"))));
         true
     }
 

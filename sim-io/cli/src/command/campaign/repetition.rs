@@ -181,7 +181,7 @@ impl Repetition {
         outcome.suspicious_runs = saver.save_suspicious(&conclusion);
         suspicion::explanation(&conclusion, &outcome.suspicious_runs, None)
             .iter()
-            .for_each(|line| say!(out, "{line}"));
+            .for_each(|line| out.print(line));
         let verdict = outcome.conclude(0);
         reports.write_tests(&outcome, &verdict, &roster.tests)?;
         let status = verdict.status;
@@ -336,10 +336,13 @@ impl Tallied {
             say!(out, "  note: this occurs in every run; check whether it also does without the simulation");
         }
         let Some(file) = file else { return };
-        say!(out, "  reproduce: {}", reproduce_file(file));
+        out.command(format_args!("  reproduce: {}", reproduce_file(file)));
         let is_shrinkable = category.is_failure() && *category != Category::Hung;
         for command in ["logs"].into_iter().chain(is_shrinkable.then_some("shrink")) {
-            say!(out, "  {command}: {}", command_line(&[command, &file.display().to_string()], &[]));
+            out.command(format_args!(
+                "  {command}: {}",
+                command_line(&[command, &file.display().to_string()], &[])
+            ));
         }
         say!(out);
     }
@@ -364,7 +367,8 @@ fn print_corpus(outcome: &Outcome, out: &mut Out) {
     for failed in outcome.corpus.iter().flat_map(|corpus| &corpus.failures) {
         let file = escaped(&failed.file.display().to_string());
         say!(out, "{file}: {}: {}", failed.verdict, escaped_lines(&failed.evidence));
-        say!(out, "  reproduce: {}\n", failed.reproduce);
+        out.command(format_args!("  reproduce: {}", failed.reproduce));
+        say!(out);
     }
     summary::corpus_line(outcome).iter().for_each(|line| say!(out, "{line}"));
 }

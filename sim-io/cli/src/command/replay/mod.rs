@@ -131,7 +131,7 @@ pub(crate) fn run(
     }
     if saved.is_failure() && !verdict.is_failure() && nearby.nearby.is_none() {
         say!(out, "  one run does not show that the defect is fixed: any change can move a failure");
-        say!(out, "  check: {} --nearby", reproduction(what, &program.words));
+        out.command(format_args!("  check: {} --nearby", reproduction(what, &program.words)));
     }
 
     let mut value = report::run::to_json(timeline.seed, &report);
@@ -217,7 +217,7 @@ fn print_next_commands(options: &ReplayOptions, verdict: Category, flags: &[Stri
         && options.trace
         && verdict.is_failure()
     {
-        say!(out, "  shrink: {}", command_line(&["shrink", &seed.to_string()], flags));
+        out.command(format_args!("  shrink: {}", command_line(&["shrink", &seed.to_string()], flags)));
     }
 }
 

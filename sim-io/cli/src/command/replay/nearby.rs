@@ -77,7 +77,7 @@ impl NearbyArgs {
         if let Some((run, path)) = result.failed.first().zip(file.as_ref()) {
             let (property, evidence) = (escaped(&run.first.property), escaped_lines(&run.first.evidence));
             say!(out, "  {}: {property}: {evidence}", run.first.category);
-            say!(out, "  reproduce: {}", reproduce_file(path));
+            out.command(format_args!("  reproduce: {}", reproduce_file(path)));
         }
         match conclusion.ending {
             _ if stored.struck.is_none() => {}

@@ -37,7 +37,7 @@ const DELAY: &str = "delay";
 pub struct Circumstances {
     /// The wall time at which the run begins, since 1970.
     pub start: Option<Duration>,
-    /// Folders list their entries by the hash of this and their names.
+    /// Folders list their entries by the hash of this and their names. Without it, a run that has a `start` lists them by name.
     pub folder_order: Option<u64>,
     /// The seed of all random bytes that programs get from the system.
     pub random_bytes: Option<u64>,

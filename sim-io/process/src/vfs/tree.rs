@@ -116,10 +116,18 @@ impl Vfs<'_> {
         self.machine.files.real.is_listing.set(false);
 
         // Linux lists the folders that it generates in a fixed order.
-        let order = Current::of(&Handle::current()).given.borrow().folder_order;
-        if let Some(order) = order.filter(|_| !matches!(folder.node, Node::Generated(_))) {
+        if matches!(folder.node, Node::Generated(_)) {
+            return Ok(entries);
+        }
+
+        let current = Current::of(&Handle::current());
+        let given = current.given.borrow();
+        if let Some(order) = given.folder_order {
             entries[2..]
                 .compact_sort_by_key(|entry| mix(order, hash_bytes(order, entry.name.as_encoded_bytes())));
+        } else if given.start.is_some() {
+            // The order of the disk depends on the seed, which stands for the order of threads in such a run.
+            entries[2..].compact_sort_by_key(|entry| entry.name.clone());
         }
         Ok(entries)
     }

@@ -87,3 +87,10 @@ fn holds_that_only_choose_a_random_value_are_not_its_cause() {
     let project = Project::empty().with("a_test.go", source).with("go.mod", "module a");
     assert_eq!(causes_of(&project, "--faults hold_threads go test .").0, "time");
 }
+
+#[test]
+fn only_the_first_seed_lists_folders_by_name() {
+    let project = Project::empty().with("t.sh", r#"cd data; touch f b d; [ "$(ls -U)" = "$(ls)" ]"#);
+    shell(&project, "mkdir data; touch data/e data/a data/c; faultrun test --seeds 1 sh t.sh").expect(0, &[]);
+    shell(&project, "faultrun test --seeds 2..3 sh t.sh").expect(1, &[]);
+}

@@ -41,25 +41,23 @@ struct Case {
     details: String,
 }
 
-fn whole(outcome: &Outcome, verdict: &Verdict) -> Case {
+/// The lines of `coverage` end its details.
+fn whole(outcome: &Outcome, verdict: &Verdict, coverage: Vec<String>) -> Case {
     let ending = match verdict.status {
         Status::Clean => Ending::Passed,
         Status::Failed => Ending::Failure,
         Status::NotAPass | Status::Unusable => Ending::Error,
     };
-    let details = [
-        vec![verdict.line()],
-        checks::table_lines(&outcome.checks),
-        verdict.explanation(None),
-        summary::untested(outcome),
-        summary::totals(outcome),
-    ];
+    let details =
+        [vec![verdict.line()], checks::table_lines(&outcome.checks), verdict.explanation(None), coverage];
     let details = details.concat().join("\n");
     Case { name: WHOLE.to_owned(), ending, message: verdict.line(), details }
 }
 
 pub(crate) fn of(outcome: &Outcome, verdict: &Verdict) -> String {
-    let cases: Vec<Case> = kinds::all(outcome).iter().map(case).chain([whole(outcome, verdict)]).collect();
+    let coverage = [summary::untested(outcome), summary::totals(outcome)].concat();
+    let cases: Vec<Case> =
+        kinds::all(outcome).iter().map(case).chain([whole(outcome, verdict, coverage)]).collect();
 
     // Results of the first release have no name.
     let name = if outcome.simulation.is_empty() { "campaign" } else { &outcome.simulation };
@@ -87,7 +85,8 @@ pub(crate) fn of_tests(outcome: &Outcome, verdict: &Verdict, named: &[NamedResul
     }));
 
     if cases.iter().all(|case| case.ending != Ending::Failure) {
-        cases.push(whole(outcome, verdict));
+        // Most counters are about faults that a command never has.
+        cases.push(whole(outcome, verdict, Vec::from_iter(outcome.coverage.refused_calls_warning())));
     }
     document(&outcome.simulation, outcome.wall_ms, &cases)
 }

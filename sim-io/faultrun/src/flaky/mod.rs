@@ -13,6 +13,8 @@
 //! | `seeds` | what each seed contains |
 //! | `order` | how a runner can vary the order of its tests |
 //! | `roster` | the tests that the runs of a search have named |
+//! | `verdict` | the failures that an exit and its output show |
+//! | `unjudged` | the failures of runs that have not ended |
 //! | `simulation` | a run, and its verdict |
 //! | `command` | makes a command ready for its runs |
 //! | `subject` | the flags, and the subject of the command line |
@@ -31,6 +33,8 @@ mod view;
 mod seeds;
 mod order;
 mod roster;
+mod verdict;
+mod unjudged;
 mod simulation;
 mod command;
 mod subject;

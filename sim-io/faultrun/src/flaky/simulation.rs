@@ -1,7 +1,6 @@
 //! A run of the command, and its verdict.
 
-use std::cell::{Cell, RefCell};
-use std::collections::VecDeque;
+use std::cell::Cell;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::rc::Rc;
@@ -24,16 +23,14 @@ use sim_runtime::secrets::Secrets;
 
 use super::builds::Step;
 use super::seeds::{Seeds, UNDISTURBED};
+use super::unjudged::{self, SharedTranscript};
+use super::verdict::{TEST, Verdict, of_error, of_test};
 use super::{roster, view};
-use crate::load::tests::runners::{FailedTest, failed_tests, go_dump, has_failed_summary, have_all_failed};
+use crate::load::tests::runners::{failed_tests, has_failed_summary, have_all_failed};
 use crate::load::tests::{CHECK, Success, results};
 use crate::model::prepared::TestTotals;
 use crate::services::devices::{usual_disk, usual_network};
-use crate::services::launch::explained;
 use crate::services::status;
-
-/// The property of a failed test, whose shape is its name.
-pub(super) const TEST: &str = "test";
 
 const NODE: NodeId = NodeId(1);
 
@@ -41,8 +38,6 @@ const NODE: NodeId = NodeId(1);
 const LONGEST_SILENCE: Duration = Duration::from_secs(11 * 60);
 const LONGEST_RUN: Duration = Duration::from_secs(2 * 3_600);
 const CHECK_EVERY: Duration = Duration::from_secs(1);
-
-const GO_TIMEOUT: &str = "panic: test timed out";
 
 const KEPT_LINES: usize = 100_000;
 const KEPT_CHARS: usize = 400;
@@ -61,13 +56,6 @@ pub(super) struct TestCommand {
     pub(super) programs: Arc<OnceLock<Vec<PathBuf>>>,
     /// Whether faultrun has let a tool build the steps.
     pub(super) is_built: bool,
-}
-
-struct Verdict {
-    category: Category,
-    property: &'static str,
-    shape: String,
-    details: Details,
 }
 
 impl TestCommand {
@@ -118,10 +106,10 @@ impl TestCommand {
     async fn run(self: Arc<Self>, rules: Arc<CopyRules>, me: Node) {
         let (world, output) = (Handle::current(), me.shared::<Output>());
         world.mask(&self.secrets);
+        unjudged::begin(world.seed(), &output.transcript, &self.secrets);
         // The fault begins first.
         sleep(Duration::from_micros(1)).await;
 
-        let mut verdicts = Vec::new();
         let mut of_passed_steps = Vec::new();
         let mut of_all_steps = Vec::new();
         let mut has_passed_test = false;
@@ -145,7 +133,8 @@ impl TestCommand {
                 process = process.on_child_crash(move |_, _| has_crashed.set(true));
             }
             let ended = wait_for(&mut process, &output).await;
-            let printed = output.lines.take();
+            let mut transcript = output.transcript.lock();
+            let printed = std::mem::take(&mut transcript.lines);
             // The totals must be the same for all seeds.
             let is_in_every_run = !step.is_doc_tests || self.is_about_doc_test;
             if is_in_every_run && results::is_wanted() {
@@ -162,10 +151,10 @@ impl TestCommand {
                 Ok(Err(error)) => {
                     let tests = failed_tests(&lines);
                     has_passed_test |= !tests.is_empty() && !have_all_failed(&lines, tests.len());
-                    verdicts.extend(of_error(&error, &lines, tests, self.earlier_focus()));
+                    transcript.verdicts.extend(of_error(&error, &lines, tests, self.earlier_focus()));
                 }
                 Err(stuck) => {
-                    verdicts.extend(self.of_stuck_step(stuck, &lines));
+                    transcript.verdicts.extend(self.of_stuck_step(stuck, &lines));
                     _endless = Some(process);
                     break;
                 }
@@ -173,7 +162,9 @@ impl TestCommand {
         }
 
         results::record(CHECK, &of_all_steps, None);
+        let mut verdicts = output.transcript.lock().verdicts.clone();
         if verdicts.is_empty() {
+            unjudged::forget(world.seed());
             let mut success = Success::of_output(&of_passed_steps);
             if has_hidden_crash.get() {
                 success.note_hidden_crash();
@@ -250,56 +241,6 @@ async fn wait_for(process: &mut Process, output: &Output) -> Result<Result<(), P
     }
 }
 
-fn of_error(
-    error: &ProcessError,
-    lines: &[&str],
-    tests: Vec<FailedTest<'_>>,
-    earlier_focus: Option<u64>,
-) -> Vec<Verdict> {
-    let mut exit = explained(error, "add `--reads PATH`");
-    if let Some(why) = &exit.start_error {
-        exit.summary = format!("{why}; check its format and its interpreter");
-    }
-    let (category, property, sentence) = match error.status() {
-        // Shells and the dynamic linker have these statuses for a missing file.
-        None | Some(126 | 127) if tests.is_empty() => {
-            (Category::Crash, Repetition::START, "the command cannot start:")
-        }
-        _ if exit.signal.is_some() => (Category::Crash, "exit", "the command dies of"),
-        _ => (Category::Invariant, "exit", "the command ends with"),
-    };
-    // A test that has failed before does not explain a crash.
-    let dump = go_dump(lines).map(|dump| dump.join("\n"));
-    // Go's timeout names its test, which then has the goroutines.
-    let has_timed_out =
-        |test: &FailedTest<'_>| test.reason.first().is_some_and(|it| it.starts_with(GO_TIMEOUT));
-    let has_crashed = category == Category::Crash || dump.is_some() && !tests.iter().any(has_timed_out);
-    exit.printed = dump.clone().or(exit.printed);
-    let details = exit.to_details(sentence.to_owned());
-    let is_focus = earlier_focus == Some(hash_name(&exit.kind()));
-    let whole = (tests.is_empty() || has_crashed || is_focus).then(|| Verdict {
-        category,
-        property,
-        shape: exit.kind(),
-        details,
-    });
-    let with_note = |test: FailedTest<'_>| {
-        let goroutines =
-            dump.as_ref().filter(|_| has_timed_out(&test)).and_then(|dump| dump.split_once('\n'));
-        let note = goroutines
-            .map(|(_, rest)| rest.to_owned())
-            .or(exit.hidden_files.as_ref().map(ToString::to_string));
-        of_test(test, note)
-    };
-    whole.into_iter().chain(tests.into_iter().map(with_note)).collect()
-}
-
-fn of_test(FailedTest { name, reason }: FailedTest<'_>, note: Option<String>) -> Verdict {
-    let quoted: String = reason.iter().flat_map(|line| ["\n  ", line]).collect();
-    let details = Details::new(format!("the test `{name}` fails{quoted}")).notes(note);
-    Verdict { category: Category::Invariant, property: TEST, shape: name, details }
-}
-
 /// `None` while the command may still end.
 fn of_endless_run(output: &Output, spins: &mut SpinWatch) -> Option<Verdict> {
     let world = Handle::current();
@@ -336,10 +277,9 @@ fn of_endless_spin(length: Duration) -> Verdict {
     Verdict { category: Category::Hung, property: "end", shape: "spin".to_owned(), details }
 }
 
-/// The last lines of both streams.
 #[derive(Default)]
 struct Output {
-    lines: RefCell<VecDeque<String>>,
+    transcript: SharedTranscript,
     last_line_at: Cell<Duration>,
 }
 
@@ -351,12 +291,12 @@ impl Invariant for OutputKeeper {
     }
 
     fn observe(&mut self, view: &View<'_>, _found: &mut Findings) {
-        let mut lines = self.0.lines.borrow_mut();
         for event in view.events(&mut self.1) {
             let Ok(line) = event.text("line") else { continue };
             self.0.last_line_at.set(Duration::from_nanos(event.time_ns));
 
             let plain: String = without_colours(line).trim_end().chars().take(KEPT_CHARS).collect();
+            let lines = &mut self.0.transcript.lock().lines;
             if lines.len() == KEPT_LINES {
                 lines.pop_front();
             }
@@ -369,8 +309,8 @@ impl Invariant for OutputKeeper {
         let Some(hang) = found.failures.iter().position(|failure| failure.category == Category::Hung) else {
             return;
         };
-        let printed = self.0.lines.take();
-        let lines = Vec::from_iter(printed.iter().map(String::as_str));
+        let transcript = self.0.transcript.lock();
+        let lines = Vec::from_iter(transcript.lines.iter().map(String::as_str));
 
         let notes = Vec::from_iter(
             failed_tests(&lines)

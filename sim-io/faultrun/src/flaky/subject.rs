@@ -17,7 +17,7 @@ use sim_runtime::verdict::Failure;
 use super::builds::Step;
 use super::file_times::FileTimes;
 use super::recording::{Recording, SAVED, is_of_go_test};
-use super::simulation::TEST;
+use super::verdict::TEST;
 use super::{checkout, command, roster, variables};
 use crate::file::{assignment, combine_flags, secrets_of};
 use crate::model::cluster::Words;
@@ -95,7 +95,14 @@ pub(crate) fn subject() -> Subject {
         })
         .repeating_command(
             command,
-            Repetition { record, keep, shown_arguments, begin_roster: roster::begin, finish_roster },
+            Repetition {
+                record,
+                keep,
+                shown_arguments,
+                begin_roster: roster::begin,
+                finish_roster,
+                failures_so_far: super::unjudged::failures,
+            },
         )
 }
 

@@ -1,7 +1,9 @@
 //! The user does not wait in vain: finds and warnings are printed at once, and builds and spins end.
 
 use std::fs;
+use std::io::{BufRead, BufReader};
 use std::os::unix::fs::PermissionsExt;
+use std::process::{Command, Stdio};
 
 use crate::project::{Ended, Project};
 
@@ -87,6 +89,32 @@ fn a_hang_names_the_tests_that_had_failed() {
     let project =
         Project::empty().with("t.sh", "echo 1..2; echo not ok 1 - pays; while :; do i=$((i + 1)); done");
     project
-        .run("test --seeds 1 --hung-after-s 1 sh t.sh")
+        .run("test --seeds 1 --hung-after-s 1 --junit j.xml sh t.sh")
         .expect(1, &["hung", "before that, the test `pays` has failed"]);
+    assert!(project.read("j.xml").contains(r#"name="pays" time="0"><failure"#));
+}
+
+#[test]
+fn an_abandoned_run_keeps_its_failed_tests() {
+    let script = "echo 1..2; echo $* 1 - pays; while :; do [ -e absent ]; done";
+    let project = Project::empty().with("t.sh", script);
+
+    let interrupted = |result: &str| {
+        // With `env`, no run for a build comes first.
+        let mut command = project.command(&format!("test --seeds 5..6 --junit j.xml env sh t.sh {result}"));
+        command.env("SIM_PROGRESS_AFTER", "0").stdout(Stdio::piped()).stderr(Stdio::piped());
+        let mut child = command.spawn().unwrap();
+
+        let mut status = BufReader::new(child.stderr.take().unwrap()).lines();
+        assert!(status.any(|line| line.unwrap().contains("running seed 5")));
+        Command::new("sh").args(["-c", &format!("kill -INT {}", child.id())]).status().unwrap();
+        Ended::from(child.wait_with_output().unwrap())
+    };
+
+    interrupted("not ok").expect(1, &["the test `pays` fails", "from seed 5", "pays-5.json"]);
+    assert!(project.read("j.xml").contains(r#"name="pays" time="0"><failure"#));
+
+    interrupted("ok").expect(3, &[]);
+    let xml = project.read("j.xml");
+    assert!(xml.contains("<error ") && !xml.contains("not covered"), "{xml}");
 }

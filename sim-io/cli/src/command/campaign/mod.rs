@@ -12,6 +12,7 @@ mod estimate;
 mod early_finds;
 mod news;
 mod outlines;
+mod unfinished;
 pub(crate) mod repetition;
 
 use std::collections::BTreeSet;
@@ -24,7 +25,7 @@ use sim_io::checks::OPERATIONS_OK;
 use sim_io::simulation::Core;
 use sim_runner::campaign::{self, Event, FailedRun, Observed, Settings, Summary};
 use sim_runner::scenario::Scenario;
-use sim_runtime::verdict::{Category, RunReport};
+use sim_runtime::verdict::{Category, Failure, RunReport};
 use sim_runtime::waiting_loops;
 
 pub(crate) use options::{CampaignOptions, ShrinkTime, Verbosity};
@@ -188,6 +189,8 @@ struct Campaign<'a> {
     can_pass: bool,
     /// The arguments of `test`, if the campaign is that command.
     test_arguments: Option<Vec<String>>,
+    /// The failures of an abandoned seed that its run has not put on record.
+    failures_so_far: fn(u64) -> Vec<Failure>,
 }
 
 impl<'a> Campaign<'a> {
@@ -211,6 +214,7 @@ impl<'a> Campaign<'a> {
             shrink_time: None,
             can_pass: true,
             test_arguments: None,
+            failures_so_far: |_| Vec::new(),
         }
     }
 
@@ -358,8 +362,9 @@ impl<'a> Campaign<'a> {
             }
             report
         };
-        let Observed { summary, mut abandoned, late, partial } =
-            campaign::run_observed(run, seeds, settings, &mut observe);
+        let mut observed = campaign::run_observed(run, seeds, settings, &mut observe);
+        unfinished::count_failed(&mut observed, self.failures_so_far);
+        let Observed { summary, mut abandoned, late, partial } = observed;
         let elapsed = started.elapsed();
         news.finish();
         let begun = summary.runs as usize + abandoned.len();

@@ -89,6 +89,8 @@ pub struct Repetition {
     pub begin_roster: fn(bool),
     /// Called after the last seed, with the arguments of the command.
     pub finish_roster: fn(&ArgMatches) -> Roster,
+    /// The failures that the run of a seed had shown when it hung or was abandoned.
+    pub failures_so_far: fn(u64) -> Vec<Failure>,
 }
 
 impl Repetition {
@@ -139,6 +141,7 @@ impl Repetition {
         let simulation = watch::before_seeds(|| program.build(&mut outputs))?;
         let mut campaign = Campaign::new(options, simulation, program);
         campaign.test_arguments = Some((self.shown_arguments)(matches));
+        campaign.failures_so_far = self.failures_so_far;
         let corpus = campaign.read_corpus(program)?;
         report_files.create_unfinished();
         // They are long, and each failed run would repeat them.
@@ -161,9 +164,12 @@ impl Repetition {
             format!("error: {}", failure.evidence).lines().for_each(|line| print_error(&escaped(line)));
             return reports.write_without_result(&failure.evidence).map(|()| Status::Unusable);
         }
-        // A run that hangs has no report.
+        // A run that hangs or is abandoned has no report, or one without its tests.
         for FailedRun { seed, first, .. } in &summary.failures {
-            tally.count(first, Example { holds: u64::MAX, delays: 0, seed: *seed });
+            let example = Example { is_unfinished: true, holds: 0, delays: 0, seed: *seed };
+            for failure in (self.failures_so_far)(*seed).iter().chain([first]) {
+                tally.count(failure, example);
+            }
         }
         print_corpus(&outcome, out);
 
@@ -206,9 +212,12 @@ fn report_kinds(
     let budget = classes::budget(outcome.runs, campaign.settings.jobs, outcome.wall_ms);
 
     share_seeds(&mut kinds[..count], outcome.runs);
-    let files = progress::during("saving the timelines", watch::is_quiet(), || {
-        Vec::from_iter(kinds[..count].iter().map(|kind| saver.save_or_warn(kind.example.seed, &kind.failure)))
-    });
+    let files =
+        progress::during("saving the timelines", watch::is_quiet(), || {
+            Vec::from_iter(kinds[..count].iter().map(|kind| {
+                saver.save_or_warn(kind.example.seed, &kind.failure, !kind.example.is_unfinished)
+            }))
+        });
     let runs = progress::during("finding the classes of the failures", watch::is_quiet(), || {
         classes::classify(campaign, outcome, &mut kinds, budget.saturating_sub(saver.runs()))
     })?;
@@ -232,7 +241,7 @@ fn share_seeds(kinds: &mut [Tallied], runs: u64) {
         let fits = |other: &Example| {
             let is_as_simple =
                 other.holds <= least.holds.saturating_mul(2) && other.delays <= 2 * least.delays;
-            chosen.contains(&other.seed) && (is_short_search || is_as_simple)
+            !other.is_unfinished && chosen.contains(&other.seed) && (is_short_search || is_as_simple)
         };
         if let Some((example, failure)) = kind.examples.iter().find(|(other, _)| fits(other)) {
             kind.example = *example;
@@ -245,6 +254,8 @@ fn share_seeds(kinds: &mut [Tallied], runs: u64) {
 /// The least one is the easiest to shrink.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Example {
+    /// Its run has not ended, so it is not made again.
+    is_unfinished: bool,
     holds: u64,
     delays: u64,
     seed: u64,
@@ -273,7 +284,7 @@ impl Tally {
         self.runs += 1;
         self.hopeless_runs += report.coverage.get(Repetition::NOTHING_PASSED);
         let [holds, delays] = [holds::COUNTER, circumstances::COUNTER].map(|name| report.coverage.get(name));
-        let example = Example { holds, delays, seed: report.seed };
+        let example = Example { is_unfinished: false, holds, delays, seed: report.seed };
         report.findings.failures.iter().for_each(|failure| self.count(failure, example));
     }
 
@@ -337,7 +348,8 @@ impl Tallied {
         }
         let Some(file) = file else { return };
         out.command(format_args!("  reproduce: {}", reproduce_file(file)));
-        let is_shrinkable = category.is_failure() && *category != Category::Hung;
+        let is_shrinkable =
+            category.is_failure() && *category != Category::Hung && !self.example.is_unfinished;
         for command in ["logs"].into_iter().chain(is_shrinkable.then_some("shrink")) {
             out.command(format_args!(
                 "  {command}: {}",

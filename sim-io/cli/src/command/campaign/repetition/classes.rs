@@ -47,7 +47,7 @@ pub(super) fn classify(
         // With `--fail-fast`, a flaky test may have failed in the only run.
         let has_stopped_early = outcome.stopped == Some(Stopped::Failure) && outcome.runs < LEAST_RUNS;
         let may_be_flaky = has_stopped_early || !kind.is_constant(outcome.runs);
-        repeats && may_be_flaky
+        repeats && !kind.example.is_unfinished && may_be_flaky
     };
     let flaky = Vec::from_iter(kinds.iter_mut().filter(may_have_class));
     let may_go_on = || !campaign.settings.stop.load(Ordering::Relaxed) && !is_overdue();

@@ -63,23 +63,25 @@ impl<'a> Saver<'a> {
 
     /// Returns the commands that repeat the saved runs, by seed.
     pub(super) fn save_suspicious(&mut self, conclusion: &Conclusion) -> BTreeMap<u64, String> {
-        let save = |(seed, failure)| Some((seed, reproduce_file(&self.save_or_warn(seed, &failure)?)));
+        let save = |(seed, failure)| Some((seed, reproduce_file(&self.save_or_warn(seed, &failure, true)?)));
         suspicion::runs_to_save(conclusion).into_iter().filter_map(save).collect()
     }
 
-    pub(super) fn save_or_warn(&mut self, seed: u64, failure: &Failure) -> Option<PathBuf> {
+    /// Unless the run of `seed` `has_ended`, its timeline is saved without a result.
+    pub(super) fn save_or_warn(&mut self, seed: u64, failure: &Failure, has_ended: bool) -> Option<PathBuf> {
         let warn = |error: &Error| print_error(&escaped(&format!("warning: no timeline is saved: {error}")));
-        self.save(seed, failure).inspect_err(warn).ok()
+        self.save(seed, failure, has_ended).inspect_err(warn).ok()
     }
 
-    fn save(&mut self, seed: u64, failure: &Failure) -> Result<PathBuf, Error> {
+    fn save(&mut self, seed: u64, failure: &Failure, has_ended: bool) -> Result<PathBuf, Error> {
         let Configured { definition, words, .. } = self.program;
         let matches = definition.clone().no_binary_name(true).try_get_matches_from(words);
         let Kept { whole, lean, file } =
             (self.keep)(&matches.expect("they were parsed"), failure).map_err(Error::Other)?;
 
         // A run that hangs would take this process with it.
-        let may_run = failure.category != Category::Hung;
+        let is_hang = failure.category == Category::Hung;
+        let may_run = has_ended && !is_hang;
         let flags = if may_run && self.fails_alike(&lean.of_all, seed, failure) { lean } else { whole };
         let run = if may_run { self.run(&flags.of_all, seed)? } else { None };
 
@@ -89,7 +91,7 @@ impl<'a> Saver<'a> {
         let mut saved = origin.file(&simulation, timeline.clone());
         if let Some(run) = run {
             saved = saved.with_run(&simulation, run.with_only(failure));
-        } else if !may_run {
+        } else if is_hang {
             saved = origin.file_of_failure(&simulation, timeline, failure)?.unwrap_or(saved);
         }
 

@@ -38,6 +38,7 @@
 //! | `engine` | the name server and other parts of a container engine |
 //! | `tap` | a listener to files of reports |
 //! | `watchpoint`, `effect` | types for debuggers |
+//! | `child_end` | the end of a descendant |
 //! | `signal_names` | the names of signals |
 //! | `explanation` | the parts of the error of a program |
 //! | `cause`, `frozen` | the cause of an exit, read from the output; its name in earlier releases |
@@ -95,6 +96,8 @@ mod watchpoint;
 mod effect;
 #[doc(hidden)]
 pub use effect::Effect;
+#[doc(hidden)]
+pub mod child_end;
 mod signal_names;
 pub use signal_names::{signal_name, signal_number};
 #[doc(hidden)]

@@ -154,6 +154,13 @@ impl Process {
         self
     }
 
+    /// On Linux with glibc: passes the ends of descendants to a function.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn on_child_end(self, _receive: impl Fn(crate::child_end::ChildEnd) + 'static) -> Self {
+        self
+    }
+
     /// On Linux with glibc: sets the user of the program.
     #[must_use]
     pub fn user(self, _user: impl Into<String>) -> Self {

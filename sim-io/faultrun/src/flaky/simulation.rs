@@ -27,7 +27,7 @@ use super::unjudged::{self, SharedTranscript};
 use super::verdict::{TEST, Verdict, of_error, of_test};
 use super::{roster, view};
 use crate::load::tests::runners::{failed_tests, has_failed_summary, have_all_failed};
-use crate::load::tests::{CHECK, Success, results};
+use crate::load::tests::{CHECK, Pipelines, Success, results};
 use crate::model::prepared::TestTotals;
 use crate::services::devices::{usual_disk, usual_network};
 use crate::services::status;
@@ -113,7 +113,7 @@ impl TestCommand {
         let mut of_passed_steps = Vec::new();
         let mut of_all_steps = Vec::new();
         let mut has_passed_test = false;
-        let has_hidden_crash = Rc::new(Cell::new(false));
+        let pipelines = Pipelines::default();
         // A debugger still finds the processes of a command that does not end.
         let mut _endless = None;
         for step in &self.steps {
@@ -126,12 +126,7 @@ impl TestCommand {
                 continue;
             }
 
-            let mut process = self.process(step, &rules);
-            // Other programs may let their children crash on purpose.
-            if step.words.iter().any(|word| word.contains('|')) {
-                let has_crashed = has_hidden_crash.clone();
-                process = process.on_child_crash(move |_, _| has_crashed.set(true));
-            }
+            let mut process = pipelines.watch(self.process(step, &rules));
             let ended = wait_for(&mut process, &output).await;
             let mut transcript = output.transcript.lock();
             let printed = std::mem::take(&mut transcript.lines);
@@ -165,11 +160,7 @@ impl TestCommand {
         let mut verdicts = output.transcript.lock().verdicts.clone();
         if verdicts.is_empty() {
             unjudged::forget(world.seed());
-            let mut success = Success::of_output(&of_passed_steps);
-            if has_hidden_crash.get() {
-                success.note_hidden_crash();
-            }
-            self.judge_success(&success);
+            self.judge_success(&Success::of_output(&of_passed_steps).with_pipelines(&pipelines));
         } else {
             world.count(Repetition::NOTHING_PASSED, (!has_passed_test).into());
         }

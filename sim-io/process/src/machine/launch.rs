@@ -11,6 +11,7 @@ use super::pace::CallPace;
 use super::run_queue::RunQueue;
 use super::timing::Timing;
 use crate::abi::{Credentials, Signal};
+use crate::child_end::ChildEnd;
 use crate::objects::clock::TimerQueues;
 use crate::output::Output;
 use crate::tap::Tap;
@@ -46,6 +47,7 @@ pub(crate) struct Launch {
     pub(crate) output: Rc<RefCell<Output>>,
     pub(crate) tap: Option<Box<dyn Tap>>,
     pub(crate) crash_listener: Option<CrashListener>,
+    pub(crate) end_listener: Option<Box<dyn Fn(ChildEnd)>>,
     /// Set for a debugger's command.
     pub(crate) effect_listener: Option<Box<dyn Fn(crate::effect::Effect)>>,
     /// See [`crate::Process::crash_is_failure`].

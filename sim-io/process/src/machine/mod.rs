@@ -8,6 +8,7 @@
 //! | `launch` | the state that one program shares with its descendants |
 //! | `process` | a process and its address space |
 //! | `family` | exits, orphans and the reports to a parent |
+//! | `pipelines` | the place of a process in a pipeline |
 //! | `container` | the command of a container, and process 1 |
 //! | `thread` | a thread |
 //! | `lost` | a process that is killed from outside |
@@ -37,6 +38,7 @@ pub(crate) mod diagnosis;
 mod hidden_files;
 mod process;
 mod family;
+mod pipelines;
 mod container;
 mod thread;
 mod lost;

@@ -17,6 +17,7 @@ use super::timers::Timers;
 use super::usage::Usage;
 use super::{Launch, Machine, Role, Thread};
 use crate::abi::{Credentials, Pid, SetIds, Signal, Tid};
+use crate::child_end::StandardPipes;
 use crate::native::memory::Memory;
 use crate::objects::WaitQueue;
 use crate::objects::aio::AioContexts;
@@ -120,6 +121,8 @@ pub(crate) struct Process {
     /// It adopts the orphans among its descendants.
     pub(crate) is_subreaper: Cell<bool>,
     pub(crate) has_executed: Cell<bool>,
+    /// The pipes at its last `execve`. Many programs close them before they exit.
+    pub(super) first_pipes: Cell<Option<StandardPipes>>,
 
     pub(crate) cpu: Rc<CpuTime>,
     /// Of the children that it has waited for.
@@ -181,6 +184,7 @@ impl Process {
             session: Cell::new(parent.map_or(id, |parent| parent.session.get())),
             is_subreaper: Cell::default(),
             has_executed: Cell::default(),
+            first_pipes: Cell::default(),
             actions: parent.map(|parent| parent.actions.clone()).unwrap_or_default(),
             cpu: Rc::default(),
             children_cpu: CpuTime::default(),
@@ -265,6 +269,7 @@ impl Process {
         self.descriptors.close_on_exec();
         self.exit_signal.set(Some(Signal(libc::SIGCHLD)));
         self.has_executed.set(true);
+        self.first_pipes.set(Some(self.standard_pipes()));
         self.changed.notify(crate::objects::Events::empty());
     }
 }

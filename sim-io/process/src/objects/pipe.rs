@@ -80,6 +80,10 @@ impl Pipe {
         Self::new(format!("pipe:[{inode}]").into(), anonymous_status(libc::S_IFIFO | 0o600, inode))
     }
 
+    pub(crate) fn inode(&self) -> u64 {
+        self.status.st_ino
+    }
+
     /// A new end with the access mode of `flags`.
     pub(crate) fn end(self: &Rc<Self>, flags: c_int) -> PipeEnd {
         let access = flags & libc::O_ACCMODE;

@@ -30,6 +30,7 @@ use sim_runtime::verdict::UNFIT_MACHINE;
 
 use self::user::UserSettings;
 use crate::abi::Signal;
+use crate::child_end::ChildEnd;
 use crate::effect::Effect;
 use crate::engine::KeptNamespaces;
 use crate::explanation::Explanation;
@@ -135,6 +136,7 @@ pub(crate) struct Settings {
     sinks: [Option<Sink>; 2],
     tap: Option<Box<dyn Tap>>,
     crash_listener: Option<CrashListener>,
+    end_listener: Option<Box<dyn Fn(ChildEnd)>>,
     effect_listener: Option<Box<dyn Fn(Effect)>>,
     crash_is_failure: bool,
     host_name: Option<String>,
@@ -300,6 +302,14 @@ impl Process {
     #[must_use]
     pub fn on_child_crash(mut self, receive: impl Fn(&str, &str) + 'static) -> Self {
         self.settings.crash_listener = Some(Box::new(receive));
+        self
+    }
+
+    /// Calls `receive` whenever a descendant ends before the program.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn on_child_end(mut self, receive: impl Fn(ChildEnd) + 'static) -> Self {
+        self.settings.end_listener = Some(Box::new(receive));
         self
     }
 
@@ -509,6 +519,7 @@ fn start(main: Main, settings: Settings) -> Result<Running, ProcessError> {
         traces_calls,
         tap: settings.tap,
         crash_listener: settings.crash_listener,
+        end_listener: settings.end_listener,
         effect_listener: settings.effect_listener,
         crash_is_failure: settings.crash_is_failure,
         ..Launch::default()

@@ -129,6 +129,12 @@ impl Running {
                 process.note_shell_limit(process.id == self.first.id);
                 crate::inspect::crash::note_crash(&process);
                 debugged::note_exit(&self.machine, &process, process.id == self.first.id);
+                if let Some(receive) = &self.launch.end_listener
+                    && !self.first.has_ended()
+                    && let Some(end) = process.child_end()
+                {
+                    receive(end);
+                }
                 let threads = process.threads();
                 // Their calls hold open files and places in queues.
                 threads.iter().for_each(|thread| drop(self.threads.remove(&thread.task)));

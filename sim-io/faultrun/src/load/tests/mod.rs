@@ -12,6 +12,7 @@ mod counts;
 mod early_end;
 mod failed_totals;
 mod naming;
+mod pipelines;
 pub(crate) mod report;
 pub(crate) mod results;
 pub(crate) mod runners;
@@ -28,6 +29,7 @@ use sim_runtime::check::{Reason, Why};
 use sim_runtime::details::Details;
 use sim_runtime::words::counted;
 
+pub(crate) use self::pipelines::Pipelines;
 pub(crate) use self::success::Success;
 use self::success::why_empty;
 use super::{CALLED, Context, Mode, NoLoad, Steps, leave_out, note};
@@ -137,15 +139,22 @@ impl<'a> Tests<'a> {
     }
 
     async fn run_once(&self, limit: Duration) -> Result<Success, Box<Report>> {
-        self.output_of_run(limit).await.map(|lines| Success::of_output(&lines))
+        self.output_of_run(limit).await.map(|(success, _)| success)
     }
 
-    async fn output_of_run(&self, limit: Duration) -> Result<Vec<String>, Box<Report>> {
+    async fn output_of_run(&self, limit: Duration) -> Result<(Success, Vec<String>), Box<Report>> {
         let command = results::begin(self.check, self.command);
-        let ended = timeout(limit, on_client(&self.context.cluster, self.node, &command)).await;
+        let pipelines = Pipelines::default();
+        let process = pipelines.watch(on_client(&self.context.cluster, self.node, &command));
+
+        let ended = timeout(limit, process).await;
         let has_passed = matches!(ended, Ok(Ok(())));
         let report = self.report(ended.ok().and_then(Result::err).map(|error| error_text(&error))).await;
-        if has_passed { Ok(report.lines) } else { Err(report.into()) }
+        if has_passed {
+            Ok((Success::of_output(&report.lines).with_pipelines(&pipelines), report.lines))
+        } else {
+            Err(report.into())
+        }
     }
 
     pub(crate) async fn report(&self, exit: Option<sim_process::Explanation>) -> Report {
@@ -173,7 +182,7 @@ impl<'a> Tests<'a> {
         let (began, mut failures) = (Instant::now(), Vec::<Box<Report>>::new());
         loop {
             let ended = self.output_of_run(self.limit()).await;
-            let last = match ended.map(|lines| (Success::of_output(&lines), lines)) {
+            let last = match ended {
                 Err(last) => last,
                 // Tests often skip themselves while a service is out of reach.
                 Ok((success, _))

@@ -5,6 +5,7 @@ use sim_runtime::words::counted;
 
 use super::early_end::has_ended_early;
 use super::failed_totals::counts_failure;
+use super::pipelines::Pipelines;
 use super::{runners, totals};
 use crate::load::note;
 use crate::model::prepared::TestTotals;
@@ -18,6 +19,8 @@ pub(crate) struct Success {
     /// A line of totals that counts a failure. A runner need not print names.
     failed_totals: Option<String>,
     has_ended_early: bool,
+    /// The end of a process that may have been the runner.
+    hidden_failure: Option<String>,
     has_cached_package: bool,
 }
 
@@ -30,12 +33,12 @@ impl Success {
         let has_cached_package = lines.iter().any(|line| totals::is_cached_package(line));
         let totals = totals::of_output(&lines);
         let has_ended_early = has_ended_early(&Vec::from_iter(runners::own_lines(&lines)), totals.is_some());
-        Self { totals, failed_test, failed_totals, has_ended_early, has_cached_package }
+        Self { totals, failed_test, failed_totals, has_ended_early, hidden_failure: None, has_cached_package }
     }
 
-    /// A process of a pipeline has crashed. Unless a runner has printed its totals, it may have been that runner.
-    pub(crate) fn note_hidden_crash(&mut self) {
-        self.has_ended_early |= self.totals.is_none();
+    /// Adds what the `pipelines` of the command have hidden.
+    pub(crate) fn with_pipelines(self, pipelines: &Pipelines) -> Self {
+        Self { hidden_failure: pipelines.hidden_failure(self.totals.is_some()), ..self }
     }
 
     pub(crate) fn report(&self, check: &CheckHandle) {
@@ -43,7 +46,7 @@ impl Success {
         let in_totals =
             self.failed_totals.as_ref().map(|line| format!("its totals count a failure: `{line}`"));
         let early = self.has_ended_early.then(|| "its tests have not come to their end".to_owned());
-        if let Some(failure) = named.or(in_totals).or(early) {
+        if let Some(failure) = named.or(in_totals).or(early).or_else(|| self.hidden_failure.clone()) {
             let text = format!("the command exits with 0, but {failure}");
             let help = "pass on the exit status of the test runner; a pipe or a later command can hide it";
             return check.undecided(Reason::Inconclusive, Why::with_help(text, help));

@@ -63,7 +63,9 @@ pub(crate) fn record(check: &'static str, lines: &[String], shape: Option<&str>)
         is_partial: false,
         is_judged: true,
     }));
-    let ended = BTreeSet::from_iter(named.iter().map(|result| result.name.as_str()));
+    let mut ended = BTreeSet::from_iter(named.iter().map(|result| result.name.as_str()));
+    // Tests of one name begin under that name, and have longer ones in `named`.
+    ended.extend(runners::shared_names(&lines));
     let begun = lines.iter().filter_map(|line| naming::begun_test(line));
     let unfinished = BTreeSet::from_iter(begun.filter(|name| !ended.contains(name)).map(masked));
 

@@ -21,6 +21,7 @@ mod python;
 mod ruby;
 mod rust;
 mod tap;
+mod namesakes;
 mod summary;
 mod named;
 #[cfg(test)]
@@ -30,6 +31,7 @@ pub(super) use self::failure::Failure;
 pub(crate) use self::go::go_dump;
 use self::landmarks::Landmarks;
 pub(crate) use self::named::named_results;
+pub(super) use self::namesakes::shared_names;
 use self::position::Position;
 use self::summary::Summary;
 pub(super) use self::summary::pytest_counts;
@@ -95,12 +97,14 @@ pub(super) fn failures<'a>(lines: &'a [&'a str]) -> Vec<Failure<'a>> {
         add(&mut failures, failure);
     }
 
+    let mut distinct_names = namesakes::distinct_names(lines);
     let mut count = 0;
     for at in positions {
         if let Some(name) = RETRY_READERS.iter().find_map(|read| read(at)) {
             failures.retain(|failure| failure.name != name);
         } else if let Some(failure) = FAILURE_READERS.iter().find_map(|read| read(at)) {
-            add(&mut failures, failure);
+            let name = distinct_names.remove(&at.index).unwrap_or(failure.name);
+            add(&mut failures, Failure { name, ..failure });
             count += 1;
         }
         if count == MOST_FAILURES {

@@ -3,7 +3,7 @@
 use sim_io::test_results::NamedResult;
 
 use super::position::{is_number, starts_with_any};
-use super::{cpp, own_lines, rust, tap};
+use super::{cpp, namesakes, quotes, rust, tap};
 
 /// Returns the name of a test, and whether a failure of it would have counted.
 type Reader = fn(&str) -> Option<(&str, bool)>;
@@ -20,9 +20,12 @@ pub(crate) fn named_results(lines: &[&str]) -> Vec<NamedResult> {
     };
 
     let mut results: Vec<NamedResult> = Vec::new();
-    for line in own_lines(lines) {
+    let mut distinct_names = namesakes::distinct_names(lines);
+    for index in quotes::unquoted(lines) {
+        let line = lines[index];
         if let Some(result) = read(line) {
-            results.push(result);
+            let name = distinct_names.remove(&index).unwrap_or(result.name);
+            results.push(NamedResult { name, ..result });
         } else if line.rsplit(" ... ").next().is_some_and(is_excused_by_unittest)
             && !starts_with_any(line, &["setUp", " "])
             && let Some(last) = results.last_mut()

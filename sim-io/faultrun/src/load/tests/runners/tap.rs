@@ -32,6 +32,13 @@ pub(super) fn passed(line: &str) -> Option<(&str, bool)> {
     }
 }
 
+/// The number and the name of a test with any result.
+pub(super) fn numbered_name(line: &str) -> Option<(u64, &str)> {
+    let rest = line.strip_prefix("not ").unwrap_or(line).strip_prefix("ok ")?;
+    let (name, _) = test(rest).filter(|(name, _)| !name.is_empty())?;
+    Some((rest.split(' ').next()?.parse().ok()?, name))
+}
+
 /// Reads the `rest` of a line after `ok`. A test without a description has only its number.
 fn test(rest: &str) -> Option<(&str, bool)> {
     let (number, description) = rest.split_once(' ').unwrap_or((rest, rest));
@@ -48,7 +55,8 @@ fn test(rest: &str) -> Option<(&str, bool)> {
 
 /// `not ok 7 - gets`
 pub(super) fn result<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
-    let failure = Failure::new(failed_name(plain(at.line()))?);
+    let name = failed_name(plain(at.line()))?;
+    let failure = Failure::new(name).label(name);
     let report = until(at.below(), |line| starts_with_any(plain(line), &["...", "ok ", "not ok ", "1.."]));
     let has = |text| report.iter().any(|line| line.contains(text));
     // Node says whether a parent has an error of its own.

@@ -109,7 +109,9 @@ fn any_output_gives_names_and_short_reasons() {
             "{text}"
         );
         assert!(!have_all_failed(&output, 0) || have_all_failed(&output, tests.len()), "{text}");
-        assert!(named_results(&output).iter().all(|result| text.contains(&result.name)), "{text}");
+        let longer_names = Vec::from_iter(namesakes::distinct_names(&output).into_values());
+        let is_known = |name: &String| text.contains(name) || longer_names.contains(name);
+        assert!(named_results(&output).iter().all(|result| is_known(&result.name)), "{text}");
         assert!(go_dump(&output).is_none_or(|dump| !dump.is_empty()), "{text}");
     }
 }
@@ -138,4 +140,25 @@ fn long_output_that_resembles_failures_is_read() {
     let output = [&block.repeat(10_000)[..], &[" Test Files  1 failed"]].concat();
     let output = [&output[..], &["  1 passing (1ms)"]].concat();
     assert_eq!(failed_tests(&output), []);
+}
+
+#[test]
+fn tests_of_one_name_are_told_apart_whichever_fails() {
+    for (output, expected) in [
+        (
+            "# Subtest: a|  RESULT 1 - x|ok 1 - a|# Subtest: b|  RESULT 1 - x|ok 2 - b",
+            &["a > x", "b > x"][..],
+        ),
+        ("  RESULT 1 - x|ok 1 - a|  RESULT 1 - x|ok 2 - b", &["x (1)", "x (2)"]),
+        ("ok 1 - x|RESULT 2 - x", &["x (2)"]),
+        ("# Subtest: x|  RESULT 1 - x|RESULT 1 - x", &["x"]),
+        ("RESULT 1 - x|RESULT 1 - x", &["x"]),
+    ] {
+        let failing = output.replace("RESULT", "not ok");
+        let lines = Vec::from_iter(failing.split('|'));
+        assert_eq!(Vec::from_iter(failed_tests(&lines).into_iter().map(|test| test.name)), expected);
+
+        let passed = named_results(&Vec::from_iter(output.replace("RESULT", "ok").split('|')));
+        assert!(expected.iter().all(|name| passed.iter().any(|result| result.name == *name)), "{output}");
+    }
 }

@@ -69,6 +69,8 @@ impl fmt::Display for FailureClass {
 pub struct Sighting {
     /// A run in which it fails.
     pub timeline: CoreTimeline,
+    /// Runs of other seeds, in which it is not known to fail.
+    pub controls: Vec<CoreTimeline>,
     /// The fingerprint of its failure.
     pub kind: u64,
     /// The share of runs in which it fails, above 0 and below 1.
@@ -129,6 +131,10 @@ impl Inquiry<'_> {
     }
 
     fn class_without_pauses(&self, sighting: &Sighting) -> Option<FailureClass> {
+        if sighting.is_concurrent && sighting.rate > 0.5 && self.rare_order_passes(sighting) {
+            return self.is_only_order().then_some(FailureClass::Race);
+        }
+
         let decides = |part: &Part| {
             let others = Vec::from_iter(DRAWN.into_iter().filter(|other| other != part));
             self.decides(*part, &others, sighting.rate)
@@ -139,6 +145,32 @@ impl Inquiry<'_> {
             Part::FolderOrder => Some(FailureClass::FolderOrder),
             _ => (sighting.is_concurrent && self.is_only_order()).then_some(FailureClass::Race),
         }
+    }
+
+    /// Whether only the order of threads decides about a test that usually fails. Few orders pass, and perhaps none without a hold,
+    /// so this takes them from the controls.
+    fn rare_order_passes(&self, sighting: &Sighting) -> bool {
+        let best = self.trials.best();
+        let with_values_of = |timeline: &CoreTimeline, other: &CoreTimeline| {
+            changed(timeline, |it| {
+                *it = Circumstances { lateness: None, ..Circumstances::of(&other.overrides) }
+            })
+        };
+
+        // If random bytes or the time let a control pass, the first of these runs shows it.
+        let pairs = COINCIDENCE.log(sighting.rate * (1.0 - sighting.rate)).ceil().max(2.0) as usize;
+        let Some(values) = sighting.controls.get(..pairs) else { return false };
+        if !values.iter().all(|other| self.trials.fails(&with_values_of(best, other)) == Some(true)) {
+            return false;
+        }
+
+        let passes_in_no_time = |timeline: &CoreTimeline| {
+            self.passes(timeline) && self.observed.seen(timeline).is_some_and(|seen| seen.paused() <= NO_TIME)
+        };
+        let mut orders = sighting.controls.iter().map(|other| with_values_of(&with_longest(other, 1), best));
+        orders
+            .find(passes_in_no_time)
+            .is_some_and(|order| values.iter().all(|other| self.passes(&with_values_of(&order, other))))
     }
 
     /// Whether the test passes with another value of `part`, and the `others` make no difference.

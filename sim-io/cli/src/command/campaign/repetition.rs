@@ -209,7 +209,7 @@ fn report_kinds(
 ) -> Result<u64, Error> {
     let mut kinds = tally.into_kinds(outcome.runs);
     let count = kinds.len().min(SAVED_KINDS);
-    let budget = classes::budget(outcome.runs, campaign.settings.jobs, outcome.wall_ms);
+    let budget = classes::budget(outcome, campaign.settings.jobs);
 
     share_seeds(&mut kinds[..count], outcome.runs);
     let files =

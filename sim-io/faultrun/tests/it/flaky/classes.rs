@@ -98,3 +98,31 @@ fn an_explanation_begins_with_its_answer_and_names_commands() {
     assert!(text.lines().nth(1).unwrap().starts_with("  cause: the test depends on the order"), "{text}");
     assert!(text.contains("\n\nAfter `mkdir lock` (") && text.contains(", `mkdir -m 700 lock` ("), "{text}");
 }
+
+/// Without a hold, the threads nearly always lose an update. With an argument, only a random byte decides.
+const FREQUENT: &str = r#"
+#include <pthread.h>
+#include <sys/random.h>
+#include <unistd.h>
+volatile int count;
+void *add(void *_) {
+    for (int i = 0; i < 20; i++) { int old = count; access(".", R_OK); count = old + 1; }
+    return 0;
+}
+int main(int words, char **_) {
+    pthread_t thread;
+    unsigned char byte;
+    getrandom(&byte, 1, 0);
+    pthread_create(&thread, 0, add, 0);
+    add(0);
+    pthread_join(thread, 0);
+    return words > 1 ? byte < 170 : count != 40;
+}"#;
+
+#[test]
+fn a_race_that_fails_most_runs_has_its_class() {
+    let project = Project::empty().with("unit.c", FREQUENT);
+    shell(&project, "cc -pthread unit.c -o unit; faultrun test --seeds 100 --jobs 1 ./unit")
+        .expect(1, &["class: race"]);
+    shell(&project, "faultrun test --seeds 80 --jobs 1 ./unit byte").expect(1, &["class: random bytes"]);
+}

@@ -26,12 +26,26 @@ const USUAL_RUNS: u64 = 12;
 const MOST_RUNS: u64 = 60;
 /// Nobody notices this time, so a short search of a quick command also gets its classes.
 const FREE_MS: u64 = 500;
+/// A search that has stopped within its first runs has saved the user far more than this.
+const FREE_MS_AFTER_EARLY_STOP: u64 = 5_000;
+/// Of so many seeds, one probably passes even if a test fails in 85 % of its runs.
+const CONTROLS: usize = 20;
 
-/// The runs for timelines and classes after a search of so many `runs`. They are made one at a time.
-pub(super) fn budget(runs: u64, jobs: usize, wall_ms: u64) -> u64 {
+/// With `--fail-fast`, a flaky test may have failed in the only run.
+fn has_stopped_early(outcome: &Outcome) -> bool {
+    outcome.stopped == Some(Stopped::Failure) && outcome.runs < LEAST_RUNS
+}
+
+/// The runs for timelines and classes after a search. They are made one at a time.
+pub(super) fn budget(outcome: &Outcome, jobs: usize) -> u64 {
+    let free_ms = if has_stopped_early(outcome) { FREE_MS_AFTER_EARLY_STOP } else { FREE_MS };
+    budget_after(outcome.runs, jobs, outcome.wall_ms, free_ms)
+}
+
+fn budget_after(runs: u64, jobs: usize, wall_ms: u64, free_ms: u64) -> u64 {
     let in_a_row = runs.div_ceil(jobs as u64);
     let on_any_machine = USUAL_RUNS.min(runs / SEARCH_RUNS_PER_RUN);
-    (in_a_row / SEARCH_RUNS_PER_RUN).max(on_any_machine).max(in_a_row * FREE_MS / wall_ms.max(1))
+    (in_a_row / SEARCH_RUNS_PER_RUN).max(on_any_machine).max(in_a_row * free_ms / wall_ms.max(1))
 }
 
 /// Gives `kinds` their classes with at most `budget` runs, and returns the number of runs.
@@ -44,9 +58,7 @@ pub(super) fn classify(
     let may_have_class = |kind: &&mut Tallied| {
         let repeats =
             matches!(kind.failure.category, Category::Invariant | Category::Crash | Category::Stuck);
-        // With `--fail-fast`, a flaky test may have failed in the only run.
-        let has_stopped_early = outcome.stopped == Some(Stopped::Failure) && outcome.runs < LEAST_RUNS;
-        let may_be_flaky = has_stopped_early || !kind.is_constant(outcome.runs);
+        let may_be_flaky = has_stopped_early(outcome) || !kind.is_constant(outcome.runs);
         repeats && !kind.example.is_unfinished && may_be_flaky
     };
     let flaky = Vec::from_iter(kinds.iter_mut().filter(may_have_class));
@@ -60,8 +72,11 @@ pub(super) fn classify(
         }
 
         let share = (left / waiting).clamp(2 * USUAL_RUNS, MOST_RUNS).min(left);
+        let first_failed = kind.seeds.first().copied().unwrap_or_default();
+        let controls = (first_failed..u64::MAX).filter(|seed| !kind.seeds.contains(seed)).take(CONTROLS);
         let sighting = Sighting {
             timeline: campaign.simulation.timeline(kind.example.seed),
+            controls: controls.map(|seed| campaign.simulation.timeline(seed)).collect(),
             kind: kind.failure.fingerprint(),
             // Laplace's rule, since a short search says little about a rate.
             rate: (kind.seeds.len() + 1) as f64 / (outcome.runs + 2) as f64,
@@ -93,7 +108,7 @@ mod tests {
             (100, 16, 60_000, 12),
             (20, 1, 100, 100),
         ] {
-            assert_eq!(budget(runs, jobs, wall_ms), expected, "{runs} runs");
+            assert_eq!(budget_after(runs, jobs, wall_ms, FREE_MS), expected, "{runs} runs");
         }
     }
 }

@@ -57,8 +57,10 @@ const SPIN_BESIDE_POLLER: &str = "
 #include <unistd.h>
 volatile int done;
 char **words;
+pthread_mutex_t lock;
+void take_turn(void) { if (*words[1] == 'l') pthread_mutex_lock(&lock), pthread_mutex_unlock(&lock); }
 void *poller(void *_) {
-    for (int left = atoi(words[2]); left; left--) usleep(atoi(words[3]));
+    for (int left = atoi(words[2]); left; left--) usleep(atoi(words[3])), take_turn();
     done = 1;
     return 0;
 }
@@ -67,7 +69,7 @@ int main(int _, char **given) {
     words = given;
     pthread_create(&thread, 0, poller, 0);
     if (*words[1] == 'j') pthread_join(thread, 0);
-    while (!done) if (*words[1] == 'y') sched_yield();
+    while (!done) if (*words[1] == 'y') sched_yield(); else take_turn();
 }";
 
 #[test]
@@ -82,6 +84,17 @@ fn an_endless_spin_beside_a_poller_is_hung_but_a_long_wait_is_not() {
     for correct in ["spin 100 1000000", "join 25000 1000"] {
         run(correct).expect(0, &[]);
     }
+}
+
+#[test]
+fn a_spinner_that_shares_a_lock_is_not_searched_for_after_each_poll() {
+    let project = Project::empty().with("unit.c", SPIN_BESIDE_POLLER);
+    crate::debug::compile(&project, "cc -O1 -pthread -o unit unit.c");
+    project.run("test --seeds 1 --json r.json ./unit lock 1000 1000").expect(0, &[]);
+
+    let result: serde_json::Value = serde_json::from_str(&project.read("r.json")).unwrap();
+    let spins = result["coverage"]["threads held in a spin"].as_u64().unwrap();
+    assert!(spins < 300, "{spins}");
 }
 
 #[test]

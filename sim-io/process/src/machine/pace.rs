@@ -80,6 +80,7 @@ pub(crate) struct Polling {
     pub(crate) short_sleep: Cell<Duration>,
     /// The time for which it was held in spins, if it has spun.
     pub(crate) spun: Cell<Option<Duration>>,
+    pub(crate) series: SpinSeries,
 }
 
 impl Polling {
@@ -143,6 +144,30 @@ impl Polling {
             self.polls.take();
             self.has_worked.take();
         }
+    }
+}
+
+/// The spins of a thread that follow each other at once, as when it leaves its cycle only to hand a lock to a poller.
+#[derive(Default)]
+pub(crate) struct SpinSeries {
+    spins: Cell<u32>,
+    last_held_ns: Cell<u64>,
+}
+
+impl SpinSeries {
+    /// Counts a new spin, and returns whether the series is long.
+    pub(crate) fn count(&self) -> bool {
+        const LONGEST_GAP_NS: u64 = 10_000_000;
+        /// Finding so many takes about a second of real time.
+        const MANY_SPINS: u32 = 64;
+
+        let goes_on = Handle::current().now_ns() - self.last_held_ns.get() <= LONGEST_GAP_NS;
+        self.spins.update(|spins| if goes_on { spins.saturating_add(1) } else { 1 });
+        self.spins.get() > MANY_SPINS
+    }
+
+    pub(crate) fn note_held(&self) {
+        self.last_held_ns.set(Handle::current().now_ns());
     }
 }
 

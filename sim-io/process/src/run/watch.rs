@@ -19,7 +19,7 @@ use crate::machine::pace::Probe;
 use crate::machine::{Machine, Thread};
 use crate::native::code::Trap;
 use crate::native::rdrand::Draw;
-use crate::native::spin::{Cycle, Detector, Interruption};
+use crate::native::spin::{Cycle, Detector, Interruption, Snapshot};
 use crate::native::tracee::{Event, LOOK_EVERY};
 use crate::native::traps::is_breakpoint;
 use crate::native::tsc::Reading;
@@ -28,6 +28,10 @@ use crate::objects::clock::Clock;
 /// How long a held thread stays at one position of a cycle that others can observe.
 const SHORTEST_STAY: Duration = Duration::from_micros(10);
 const LONGEST_STAY: Duration = Duration::from_millis(100);
+/// A thread that waits for the lock without writing to it is kept back for this long, as by a time slice on a busy machine.
+const LINGERING: Duration = Duration::from_millis(20);
+/// After a call, a spin runs for 10 to 20 ms of real time until it is found. So many wake-ups take as long.
+const COST_OF_FIRST_LOOKS: u64 = 300;
 
 /// Lets the thread run, and returns its next event. `None` if it is stopped, and is to handle its signals and go on.
 /// At a breakpoint, a hold can become `due`.
@@ -144,9 +148,20 @@ async fn check_memory(machine: &Machine, thread: &Thread) {
 ///
 /// A cycle that changes shared memory may hold a lock at that position. It moves on by one store from time to time, and looks at its
 /// memory only then: two such threads would otherwise wake each other for ever.
+///
+/// Each time that a poller finds the lock taken, the cycle must be found anew, which is dear. So in a long series of spins, the thread
+/// stays longer at each position, for as long as no other thread changes its memory.
 async fn hold(machine: &Machine, thread: &Thread, mut cycle: Cycle) -> Result<(), Interruption> {
     Handle::current().count("threads held in a spin", 1);
-    machine.wait_totals.add_work(cycle.cost_in_wake_ups());
+    let follows_call = thread.polling.spun.get().is_none();
+    machine
+        .wait_totals
+        .add_work(cycle.cost_in_wake_ups() + if follows_call { COST_OF_FIRST_LOOKS } else { 0 });
+    let lingers = follows_call
+        && thread.polling.series.count()
+        && cycle.changes_shared_memory()
+        && !has_cpu_timers(thread);
+
     let mut position = rng().next_u32() as usize;
     loop {
         cycle.move_to(&thread.real, position)?;
@@ -164,8 +179,15 @@ async fn hold(machine: &Machine, thread: &Thread, mut cycle: Cycle) -> Result<()
             }
         })
         .await;
+
+        let stayed = Clock::Monotonic.now() - begin;
+        if lingers {
+            linger(machine, thread, &snapshot).await;
+        }
+        thread.polling.series.note_held();
+
         let held = Clock::Monotonic.now() - begin;
-        thread.polling.spun.set(Some(spun + held));
+        thread.polling.spun.set(Some(spun + stayed));
         thread.use_cpu(held);
         machine.wait_totals.add_spin(held);
         if thread.has_signal_to_handle() || !thread.process.may_run() || snapshot.has_changed() {
@@ -174,6 +196,18 @@ async fn hold(machine: &Machine, thread: &Thread, mut cycle: Cycle) -> Result<()
         }
         position = cycle.after_next_store();
     }
+}
+
+async fn linger(machine: &Machine, thread: &Thread, snapshot: &Rc<Snapshot>) {
+    let mut stay = sleep(LINGERING);
+    poll_fn(|cx| {
+        if thread.has_signal_to_handle() || snapshot.has_changed() {
+            return Poll::Ready(());
+        }
+        machine.spinners.wait(snapshot, cx.waker());
+        stay.poll_unpin(cx)
+    })
+    .await;
 }
 
 fn has_cpu_timers(thread: &Thread) -> bool {

@@ -154,6 +154,13 @@ impl Process {
         self
     }
 
+    /// On Linux with glibc: passes each printed line to a function.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn on_line(self, _receive: impl Fn(&str) + 'static) -> Self {
+        self
+    }
+
     /// On Linux with glibc: passes the ends of descendants to a function.
     #[doc(hidden)]
     #[must_use]

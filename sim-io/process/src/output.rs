@@ -39,8 +39,12 @@ pub(crate) enum Stream {
 /// Receives the bytes that a program writes.
 pub(crate) type Sink = Rc<dyn Fn(&[u8])>;
 
+/// See [`crate::Process::on_line`].
+pub(crate) type LineListener = Box<dyn Fn(&str)>;
+
 #[derive(Default)]
 pub(crate) struct Output {
+    pub(crate) line_listener: Option<LineListener>,
     /// For each stream. Its bytes go there, and become no events.
     pub(crate) sinks: [Option<Sink>; 2],
     /// The beginning of a line, for each stream.
@@ -152,6 +156,9 @@ impl Output {
             is_stderr: stream == Stream::Stderr,
         });
         if self.admit(line.len()) {
+            if let Some(receive) = &self.line_listener {
+                receive(line);
+            }
             match stream {
                 Stream::Stdout => tracing::info!(line, "stdout"),
                 Stream::Stderr => tracing::info!(line, "stderr"),

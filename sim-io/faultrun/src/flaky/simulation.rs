@@ -12,7 +12,7 @@ use sim_io::circumstances::Current;
 use sim_io::fs::DiskConfig;
 use sim_io::holds::Holds;
 use sim_io::time::{sleep, timeout};
-use sim_io::{Category, Cursor, Findings, Invariant, Node, NodeId, Simulation, View};
+use sim_io::{Category, Findings, Invariant, Node, NodeId, Simulation, View};
 use sim_process::copy_rules::CopyRules;
 use sim_process::{Activity, Process, ProcessError, SpinWatch, without_colours};
 use sim_runtime::Handle;
@@ -70,7 +70,7 @@ impl TestCommand {
             .node_names(|_, _| "test".to_owned())
             .observe(|run, world| {
                 world.handle().check(CHECK).covers(&[TEST, Repetition::START, "exit", "end"]);
-                world.attach(OutputKeeper(run.shared(), Cursor::default()));
+                world.attach(HangNotes(run.shared()));
             })
             .custom_fault(sim_process::hold_threads().weight(0))
             .draw_any_faults(move |_, timeline| seeds.draw(timeline, NODE, LONGEST_RUN))
@@ -126,7 +126,8 @@ impl TestCommand {
                 continue;
             }
 
-            let mut process = pipelines.watch(self.process(step, &rules));
+            let kept = output.clone();
+            let mut process = pipelines.watch(self.process(step, &rules)).on_line(move |line| kept.add(line));
             let ended = wait_for(&mut process, &output).await;
             let mut transcript = output.transcript.lock();
             let printed = std::mem::take(&mut transcript.lines);
@@ -222,7 +223,7 @@ async fn wait_for(process: &mut Process, output: &Output) -> Result<Result<(), P
     let mut spins = SpinWatch::begin(NODE);
     loop {
         if let Ok(ended) = timeout(CHECK_EVERY, &mut *process).await {
-            // Its last lines are kept when this step ends.
+            // Observers see its last lines when this step ends.
             sim_runtime::yield_now().await;
             return Ok(ended);
         }
@@ -274,26 +275,29 @@ struct Output {
     last_line_at: Cell<Duration>,
 }
 
-struct OutputKeeper(Rc<Output>, Cursor);
+impl Output {
+    fn add(&self, line: &str) {
+        if let Some(world) = Handle::try_current() {
+            self.last_line_at.set(Duration::from_nanos(world.now_ns()));
+        }
 
-impl Invariant for OutputKeeper {
+        let plain: String = without_colours(line).trim_end().chars().take(KEPT_CHARS).collect();
+        let lines = &mut self.transcript.lock().lines;
+        if lines.len() == KEPT_LINES {
+            lines.pop_front();
+        }
+        lines.extend((!plain.is_empty()).then_some(plain));
+    }
+}
+
+struct HangNotes(Rc<Output>);
+
+impl Invariant for HangNotes {
     fn name(&self) -> &'static str {
         "output of the command"
     }
 
-    fn observe(&mut self, view: &View<'_>, _found: &mut Findings) {
-        for event in view.events(&mut self.1) {
-            let Ok(line) = event.text("line") else { continue };
-            self.0.last_line_at.set(Duration::from_nanos(event.time_ns));
-
-            let plain: String = without_colours(line).trim_end().chars().take(KEPT_CHARS).collect();
-            let lines = &mut self.0.transcript.lock().lines;
-            if lines.len() == KEPT_LINES {
-                lines.pop_front();
-            }
-            lines.extend((!plain.is_empty()).then_some(plain));
-        }
-    }
+    fn observe(&mut self, _view: &View<'_>, _found: &mut Findings) {}
 
     /// A thread that computes for ever ends the run before its output is judged.
     fn finish(&mut self, _view: &View<'_>, found: &mut Findings) {

@@ -109,7 +109,7 @@ fn a_hang_names_the_tests_that_had_failed() {
 
 #[test]
 fn an_abandoned_run_keeps_its_failed_tests() {
-    let script = "echo 1..2; echo $* 1 - pays; while :; do [ -e absent ]; done";
+    let script = "echo 1..2; echo $* 1 - pays; while :; do i=$((i + 1)); done";
     let project = Project::empty().with("t.sh", script);
 
     let interrupted = |result: &str| {

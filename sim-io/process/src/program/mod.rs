@@ -43,7 +43,7 @@ use crate::native::start::Main;
 use crate::native::unshared::Unshared;
 use crate::objects::pipe::PipeEnd;
 use crate::objects::stdio::Stdin;
-use crate::output::{Sink, Stream};
+use crate::output::{LineListener, Sink, Stream};
 use crate::run::{Running, Supervised, call_trace};
 use crate::tap::Tap;
 use crate::vfs::{self, FileSettings, Source};
@@ -133,6 +133,7 @@ pub(crate) struct Settings {
     timing: TimingOptions,
     traces_calls: bool,
     output_limit_bytes: Option<u64>,
+    line_listener: Option<LineListener>,
     sinks: [Option<Sink>; 2],
     tap: Option<Box<dyn Tap>>,
     crash_listener: Option<CrashListener>,
@@ -302,6 +303,14 @@ impl Process {
     #[must_use]
     pub fn on_child_crash(mut self, receive: impl Fn(&str, &str) + 'static) -> Self {
         self.settings.crash_listener = Some(Box::new(receive));
+        self
+    }
+
+    /// Calls `receive` with each line that becomes an event. An invariant sees that event only after the step, which may never end.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn on_line(mut self, receive: impl Fn(&str) + 'static) -> Self {
+        self.settings.line_listener = Some(Box::new(receive));
         self
     }
 
@@ -526,6 +535,7 @@ fn start(main: Main, settings: Settings) -> Result<Running, ProcessError> {
     };
     launch.output.borrow_mut().limit_bytes = settings.output_limit_bytes;
     launch.output.borrow_mut().sinks = settings.sinks;
+    launch.output.borrow_mut().line_listener = settings.line_listener;
     if launch.role != Role::Ordinary {
         machine.files.unmount_all();
         if settings.files.image.is_some() {

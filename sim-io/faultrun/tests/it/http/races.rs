@@ -302,8 +302,8 @@ fn a_double_payment_is_not_fixed_by_removing_its_guard() {
 
 #[needs(python3)]
 #[test]
-#[ignore = "slow"]
-fn slow_a_race_is_not_fixed_by_the_same_harm_in_series() {
+#[ignore = "a long suite"]
+fn all_cells_are_right_for_edits_with_the_same_harm_in_series() {
     assert_unfixed_by("duplicates", "", &[("no-unique-key", "the item is duplicated")]);
     assert_unfixed_by("loses-updates", "", &[("row-locks overwrites", "an update is lost")]);
     assert_unfixed_by(

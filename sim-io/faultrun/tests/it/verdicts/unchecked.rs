@@ -6,9 +6,10 @@ use super::{CHECKED, LOADS, Row, row};
 use crate::fixes::without_broken_check;
 use crate::project::Project;
 
-/// Stores the failure of `broken`, and checks it with the files of the other two.
+/// Stores the failure of `broken`, and checks it with the files of the other two. `is_named` says whether the sentence of the failure
+/// names what has failed, since a released timeline has nothing else.
 #[track_caller]
-fn expect_only_the_fix_to_pass(broken: &Project, unchecked: Project, fixed: Project) {
+fn expect_only_the_fix_to_pass(broken: &Project, unchecked: Project, fixed: Project, is_named: bool) {
     broken.run("campaign --seeds 1 --corpus found").expect(1, &[]);
     let saved = broken.path("found").read_dir().unwrap().next().unwrap().unwrap();
     let saved = fs::read_to_string(saved.path()).unwrap();
@@ -20,8 +21,12 @@ fn expect_only_the_fix_to_pass(broken: &Project, unchecked: Project, fixed: Proj
     };
     for timeline in [&saved, &released] {
         check(&unchecked, timeline).expect(3, &["was judged and held"]);
-        check(&fixed, timeline).expect(0, &["not found"]);
     }
+    check(&fixed, &saved).expect(0, &["not found"]);
+    if !is_named {
+        return;
+    }
+    check(&fixed, &released).expect(0, &["not found"]);
 
     let mut withheld: serde_json::Value = serde_json::from_str(&released).unwrap();
     withheld["expected"]["evidence"] = "not recorded, since it may quote a secret".into();
@@ -33,7 +38,7 @@ fn a_health_check() {
     let broken = Row { check: "[ ! -e restarted ]", ..row("first || : >restarted; tool serve", CHECKED) };
     let rows = [broken, Row { keys: "", ..broken }, Row { app: "tool serve", ..broken }];
     let [broken, unchecked, fixed] = rows.map(|row| row.project(LOADS[0]));
-    expect_only_the_fix_to_pass(&broken, unchecked, fixed);
+    expect_only_the_fix_to_pass(&broken, unchecked, fixed, true);
 }
 
 #[test]
@@ -46,6 +51,7 @@ fn a_test_of_the_client() {
         &project("not ok 2 - ids; false"),
         project("ok 2 - other"),
         project("ok 2 - ids"),
+        false,
     );
 }
 
@@ -58,6 +64,6 @@ fn a_test_command() {
     for bug in ["false", "sleep 1d"] {
         let unchecked = project("true");
         fs::rename(unchecked.path("v1/main/eventually_b"), unchecked.path("v1/main/eventually_c")).unwrap();
-        expect_only_the_fix_to_pass(&project(bug), unchecked, project("true"));
+        expect_only_the_fix_to_pass(&project(bug), unchecked, project("true"), true);
     }
 }

@@ -4,6 +4,7 @@ use test_support::layers::{self, Source};
 
 /// From the bottom.
 const LAYERS: &[&str] = &[
+    "child_end",
     "signal_names",
     "watchpoint",
     "effect",

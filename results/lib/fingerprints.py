@@ -29,7 +29,7 @@ SEEDS = {
 # Each part, with its folders and files.
 CODE = {
     "code of node processes": ("sim-io/process/src",),
-    "code of the HTTP client": ("sim-io/faultrun/src/load/http", "sim-io/faultrun/src/model/http", "sim-io/faultrun/src/openapi"),
+    "code of the HTTP client": ("sim-io/faultrun/src/load/http", "sim-io/faultrun/http/src"),
     "code that judges clusters": ("sim-io/faultrun/src/judge", "sim-io/faultrun/src/services", "sim-io/faultrun/src/load/workload"),
     "code of test commands": ("sim-io/faultrun/src/flaky",),
     "code of cluster files": ("sim-io/faultrun/src/file",),

@@ -9,7 +9,6 @@
 //! | module | contents |
 //! |---|---|
 //! | `model` | a cluster, its load and its faults, as data |
-//! | `openapi` | turns the document of an API into requests |
 //! | `file` | reads a cluster file |
 //! | `services` | starts, checks and restarts the services of a run |
 //! | `load` | uses them: HTTP requests, tests, a workload, a program, or test templates |
@@ -21,7 +20,6 @@
 //! | `commands` | the command line |
 
 mod model;
-mod openapi;
 mod file;
 mod services;
 mod load;

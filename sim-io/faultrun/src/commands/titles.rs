@@ -1,9 +1,10 @@
 //! The headings of failures in reports. Properties and shapes are keys, which users' `known` patterns match, so they stay as they are.
 
+use faultrun_http::judge::progress;
+use faultrun_http::pairs;
 use sim_io::Category;
 use sim_runtime::verdict::{Failure, PANIC};
 
-use crate::load::http::{pairs, progress};
 use crate::services::dead_calls;
 
 /// The properties whose shapes are plain sentences.

@@ -1,6 +1,6 @@
 //! Plans a seed without faults, in which the HTTP client sends two requests at once, again and again.
 //!
-//! Not here: the requests and their verdict (`load::http::pairs`).
+//! Not here: the requests and their verdict (`faultrun_http::pairs`).
 
 use std::time::Duration;
 

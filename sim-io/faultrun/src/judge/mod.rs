@@ -32,7 +32,11 @@ const SETUP_RETRY: Duration = Duration::from_millis(500);
 pub(crate) async fn run(context: Context, me: Node) {
     match &context.cluster.test.load {
         Load::None => follow(&context, &me, NoLoad).await,
-        Load::Http(http) => follow(&context, &me, http::Client::new(&context, http)).await,
+        Load::Http(http) => {
+            let of_client = context.for_http();
+            let client = faultrun_http::Client::new(&of_client, http);
+            follow(&context, &me, http::Requester { context: &context, client }).await
+        }
         Load::Tests(command) => follow(&context, &me, Tests::new(&context, me.id, command)).await,
         Load::Templates(_) => follow(&context, &me, Composer::new(&context)).await,
         Load::Program(_) => follow(&context, &me, Program(&context)).await,

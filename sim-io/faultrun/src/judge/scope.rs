@@ -4,12 +4,13 @@
 
 use std::collections::BTreeSet;
 
+use faultrun_http::checks::scope as http_scope;
 use sim_io::test_results::TestLog;
 use sim_io::{Category, NodeId};
 use sim_runtime::Handle;
 use sim_runtime::check::{CheckHandle, Why};
 
-use crate::load::{Context, Stage, http, leave_out, program, templates, tests, workload};
+use crate::load::{Context, Stage, leave_out, program, templates, tests, workload};
 use crate::model::cluster::{Cluster, Host, Load};
 use crate::services::host::{Duty, HostState};
 use crate::services::state::Services;
@@ -40,7 +41,7 @@ pub(crate) fn declare(context: &Context, world: &Handle) {
         }
     }
     if let Load::Http(_) = cluster.test.load {
-        http::scope::declare(context, world);
+        http_scope::declare(&context.for_http(), context.run.parameters().requests.is_some(), world);
     }
     if cluster.test.check.is_some() {
         world.check(FINAL_CHECK).scope("`check` exits with 0").covers(&["check"]);
@@ -175,7 +176,7 @@ pub(super) fn waiting_check(context: &Context) -> Option<String> {
     let name = match context.cluster.test.load {
         _ if has_load_ended && context.cluster.test.check.is_some() => FINAL_CHECK,
         Load::None => return None,
-        Load::Http(_) => return http::scope::awaited_check(context).filter(|_| !has_load_ended),
+        Load::Http(_) => return http_scope::awaited_check(&context.for_http()).filter(|_| !has_load_ended),
         Load::Tests(_) => tests::CHECK,
         Load::Templates(_) => templates::CHECK,
         Load::Program(_) => program::CHECK,

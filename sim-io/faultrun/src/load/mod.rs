@@ -1,6 +1,5 @@
 //! What uses the services in a run, with one module for each [`Load`](crate::model::cluster::Load).
 
-pub(crate) mod study;
 mod state;
 mod timetable;
 pub(crate) mod round;
@@ -14,21 +13,13 @@ pub(crate) mod status;
 
 use std::time::Duration;
 
+pub(crate) use faultrun_http::context::world::{ACKNOWLEDGED, CALLED, leave_out, note};
 use sim_io::nemesis::treat_as_client;
-use sim_io::probe::Moment;
 use sim_io::time::sleep;
-use sim_runtime::check::{Need, Why};
-use sim_runtime::counter::Counter;
-use sim_runtime::export::interned;
-use sim_runtime::{Handle, secrets};
+use sim_runtime::Handle;
 
 use crate::model::Node;
 pub(crate) use state::{Context, Mode, Stage};
-
-/// A client has been given an operation.
-pub(crate) const CALLED: Moment = Moment::new("operation sent to a client");
-/// A host has just acknowledged a write, or has taken part in it.
-pub(crate) const ACKNOWLEDGED: Moment = Moment::new("write acknowledged");
 
 /// The part of one client node in a run. A fault can restart the node, so its progress is in the [`Context`].
 pub(crate) trait Steps {
@@ -55,11 +46,6 @@ impl Steps for NoLoad {
     }
 }
 
-/// Lists something that the run does not check, and that the user has not asked for.
-pub(crate) fn leave_out(world: &Handle, name: &str, why: impl Into<Why>) {
-    world.check(name).need(Need::Optional).not_applicable(why);
-}
-
 /// Assigns the failures with `property` to `check`, and to the deploy that precedes them.
 pub(crate) fn blame(context: &Context, check: &str, property: &str) {
     let world = Handle::current();
@@ -72,8 +58,4 @@ pub(crate) fn blame(context: &Context, check: &str, property: &str) {
 /// The pause before another attempt at the start. A cluster that never answers would otherwise cost thousands.
 pub(crate) fn retry_pause(usual: Duration, waited: Duration) -> Duration {
     usual.max(waited.saturating_sub(Duration::from_secs(30)) / 16)
-}
-
-fn note(event: &str) {
-    Handle::current().count(interned(&secrets::current().masked(&Counter::Note(event).stored_name())), 1);
 }

@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use faultrun_http::context::study::Study;
 use sim_io::NodeId;
 use sim_process::Explanation;
 use sim_runtime::Handle;
 use sim_runtime::details::Details;
 
-use super::study::Study;
 use super::tally::Tally;
 use super::workload::open_calls::OpenCall;
 use crate::model::parameters::Rules;
-use crate::model::prepared::Prepared;
+use crate::model::prepared::{Prepared, Suite};
 use crate::model::workload::Ledger;
 use crate::model::{Run, pace};
 use crate::services::status::Obstacle;
@@ -40,6 +40,8 @@ pub(crate) struct State {
     /// The current step has time limits of its own.
     pub(crate) is_unlimited: bool,
     study: Study,
+    /// What the pilot run has learned of the command `tests`.
+    pub(crate) suite: Option<Suite>,
     /// The pilot run needs writes now.
     pub(crate) is_measuring: bool,
     /// The items that the HTTP client has named.

@@ -13,7 +13,7 @@ use crate::model::workload::Workload;
 use crate::services::devices;
 
 /// Of a run that is idle.
-pub(super) const PROPERTY: &str = "acknowledged writes";
+pub(super) const PROPERTY: &str = faultrun_http::checks::scope::ACKNOWLEDGED_WRITES;
 /// A run is idle if fewer than one in so many writes were acknowledged.
 const IDLE_BELOW_ONE_IN: u64 = 20;
 

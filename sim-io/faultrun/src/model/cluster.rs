@@ -8,16 +8,17 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use faultrun_http::plan::Http;
 use sim_images::Image;
 use sim_io::net::posix::Attachment;
 use sim_io::{FaultKind, NodeId};
 use sim_runtime::secrets::Secrets;
 
 use super::faults::{Fault, Faults, ROLLBACK, UPGRADE};
-use super::http::Http;
 use super::network::Connections;
 use super::template::Template;
 use super::workload::Workload;
+pub(crate) use faultrun_http::plan::request::braced_words;
 
 /// Where every node finds the folder of the cluster file.
 pub(crate) const CLUSTER_FOLDER: &str = "/cluster";
@@ -477,15 +478,6 @@ impl Cluster {
 
 pub(super) fn client_name(number: u16) -> String {
     format!("client-{number}")
-}
-
-/// The words in braces that can be placeholders, with their positions. `${word}` is a variable of a shell, but `$$` is its process id.
-pub(crate) fn braced_words(text: &str) -> impl Iterator<Item = (usize, &str)> {
-    text.match_indices('{').filter_map(|(start, _)| {
-        let dollars = text[..start].bytes().rev().take_while(|byte| *byte == b'$').count();
-        let end = start + 1 + text[start + 1..].find(['{', '}'])?;
-        (dollars % 2 == 0 && text[end..].starts_with('}')).then(|| (start, &text[start..=end]))
-    })
 }
 
 pub(crate) fn replace_placeholders(text: &str, values: &[(&str, String)]) -> String {

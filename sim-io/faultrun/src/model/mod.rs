@@ -6,7 +6,6 @@ pub(crate) mod names;
 pub(crate) mod faults;
 pub(crate) mod workload;
 pub(crate) mod template;
-pub(crate) mod http;
 pub(crate) mod choices;
 pub(crate) mod needs;
 pub(crate) mod parameters;

@@ -2,6 +2,7 @@
 //!
 //! Invariant: the default is written as `null`, and has the rules for clients of release 48ba09c.
 
+pub(crate) use faultrun_http::plan::pairs::Pairs;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use sim_io::NodeId;
@@ -61,55 +62,6 @@ pub(crate) struct Rounds {
     pub(crate) ids: [u32; 2],
     /// A long wait is given up when it has cost so many system calls.
     pub(crate) calls: Option<u32>,
-}
-
-/// The plan of a seed without faults, in which the HTTP client sends pairs of requests.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Pairs {
-    /// Each pair is sent at once so many times.
-    pub(crate) tries: u32,
-    /// No further attempt begins after so many system calls.
-    pub(crate) calls: u64,
-    /// The pairs stand in one list, each with its attempts. This seed skips so many attempts, and goes on from there. Without a
-    /// number, all pairs take turns.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) skipped: Option<u64>,
-    /// A kind of failure. Only its pair is sent, and only until it occurs.
-    pub(crate) only: Option<String>,
-    /// The most attempts that a run has needed for that failure. Timelines of release 89ce7dbb do not say.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) showed_within: Option<u32>,
-    /// Whether the further collections of a large document are left out, so that they need not have been learned.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) main_collections: bool,
-    /// The pair of that failure. Timelines of release 89ce7dbb name it only within the kind.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) failed: Option<FailedPair>,
-}
-
-/// The pair of requests of a stored failure.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct FailedPair {
-    pub(crate) name: String,
-    /// A fix must keep these.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) guarantees: Vec<Guarantee>,
-}
-
-/// A rule that a pair of requests obeys in series.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Guarantee {
-    NoDuplicate,
-    KeepsItems,
-    StaysDeleted,
-    KeepsUpdates,
-    SameInBothOrders,
-    KeepsEffect,
-    RefusesRepeat,
-    ActsOnce,
 }
 
 const PAIRS: &str = "pairs";

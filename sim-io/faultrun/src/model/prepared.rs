@@ -5,6 +5,7 @@ use std::ops::{Deref, Range};
 use std::sync::Arc;
 use std::time::Duration;
 
+use faultrun_http::plan::learned::Plan;
 use serde::{Deserialize, Serialize};
 use sim_io::fs::{DiskSnapshot, InitialDisk};
 use sim_io::{FaultKind, NodeId};
@@ -12,7 +13,6 @@ use sim_process::Process;
 
 use super::cluster::{Cluster, FirstStarts, Load, Test};
 use super::faults::Fault;
-use super::http::plan::Plan;
 use super::pace::Pace;
 
 #[derive(Clone)]

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 use std::time::Duration;
 
+pub(super) use faultrun_http::context::testbed::{Fate, Shown};
 use sim_io::NodeId;
 use sim_runtime::Handle;
 
@@ -21,25 +22,6 @@ const NAMED: usize = 2;
 const SHUTDOWN: Duration = Duration::from_secs(10);
 /// Work that goes on after an answer mostly ends within this time.
 const AFTERMATH: Duration = Duration::from_secs(1);
-
-/// A request in the words of a report. They are made only for an exit, and have no secrets.
-pub(crate) trait Shown {
-    /// As in `GET /`.
-    fn line(&self) -> String;
-    /// The command that sends the request.
-    fn command(&self) -> String;
-}
-
-/// What has become of a request.
-#[derive(Copy, Clone, PartialEq, Eq)]
-pub(crate) enum Fate {
-    Answered(u16),
-    /// The server has closed the connection without a whole answer.
-    Dropped,
-    /// The client has stopped waiting.
-    Abandoned,
-    NotDelivered,
-}
 
 pub(crate) struct Sent {
     pub(super) request: Box<dyn Shown>,

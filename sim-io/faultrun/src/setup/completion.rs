@@ -9,6 +9,8 @@
 
 use std::sync::Arc;
 
+use faultrun_http::plan::gaps::{Gap, Topic};
+use faultrun_http::plan::learned::Plan;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sim_images::{Cache, Tree};
@@ -17,8 +19,6 @@ use sim_runtime::check::Reason;
 use super::pilot::Pilot;
 use super::saved::{Outcome, Runs, Steps};
 use crate::model::cluster::Cluster;
-use crate::model::http::gaps::{Gap, Topic};
-use crate::model::http::plan::Plan;
 use crate::model::pace::Pace;
 use crate::model::prepared::{Paced, Prepared};
 

@@ -14,6 +14,7 @@ use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime};
 
+use faultrun_http::context::study::{Lessons, Study};
 use sim_io::fs::Side;
 use sim_io::time::timeout;
 use sim_io::{NodeId, Scenario, select};
@@ -23,7 +24,6 @@ use super::saved::{Runs, seed_of};
 use super::simulation;
 use super::survey::{self, Outline};
 use crate::judge::deadlines;
-use crate::load::study::{Lessons, Study};
 use crate::load::{Context, Mode};
 use crate::model::cluster::Host;
 use crate::model::prepared::{Disks, FailedStart, FirstStartTimes, Installation, Prepared};

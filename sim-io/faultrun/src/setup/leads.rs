@@ -4,13 +4,13 @@
 
 use std::sync::Arc;
 
+use faultrun_http::pairs::{self, proof};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use sim_images::{Cache, Digest, Saved};
 use sim_io::simulation::CoreTimeline;
 use sim_io::simulation::attempts::{Attempts, Demand, Lead};
 
-use crate::load::http::pairs::{self, proof};
 use crate::model::Parameters;
 use crate::model::cluster::Cluster;
 use crate::model::prepared::Prepared;

@@ -11,6 +11,7 @@
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
+use faultrun_http::context::study::{Lessons, Study};
 use serde::Deserialize;
 use serde_json::Value;
 use sim_cli::out::print_error;
@@ -24,14 +25,13 @@ use sim_runtime::task::task;
 
 use super::restart::Restart;
 use super::saved::{Outcome, Runs};
-use super::survey::Outline;
-use super::{simulation, survey};
+use super::simulation;
+use super::survey::{self, Outline};
 use crate::judge::deadlines;
-use crate::load::study::{Lessons, Study};
 use crate::load::{Context, Mode, Stage};
 use crate::model::cluster::{Cluster, Load, Test, Version};
 use crate::model::pace::{LONGEST_CLIENT, Pace, SHORTEST_RECOVERY, duration};
-use crate::model::prepared::{FailedStart, Prepared};
+use crate::model::prepared::{FailedStart, Prepared, Suite};
 use crate::model::template::pilot_seeds;
 use crate::services::deploy;
 use crate::services::exits::KEEPS_FAILING;
@@ -52,6 +52,7 @@ pub(super) struct Pilot {
     /// The error is a failure before any fault.
     pub(super) outline: Result<Outline, FailedStart>,
     pub(super) lessons: Lessons,
+    pub(super) suite: Option<Suite>,
 }
 
 impl Pilot {
@@ -71,7 +72,7 @@ impl Pilot {
             pace.recovery = pace.recovery.max(other.recovery);
             pace.duration = pace.duration.max(other.duration);
         }
-        pace.ready += first.lessons.suite.map_or(first.lessons.plan.warm_up, |suite| suite.time);
+        pace.ready += first.suite.map_or(first.lessons.plan.warm_up, |suite| suite.time);
         if let Some(calls) = first.lessons.request_calls.checked_div(first.lessons.requests.into()) {
             pace.costs.operation = calls;
         }
@@ -125,7 +126,7 @@ impl Pilot {
         };
         let outline =
             measured.outline.get().filter(is_clean).cloned().ok_or_else(|| survey::failure(&report));
-        Ok(Self { pace, outline, lessons: Lessons::default() })
+        Ok(Self { pace, outline, lessons: Lessons::default(), suite: measured.suite.get().copied() })
     }
 }
 
@@ -145,6 +146,7 @@ struct Measured {
     /// `None` until the cluster is ready.
     pace: Arc<Mutex<Option<Pace>>>,
     outline: Arc<OnceLock<Outline>>,
+    suite: Arc<OnceLock<Suite>>,
 }
 
 impl Measured {
@@ -182,6 +184,9 @@ async fn pilot(context: Context, surveyed: Option<Pace>, measured: Measured) {
         let outline = Outline::of(&context.services);
         context.let_load_learn().await;
         _ = measured.outline.set(outline);
+        if let Some(suite) = context.state.read(|state| state.suite) {
+            _ = measured.suite.set(suite);
+        }
         let is_saved = context.cluster.installation.is_some() && test.load.learns();
         let has_failed = context.study().change(|it| it.error.is_some() || it.doubt.is_some() && is_saved);
         if has_failed || measured.get().is_some_and(|pace| starts_again(test, &pace)) {

@@ -11,6 +11,9 @@
 
 use std::sync::Arc;
 
+use faultrun_http::context::study::Lessons;
+use faultrun_http::plan::gaps::{Gap, Topic};
+use faultrun_http::plan::learned::Plan;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use sim_cli::watch;
@@ -20,10 +23,7 @@ use sim_runtime::check::Reason;
 use super::installation::{self, FirstStart};
 use super::pilot::Pilot;
 use super::saved::{Outcome, Runs, Steps};
-use crate::load::study::Lessons;
 use crate::model::cluster::{Cluster, FirstStarts, Load};
-use crate::model::http::gaps::{Gap, Topic};
-use crate::model::http::plan::Plan;
 use crate::model::pace::Pace;
 use crate::model::prepared::{Disks, FailedStart, FirstStartTimes, Installation, Prepared, Suite};
 
@@ -185,14 +185,8 @@ impl Settled {
             let gap = Gap::new(Topic::Other, NO_REQUESTS, "a service has failed in the pilot run");
             lessons.plan.gaps.push(gap.required_if(true, Reason::NothingToJudge));
         }
+        let suite = pilot.as_ref().ok().and_then(|pilot| pilot.suite);
         let pace = pilot.map(|pilot| pilot.pace);
-        Self {
-            installation: None,
-            why_unsettled: None,
-            plan: lessons.plan,
-            postponed: None,
-            suite: lessons.suite,
-            pace,
-        }
+        Self { installation: None, why_unsettled: None, plan: lessons.plan, postponed: None, suite, pace }
     }
 }

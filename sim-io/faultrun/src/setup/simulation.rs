@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use faultrun_http::checks::server_errors;
+use faultrun_http::plan::learned::Plan;
 use sim_io::Findings;
 use sim_io::fs::DiskConfig;
 use sim_io::simulation::SimulationTimeline;
@@ -13,7 +15,6 @@ use crate::load::tests::report::OutputKeeper;
 use crate::load::workload::history;
 use crate::load::{Context, Mode, http, status};
 use crate::model::cluster::{Cluster, Load};
-use crate::model::http::plan::Plan;
 use crate::model::parameters::{Rules, Start};
 use crate::model::prepared::Prepared;
 use crate::model::{Parameters, Run, Simulation};
@@ -54,17 +55,18 @@ pub(super) fn whole(cluster: &Arc<Prepared>, pilots: Arc<dyn Pilots>) -> Simulat
             .operations(test.operations.into())
             .observe(move |run, world| history::watch(context(run), workload, world));
     } else if let Load::Http(_) = test.load {
-        simulation = simulation.observe(move |run, world| http::history::watch(context(run), world));
+        simulation = simulation.observe(move |run, world| http::watch(context(run), world));
     }
     simulation = simulation.observe(move |run, world| {
-        let services = at_end(run).services;
+        let context = at_end(run);
+        let services = context.services.clone();
         let handle = world.handle();
         world.attach(AtEnd("first start", move |found: &mut Findings| {
             faults::upgrade::conclude(&services, &handle, found);
             deploy::mark_failures(&services, found);
             first_start::mark_failures(&services, found);
             scope::list_health_checks(&services.cluster, &handle);
-            http::server_errors::report(&services.cluster, &handle, found);
+            server_errors::report(&context.for_http(), &services.cluster.test.known, &handle, found);
         }));
     });
     let (hosts, clients) = (cluster.hosts.len() as u16, test.clients);
@@ -102,7 +104,7 @@ pub(super) fn whole(cluster: &Arc<Prepared>, pilots: Arc<dyn Pilots>) -> Simulat
 fn needs_only(main: &Plan, parameters: &Parameters) -> bool {
     let Some(pairs) = parameters.pairs.as_ref().filter(|pairs| pairs.main_collections) else { return false };
     // After an edit, the collection of a timeline's pair may no longer be among them.
-    main.collections().any(|collection| http::pairs::uses(pairs, collection))
+    main.collections().any(|collection| faultrun_http::pairs::uses(pairs, collection))
 }
 
 /// The nodes with their network and disks, without faults and checks.

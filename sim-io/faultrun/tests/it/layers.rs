@@ -2,10 +2,8 @@
 
 #[test]
 fn the_sources_keep_their_layers() {
-    let layers = [
-        "model", "openapi", "file", "services", "load", "faults", "judge", "setup", "images", "flaky",
-        "commands",
-    ];
+    let layers =
+        ["model", "file", "services", "load", "faults", "judge", "setup", "images", "flaky", "commands"];
     test_support::layers::assert_kept(env!("CARGO_MANIFEST_DIR"), &layers);
 }
 

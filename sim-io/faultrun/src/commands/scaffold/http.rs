@@ -2,14 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
+use faultrun_http::openapi;
+use faultrun_http::plan::request::{Body, ID, MARKER, Method, NUMBER, Request, UUID, VALUE};
+use faultrun_http::plan::{Api, Candidate, ProjectDocument};
 use serde_json::{Value, json};
 use sim_cli::out::escaped;
 
 use super::learned::Learned;
 use crate::file::{ServiceOutline, yaml_text};
-use crate::model::http::request::{Body, ID, MARKER, Method, NUMBER, Request, UUID, VALUE};
-use crate::model::http::{Api, Candidate, ProjectDocument};
-use crate::openapi;
 
 const MOST_PAIRS: usize = 3;
 

@@ -4,14 +4,14 @@
 
 use std::collections::BTreeSet;
 
+use faultrun_http::plan::access::{Account, Credentials, PASSWORD, TOKEN, USER};
+use faultrun_http::plan::learned::{Collection, IdSource, Plan};
+use faultrun_http::plan::request::{ID, MARKER, NUMBER, Request, UUID, VALUE, Values, codes, text_of};
+use faultrun_http::plan::words_of;
 use serde_json::{Value, json};
 
 use super::http::{can_be_declared, flow, request, request_with};
 use crate::file::yaml_text;
-use crate::model::http::access::{Account, Credentials, PASSWORD, TOKEN, USER};
-use crate::model::http::plan::{Collection, IdSource, Plan};
-use crate::model::http::request::{ID, MARKER, NUMBER, Request, UUID, VALUE, Values, codes, text_of};
-use crate::model::http::words_of;
 
 /// The marker of the items that `setup` creates as parents.
 const PARENT_MARKER: &str = "parent01";

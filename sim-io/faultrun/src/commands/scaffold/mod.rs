@@ -17,14 +17,13 @@ mod language;
 
 use std::path::Path;
 
-pub(crate) use language::Language;
-pub(crate) use learned::Learned;
-pub(crate) use operations::workload_parser;
-
+use faultrun_http::plan::has_word;
 use sim_runtime::marks::HELP;
 
 use crate::file::{Outline, ServiceOutline, yaml_text};
-use crate::model::http::has_word;
+pub(crate) use language::Language;
+pub(crate) use learned::Learned;
+pub(crate) use operations::workload_parser;
 
 const OPENING: &str =
     "# faultrun reads this section together with the Compose file in this folder.\nx-faultrun:\n";

@@ -4,6 +4,11 @@ use std::collections::BTreeSet;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use faultrun_http::openapi;
+use faultrun_http::plan::request::{
+    Body, Field, Headers, ID, JsonPath, MARKER, Method, NUMBER, Request, UUID, VALUE, text_of,
+};
+use faultrun_http::plan::{Candidate, Document, Http, IdHint, Login, Paging, Server, is_secret};
 use sim_runtime::marks::HELP;
 use ureq_proto::http::{HeaderName, HeaderValue, Uri};
 
@@ -12,11 +17,6 @@ use crate::file::syntax::problem::{Problem, Result, suggestion};
 use crate::file::syntax::reading::shown;
 use crate::file::syntax::value::{Fields, Value};
 use crate::model::cluster::Host;
-use crate::model::http::request::{
-    Body, Field, Headers, ID, JsonPath, MARKER, Method, NUMBER, Request, UUID, VALUE, text_of,
-};
-use crate::model::http::{Candidate, Document, Http, IdHint, Login, Paging, Server, is_secret};
-use crate::openapi;
 
 const KEYS: [&str; 8] = ["data", "headers", "login", "openapi", "pages", "setup", "skip", "url"];
 const METHODS: [(&str, Method); 6] = [

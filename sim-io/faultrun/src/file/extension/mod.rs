@@ -10,6 +10,7 @@ pub(super) mod known;
 use std::path::Path;
 use std::time::Duration;
 
+use faultrun_http::plan::Http;
 use sim_images::Image;
 use sim_io::NodeId;
 
@@ -23,7 +24,6 @@ use crate::model::cluster::{
     CLUSTER_FOLDER, FirstStarts, Host, Load, OperatorCommand, Service, ServiceId, Test, Words,
 };
 use crate::model::faults::{Faults, ROLLBACK, UPGRADE};
-use crate::model::http::Http;
 use crate::model::workload::{Kind, Workload};
 use clients::{Clients, MAX_CLIENTS};
 

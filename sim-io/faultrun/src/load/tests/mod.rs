@@ -171,8 +171,8 @@ impl<'a> Tests<'a> {
         let second = self.run_once(self.limit()).await.ok();
         // A test may skip itself because it has run before.
         let is_repeatable = second.is_some_and(|second| newly_skipped(first.totals, second.totals) == 0);
-        self.context.study().change(|lessons| {
-            lessons.suite = Some(Suite { time, rounds, is_repeatable, totals: first.totals })
+        self.context.state.change_quietly(|state| {
+            state.suite = Some(Suite { time, rounds, is_repeatable, totals: first.totals })
         });
         Ok(())
     }

@@ -1,0 +1,13 @@
+//! The requests to one server: a single exchange (`wire` to `call`), and the session with its login (`cookies` to `setup`).
+
+pub(crate) mod wire;
+pub(crate) mod html;
+pub(crate) mod answer;
+pub(crate) mod curl;
+pub(crate) mod call;
+pub(crate) mod cookies;
+pub(crate) mod tokens;
+pub(crate) mod credentials;
+pub(crate) mod session;
+pub(crate) mod departure;
+pub(crate) mod setup;

@@ -1,0 +1,213 @@
+//! Finds an account for a server whose document describes a login, if the file has none.
+//!
+//! ```text
+//!   an account in the environment of the service ──► otherwise a sign-up ──► a login ──► a page that was refused works
+//! ```
+//!
+//! Invariant: credentials go only to the simulated service whose environment has them.
+
+use serde_json::Value;
+
+use crate::client::credentials::{environment, values_of};
+use crate::client::session::Session;
+use crate::items::item::{Item, State};
+use crate::items::record::Record;
+use crate::plan::access::{Account, BASIC, Credentials, OWN_USER, TOKEN};
+use crate::plan::hosts::Environment;
+use crate::plan::learned::Site;
+use crate::plan::request::{JsonPath, MARKER, Request, VALUE, Values};
+use crate::plan::{Api, Http, Login, has_word, may_harm, words_of};
+
+/// So many pages are requested to see whether a login is needed, and whether it works.
+const MOST_PROBES: usize = 6;
+/// Servers lock an account after some wrong attempts.
+const MOST_VARIABLES: usize = 2;
+/// Variables with these words have the account of the service at another system.
+const OTHER_SYSTEMS: &str = "db database postgres postgresql pg mysql mariadb mongo mongodb redis rabbitmq amqp broker \
+    smtp mail mailer ldap s3 minio elastic elasticsearch proxy";
+/// The variable of a user has the name of that of its password, with one of these endings.
+const USER_ENDINGS: [&str; 6] = ["_USERNAME", "_USER", "_EMAIL", "_LOGIN", "_NAME", ""];
+/// The words in the name of a token, the most likely first.
+const TOKEN_NAMES: [&str; 5] = ["access", "token", "jwt", "key", "bearer"];
+
+/// The accounts that `environment` may give the service, those of administrators first.
+fn variables(environment: &Environment) -> Vec<Credentials> {
+    let mut names = Vec::from_iter(environment.keys().filter(|name| !has_word(name, OTHER_SYSTEMS)));
+    names.sort_by_key(|name| !has_word(name, "admin superuser root"));
+
+    let account = |password: &String| {
+        let stem = password.strip_suffix("_PASSWORD").or(password.strip_suffix("_PASS"))?;
+        let mut users = USER_ENDINGS.iter().map(|ending| format!("{stem}{ending}"));
+        let user = users.find(|name| environment.contains_key(name))?;
+        Some(Credentials::Variables { user, password: password.clone() })
+    };
+    names.into_iter().filter_map(account).take(MOST_VARIABLES).collect()
+}
+
+/// `visitor` has no login. `earlier` is the account at another server, which may have the same users.
+pub(crate) async fn find(
+    visitor: &Session<'_>,
+    http: &Http,
+    site: &Site,
+    api: &Api,
+    earlier: Option<&Account>,
+) -> Option<Account> {
+    let access = &api.access;
+    if access.logins.is_empty() && !access.has_basic {
+        return None;
+    }
+    let search = Search { visitor, http, site, api, locked: locked_pages(visitor, api).await };
+    if search.locked.is_empty() && !access.is_required {
+        return None;
+    }
+
+    let known =
+        earlier.map(|account| account.credentials.clone()).filter(|it| matches!(it, Credentials::Own { .. }));
+    let given = environment(visitor.context, &site.server).map(variables).unwrap_or_default();
+    for credentials in given.into_iter().chain(known) {
+        if let Some(account) = search.log_in(credentials).await {
+            return Some(account);
+        }
+    }
+
+    let signup = search.sign_up().await?;
+    for user_is_email in [false, true] {
+        if let Some(account) = search.log_in(Credentials::Own { user_is_email }).await {
+            return Some(Account { signup: Some(signup), ..account });
+        }
+    }
+    None
+}
+
+/// Some pages that a visitor may not see.
+async fn locked_pages<'a>(visitor: &Session<'_>, api: &'a Api) -> Vec<&'a String> {
+    let mut locked = Vec::new();
+    for path in api.pages.iter().filter(|path| !may_harm(path) && !visitor.skips(path)).take(MOST_PROBES) {
+        if matches!(visitor.get(path).await.status(), Some(401 | 403)) {
+            locked.push(path);
+        }
+    }
+    locked
+}
+
+struct Search<'a, 'b> {
+    visitor: &'b Session<'a>,
+    http: &'b Http,
+    site: &'b Site,
+    api: &'b Api,
+    locked: Vec<&'b String>,
+}
+
+impl Search<'_, '_> {
+    /// Returns the request that was accepted.
+    async fn sign_up(&self) -> Option<Request> {
+        let context = self.visitor.context;
+        let mut values = Item::new(context).values(State::Created);
+        values.extend([MARKER, VALUE].map(|name| (name.to_owned(), OWN_USER.into())));
+        values.extend(values_of(&Credentials::Own { user_is_email: false }, context, &self.site.server));
+
+        for signup in self.api.access.signups.iter().filter(|it| !self.visitor.skips(&it.path)) {
+            let request = signup.filled(&values);
+            if self.visitor.send_without_login(&request).await.is_accepted() {
+                return Some(request);
+            }
+        }
+        None
+    }
+
+    async fn log_in(&self, credentials: Credentials) -> Option<Account> {
+        let access = &self.api.access;
+        let account = |login| Account { signup: None, login, credentials: credentials.clone() };
+        let values = values_of(&credentials, self.visitor.context, &self.site.server);
+
+        for step in access.logins.iter().filter(|it| !self.visitor.skips(&it.path)) {
+            let call = self.visitor.send_without_login(&step.filled(&values)).await;
+            self.visitor.forget_cookies();
+            let Some(answer) = call.answer().filter(|_| call.is_accepted()) else { continue };
+
+            let mut logins = Vec::new();
+            if let Some(path) = token_in(answer.json()) {
+                let steps = vec![Request { saves: vec![(TOKEN.to_owned(), path)], ..step.clone() }];
+                let with_header =
+                    |header: &_| Login { steps: steps.clone(), headers: vec![Clone::clone(header)] };
+                logins.extend(access.token_headers.iter().map(with_header));
+            }
+            if answer.header("set-cookie").is_some() {
+                logins.push(Login { steps: vec![step.clone()], headers: Vec::new() });
+            }
+
+            for login in &logins {
+                if self.opens_a_page(account(login.clone())).await {
+                    return Some(account(login.clone()));
+                }
+            }
+            // The pages may be open to all, or only to administrators.
+            if let Some(login) = logins.into_iter().next() {
+                return Some(account(login));
+            }
+        }
+
+        let headers = vec![("Authorization".to_owned(), format!("Basic {BASIC}"))];
+        let basic = account(Login { steps: Vec::new(), headers });
+        (access.has_basic && self.opens_a_page(basic.clone()).await).then_some(basic)
+    }
+
+    async fn opens_a_page(&self, account: Account) -> bool {
+        let site = Site { account: Some(account), ..self.site.clone() };
+        let session = Session::new(self.visitor.context, self.http, &site, &Values::new());
+        for path in &self.locked {
+            match session.get(path).await.status() {
+                Some(200..300) => return true,
+                Some(401) => return false,
+                _ => {}
+            }
+        }
+        false
+    }
+}
+
+/// The place of the token in the answer to a login.
+fn token_in(answer: &Value) -> Option<JsonPath> {
+    let record = Record::new(answer.clone());
+    let ranked = record.leaves().iter().filter(|leaf| leaf.value.is_string()).filter_map(|leaf| {
+        let words = words_of(&leaf.name);
+        let rank = TOKEN_NAMES.iter().position(|name| words.iter().any(|word| word == name))?;
+        let is_other = has_word(&leaf.name, "refresh type expires expiry csrf");
+        (!is_other).then_some((rank, &leaf.place.0))
+    });
+
+    let steps = ranked.min()?.1.split('/').skip(1).map(|key| format!("[{}]", Value::from(key)));
+    JsonPath::parse(&format!("${}", String::from_iter(steps)))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn accounts_at_other_systems_are_not_tried() {
+        let names = "POSTGRES_USER POSTGRES_PASSWORD SMTP_USER SMTP_PASSWORD APP_USER APP_PASS LONE_PASSWORD \
+            FIRST_SUPERUSER FIRST_SUPERUSER_PASSWORD";
+        let environment = names.split(' ').map(|name| (name.to_owned(), String::new())).collect();
+
+        let users = variables(&environment).into_iter().map(|credentials| match credentials {
+            Credentials::Variables { user, .. } => user,
+            Credentials::Own { .. } => unreachable!(),
+        });
+        assert_eq!(Vec::from_iter(users), ["FIRST_SUPERUSER", "APP_USER"]);
+    }
+
+    #[test]
+    fn the_token_is_found_among_similar_members() {
+        for answer in [
+            json!({ "refresh_token": "a", "token_type": "bearer", "access_token": "right" }),
+            json!({ "refresh": "a", "access": "right" }),
+            json!({ "user": { "email": "a", "token": "right" } }),
+        ] {
+            assert_eq!(token_in(&answer).unwrap().find(&answer).unwrap(), "right");
+        }
+        assert!(token_in(&json!({ "ok": true })).is_none());
+    }
+}

@@ -1,0 +1,361 @@
+//! The part of the client in the first start: it finds the servers, sets the application up, and collects pages and candidates.
+//!
+//! Invariant: apart from the requests of the file and a sign-up, it only reads, since the disks of this run are saved.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use sim_io::time::Instant;
+use sim_runtime::check::Reason;
+use sim_runtime::details::Details;
+
+use super::{account, document, ports};
+use crate::checks::server_errors;
+use crate::client::call::{Call, refusal};
+use crate::client::session::Session;
+use crate::client::setup;
+use crate::context::Context;
+use crate::context::waiting::Waiting;
+use crate::plan::access::Account;
+use crate::plan::gaps::{ADD_A_LOGIN, Gap, Topic, needing_login};
+use crate::plan::hosts::Hosts;
+use crate::plan::learned::{NewPage, Page, Plan, Site};
+use crate::plan::request::Request;
+use crate::plan::{Api, Http, Server, has_word, is_secret, may_harm};
+
+/// Of one server: so many links and so many operations are tried, depending on their cost, and so many pages are kept.
+const MOST_TRIED: (usize, usize) = (10, 40);
+const MOST_PAGES: usize = 24;
+const MAX_PAGE_BYTES: usize = 1 << 20;
+/// A server can answer 5xx while it starts. It has this time, and `start_timeout` while waiting is cheap.
+const WARM_UP: Duration = Duration::from_secs(30);
+
+/// Begins the name of a gap that concerns a whole server.
+const APPLICATION: &str = "application at ";
+
+/// The error says which request of the file does not work.
+pub(crate) async fn run(context: &Context, http: &Http, plan: &mut Plan) -> Result<(), Details> {
+    let (cluster, servers) = (&context.cluster, ports::servers(context, http, plan).await);
+    if servers.is_empty() && http.is_declared {
+        let advice = "name it with `url`. It must listen on 0.0.0.0, without TLS".to_owned();
+        return Err(
+            Details::new("`http` needs a server, and no port speaks HTTP".to_owned()).advice([advice])
+        );
+    }
+    let mut failing = Vec::new();
+    for server in &servers {
+        let is_main = server.is_replica_of(&servers[0], cluster);
+        let mut site = Site::new(server.clone(), is_main);
+        let session = Session::new(context, http, &site, &plan.saved);
+        let further = (servers.len() > 1 && http.server.is_none())
+            .then(|| format!("several ports speak HTTP; if {} is the wrong one, set `url`", session.name()));
+        let error = explore(&session, http, &mut site, plan).await.map_err(|it| it.advice(further))?;
+        failing.extend(error.map(|call| (server, call)));
+        plan.sites.push(site);
+    }
+    // A standby answers 503 where its primary serves.
+    failing.retain(|(server, call)| {
+        call.status() != Some(503)
+            || plan
+                .sites
+                .iter()
+                .all(|site| !site.server.may_replace(server, cluster) || site.pages.is_empty())
+    });
+    let serves = |site: &Site| site.pages.iter().any(|page| page.usual.is_success());
+    // A port for management may answer any unknown path with an error.
+    let (minor, grave): (Vec<_>, Vec<_>) = failing
+        .iter()
+        .partition(|(server, _)| plan.sites.iter().any(|it| it.server.node == server.node && serves(it)));
+    for (server, _) in minor {
+        plan.leave_out(format!("{APPLICATION}{}", server.name(cluster)), "it answers only with errors (5xx)");
+    }
+    if let Some((server, call)) = grave.first() {
+        plan.failing =
+            Some(format!("{} answers only with errors (5xx), even without faults", server.name(cluster)));
+        plan.failing_notes = vec![call.note()];
+        plan.failing_notes.extend(context.last_lines(server.node));
+    }
+    let broken = Vec::from_iter(failing.iter().map(|(server, _)| (*server).clone()));
+    keep_pages_of_all_replicas(cluster, &broken, plan);
+    Ok(())
+}
+
+/// Returns an error of the server, if it has no other answers.
+async fn explore(
+    session: &Session<'_>,
+    http: &Http,
+    site: &mut Site,
+    plan: &mut Plan,
+) -> Result<Option<Call>, Details> {
+    if plan.sites.is_empty() {
+        let began = Instant::now();
+        setup::run(session, http).await?;
+        session.context.study().change(|lessons| lessons.setup_time = began.elapsed());
+        plan.saved = session.values.borrow().clone();
+        site.candidates.clone_from(&http.data);
+    }
+    if site.is_main {
+        site.pages = declared_pages(session, http).await?;
+    }
+    let mut root = if session.skips("/") { None } else { Some(when_started(session, "/").await) };
+    if let Some(call) =
+        root.as_ref().filter(|it| it.status().is_none() && site.pages.is_empty() && http.data.is_empty())
+        && http.server.as_ref() == Some(&site.server)
+    {
+        return Err(refusal("`url`", call));
+    }
+    let api = document::find(session, http, site, plan).await?;
+    add_candidates(session, http, &api, site, plan);
+
+    site.account = find_account(session, http, site, &api, plan).await;
+    let member = site.account.as_ref().map(|_| Session::new(session.context, http, site, &plan.saved));
+    let session = member.as_ref().unwrap_or(session);
+    if member.is_some() && root.is_some() {
+        root = Some(session.get("/").await);
+    }
+
+    let links = root.as_ref().map(|root| links_of(session, root)).unwrap_or_default();
+    let mut calls = Vec::from_iter(root.map(|call| ("/".to_owned(), call)));
+    for paths in [links, api.pages.clone()] {
+        let (budget, known) = (Waiting::endless(session.context), calls.len());
+        for path in paths.into_iter().filter(|path| !may_harm(path) && !session.skips(path)) {
+            let most = if budget.is_cheap() { MOST_TRIED.1 } else { MOST_TRIED.0 };
+            if calls.len() < known + most && calls.iter().all(|(other, _)| *other != path) {
+                let call = session.get(&path).await;
+                calls.push((path, call));
+            }
+        }
+    }
+    if site.is_main && http.login.steps.is_empty() && !http.login.is_empty() && http.data.is_empty() {
+        check_credentials(session, &calls, &site.pages).await?;
+    }
+    calls.retain(|(path, _)| !session.declares(path));
+    // A file that names its requests has said what matters.
+    if http.document.is_some() || (http.pages.is_empty() && http.data.is_empty()) {
+        plan.gaps.extend(failing_operations(session, &api, &mut calls).await);
+    }
+    choose_pages(session, http, &calls, site, plan);
+    // Status 501 means that the server has no `GET`.
+    let error =
+        calls.into_iter().map(|(_, call)| call).find(|call| matches!(call.status(), Some(500 | 502..)));
+    let serves =
+        site.pages.iter().any(|page| page.usual.is_success()) || site.is_main && !http.data.is_empty();
+    Ok(error.filter(|_| !serves))
+}
+
+/// Repeats the `calls` of documented pages that have got 5xx. Returns the gaps for those that keep getting it.
+async fn failing_operations(session: &Session<'_>, api: &Api, calls: &mut [(String, Call)]) -> Vec<Gap> {
+    let is_failing = |(path, call): &&mut (String, Call)| {
+        path != "/" && api.pages.contains(path) && server_errors::is_unexplained(session, call)
+    };
+    let mut failing = Vec::from_iter(calls.iter_mut().filter(is_failing));
+
+    let waiting = Waiting::new(session.context, WARM_UP, WARM_UP);
+    while !failing.is_empty() && waiting.pause().await {
+        for (path, call) in &mut failing {
+            *call = session.get(path).await;
+        }
+        failing.retain(is_failing);
+    }
+    failing.iter().map(|(path, call)| server_errors::gap(session, Topic::Page, path, call)).collect()
+}
+
+/// Only if the file says nothing about logins, and the client is going to write at this server or at a replica.
+async fn find_account(
+    session: &Session<'_>,
+    http: &Http,
+    site: &Site,
+    api: &Api,
+    plan: &Plan,
+) -> Option<Account> {
+    let cluster = &session.context.cluster;
+    let mut replicas = plan.sites.iter().filter(|other| other.server.is_replica_of(&site.server, cluster));
+    let earlier = replicas.find_map(|other| other.account.as_ref());
+
+    let has_guesses = site.candidates.iter().any(|candidate| !candidate.is_declared);
+    let has_credentials = !http.login.is_empty() || http.headers.iter().any(|(name, _)| is_secret(name));
+    if has_credentials || !has_guesses && earlier.is_none() {
+        return None;
+    }
+
+    let began = Instant::now();
+    let account = account::find(session, http, site, api, earlier).await?;
+    session.context.study().change(|lessons| lessons.setup_time += began.elapsed());
+    Some(account)
+}
+
+fn add_candidates(session: &Session<'_>, http: &Http, api: &Api, site: &mut Site, plan: &mut Plan) {
+    let cluster = &session.context.cluster;
+    // A proxy, its backend and their replicas have the same data.
+    let shares_data = |other: &&Site| {
+        let (other, own) = (&other.server, &session.server);
+        other.node == own.node
+            || other.is_replica_of(own, cluster)
+            || session.context.called(other.node).contains(&own.node)
+    };
+    let earlier = Vec::from_iter(plan.sites.iter().filter(shares_data).chain([&*site]));
+    let is_replaced = !http.data.is_empty()
+        && earlier.iter().any(|it| it.is_main)
+        && !(site.is_main && http.document.is_some());
+    let known = BTreeSet::from_iter(earlier.iter().flat_map(|it| &it.candidates).map(|it| it.name.clone()));
+    let is_wanted = |name: &String| {
+        !is_replaced && !known.contains(name) && !session.skips(name.split_once(' ').unwrap_or_default().1)
+    };
+    let unused = api.unused.iter().filter(|(name, _)| is_wanted(name));
+    plan.gaps.extend(unused.map(|(name, why)| Gap::new(Topic::Collection, name, why)));
+    for candidate in api.candidates.iter().filter(|it| is_wanted(&it.name)) {
+        if session.context.has_final_check && !http.is_declared {
+            let gap = Gap::new(Topic::Collection, &candidate.name, "further items could fail `check`");
+            plan.gaps.push(gap.help("`http: true` allows them"));
+        } else {
+            site.candidates.push(candidate.clone());
+        }
+    }
+    site.lookups.clone_from(&api.lookups);
+}
+
+/// Fixed credentials are wrong if a page refuses them, and none needs them.
+async fn check_credentials(
+    session: &Session<'_>,
+    calls: &[(String, Call)],
+    declared: &[Page],
+) -> Result<(), Details> {
+    let Some((_, refused)) = calls.iter().find(|(_, call)| call.status() == Some(401)) else { return Ok(()) };
+    let open = calls.iter().filter(|(_, call)| call.success().is_some()).map(|(path, _)| path);
+    for path in declared.iter().map(|page| &page.path).chain(open) {
+        if session.send_without_login(&Request::get(path)).await.success().is_none() {
+            return Ok(());
+        }
+    }
+    Err(refusal("the login", refused)
+        .advice(["if it is not meant for this path, add that to `skip`".to_owned()]))
+}
+
+pub(crate) async fn when_started(session: &Session<'_>, path: &str) -> Call {
+    let waiting = Waiting::new(session.context, WARM_UP, session.context.limits.start_timeout);
+    loop {
+        let call = session.get(path).await;
+        if !call.is_outage() || call.status() == Some(501) || !waiting.pause().await {
+            return call;
+        }
+    }
+}
+
+async fn declared_pages(session: &Session<'_>, http: &Http) -> Result<Vec<Page>, Details> {
+    let waiting = Waiting::new(session.context, WARM_UP, WARM_UP);
+    while let Err(call) = session.log_in().await {
+        if !call.is_outage() || !waiting.pause().await {
+            return Err(refusal("the login", &call));
+        }
+    }
+    let mut pages = Vec::new();
+    for path in &http.pages {
+        let call = when_started(session, path).await;
+        let page = page_of(path, &call).filter(|page| page.usual.is_success());
+        pages.push(page.ok_or_else(|| refusal("an item of `pages`", &call))?);
+    }
+    Ok(pages)
+}
+
+fn page_of(path: &str, call: &Call) -> Option<Page> {
+    Some(Page {
+        path: path.to_owned(),
+        usual: call.answer()?.appearance(),
+        reached: call.reached.clone(),
+        new_answer: NewPage::Unknown,
+    })
+}
+
+/// Of those that differ only in numbers, the first.
+fn links_of(session: &Session<'_>, root: &Call) -> Vec<String> {
+    let (Some(page), mut forms) = (root.success(), BTreeSet::new()) else { return Vec::new() };
+    let is_link =
+        |text: &&str| page.json().is_object() && (text.starts_with('/') || text.starts_with("http://"));
+    let links = page.html().links.iter().map(String::as_str).chain(page.text.split('"').filter(is_link));
+    let paths = links.filter_map(|link| session.local(page, link)).filter(|path| !path.contains('{'));
+    paths.filter(|path| forms.insert(path.replace(|letter: char| letter.is_ascii_digit(), ""))).collect()
+}
+
+fn choose_pages(
+    session: &Session<'_>,
+    http: &Http,
+    calls: &[(String, Call)],
+    site: &mut Site,
+    plan: &mut Plan,
+) {
+    let (name, mut found) = (session.name(), Vec::<Page>::new());
+    for (path, call) in calls {
+        let lacks_login = session.lacks_login(call);
+        let gap = |cause: &str| Gap::new(Topic::Page, path, cause);
+        match page_of(path, call).filter(|_| call.success().is_some_and(|it| it.text.len() <= MAX_PAGE_BYTES))
+        {
+            // Many links lead to the login, or to the installer.
+            Some(page)
+                if !path.starts_with(&page.usual.landing)
+                    && found.iter().any(|it| it.usual == page.usual) => {}
+            Some(page) => found.push(page),
+            None if lacks_login => plan.gaps.push(needing_login(gap(""))),
+            None if call.success().is_some() => plan.gaps.push(gap("it is larger than 1 MiB")),
+            None if path == "/" && !call.is_outage() => {}
+            None => {
+                // A file that names its requests has said what matters.
+                let is_front_page =
+                    path == "/" && site.is_main && http.pages.is_empty() && http.data.is_empty();
+                let is_broken = is_front_page && call.status() == Some(500);
+
+                let gap = gap(&format!("{name} gives {}", call.result())).answer(session.quote(call));
+                plan.gaps.push(gap.required_if(is_broken, Reason::Refused));
+            }
+        }
+    }
+    found.sort_by_key(|page| (page.path != "/", page.reached.is_empty()));
+    site.pages.extend(found.into_iter().take(MOST_PAGES));
+    let Some((_, root)) = calls.first().filter(|(path, _)| path == "/") else { return };
+    let (application, has_data) = (format!("{APPLICATION}{name}"), !site.candidates.is_empty());
+    let gap = |cause: &str| Gap::new(Topic::Other, &application, cause);
+    if is_installer(root) {
+        plan.gaps.push(gap("it shows only its installer").help("add `setup` under `http`"));
+    } else if session.lacks_login(root) {
+        plan.gaps.push(gap("it shows only its login").help(ADD_A_LOGIN));
+    } else if site.is_main
+        && site.pages.is_empty()
+        && !has_data
+        && root.status().is_some_and(|it| it < 500 || it == 501)
+    {
+        plan.gaps.push(gap(&format!("`/` gets {}", root.result())).help("name other `pages` under `http`"));
+    }
+    // It must at least answer again.
+    site.pages.extend(page_of("/", root).filter(|_| site.pages.is_empty() && !root.is_outage()));
+}
+
+pub(crate) fn is_installer(root: &Call) -> bool {
+    const WORDS: &str = "install installer installation setup wizard onboarding";
+    root.success().is_some_and(|page| {
+        let forms = &page.html().forms;
+        let posts = || forms.iter().filter(|form| form.is_post);
+        has_word(&page.path, WORDS)
+            || posts().any(|form| has_word(&form.action, WORDS))
+            || !forms.is_empty() && has_word(page.title().unwrap_or_default(), WORDS)
+    })
+}
+
+/// What only some replicas answer depends on their roles, which faults change.
+fn keep_pages_of_all_replicas(cluster: &Hosts, broken: &[Server], plan: &mut Plan) {
+    let (all, mut dropped) = (plan.sites.clone(), Vec::new());
+    for Site { server, pages, .. } in &mut plan.sites {
+        let is_rival = |other: &&Site| {
+            let is_standby =
+                other.pages.iter().all(|page| page.usual.status / 100 == 3 || page.usual.status == 429)
+                    && !broken.contains(&other.server);
+            other.server.is_replica_of(server, cluster)
+                || is_standby && other.server.may_replace(server, cluster)
+        };
+        let has = |other: &Site, page: &Page| {
+            other.pages.iter().any(|it| it.path == page.path && it.usual == page.usual)
+        };
+        dropped
+            .extend(pages.extract_if(.., |page| !all.iter().filter(is_rival).all(|other| has(other, page))));
+    }
+    plan.gaps
+        .extend(dropped.iter().map(|page| Gap::new(Topic::Page, &page.path, "replicas answer differently")));
+}

@@ -1,0 +1,13 @@
+//! The items of a collection: how they are written, where the views show them, and which rules they must keep.
+
+pub(crate) mod record;
+pub(crate) mod item;
+pub(crate) mod fields;
+pub(crate) mod ids;
+pub(crate) mod listing;
+pub(crate) mod learning;
+pub(crate) mod store;
+pub(crate) mod evidence;
+pub(crate) mod lookups;
+pub(crate) mod fixtures;
+pub(crate) mod cycles;

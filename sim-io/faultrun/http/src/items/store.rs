@@ -1,0 +1,348 @@
+//! The items of one collection in one run: writes them, and reads them back.
+
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
+use std::slice;
+use std::time::Duration;
+
+use sim_io::checks::Invocation;
+use sim_io::probe::point;
+use sim_io::time::sleep;
+
+use super::fields::Matcher;
+use super::ids::Origin;
+use super::item::{Anomaly, Item, Sighting, State, Suspect, Write};
+use super::learning::Sample;
+use super::listing::Listing;
+use super::record::Record;
+use crate::client::call::Call;
+use crate::client::session::Session;
+use crate::context::waiting::Waiting;
+use crate::context::world::CALLED;
+use crate::plan::Paging;
+use crate::plan::learned::{Change, Collection, NewList, View};
+use crate::plan::request::{ID, MARKER};
+
+pub(crate) struct Store<'a> {
+    pub(crate) session: Rc<Session<'a>>,
+    pub(crate) collection: Collection,
+    /// Those whose creates have ended, and may have taken effect.
+    pub(crate) items: RefCell<Vec<Item>>,
+    /// An item that is never changed. It is the parent in the requests of other collections.
+    pub(crate) witness: Option<Item>,
+    /// The request that has kept it from accepting an item after the faults.
+    pub(crate) refusal: RefCell<Option<Rc<Call>>>,
+    /// Whether a final read has met an error of the server, although that had recovered.
+    pub(crate) has_relapsed: Cell<bool>,
+}
+
+/// The elements that acknowledged writes have added to the history.
+#[derive(Default)]
+pub(crate) struct Acknowledged(pub(crate) RefCell<Vec<String>>);
+
+/// The error is a request whose answer says nothing about the items.
+pub(crate) type Reading<T> = Result<T, Rc<Call>>;
+
+pub(crate) fn origin<'a>(call: &'a Call, marker: &'a str) -> Option<Origin<'a>> {
+    let answer = call.answer().filter(|_| call.is_accepted())?;
+    Some(Origin { json: answer.json(), location: answer.header("location"), marker })
+}
+
+impl<'a> Store<'a> {
+    pub(crate) fn new(session: &Rc<Session<'a>>, collection: Collection) -> Self {
+        Self {
+            session: session.clone(),
+            collection,
+            items: RefCell::default(),
+            witness: None,
+            refusal: RefCell::default(),
+            has_relapsed: Cell::new(false),
+        }
+    }
+
+    /// A copy whose requests go to the replica of `session`.
+    pub(crate) fn at(&self, session: &Rc<Session<'a>>) -> Self {
+        let values = self.session.values.borrow().clone();
+        for (name, value) in values {
+            session.values.borrow_mut().entry(name).or_insert(value);
+        }
+        Self {
+            items: self.items.clone(),
+            witness: self.witness.clone(),
+            ..Self::new(session, self.collection.clone())
+        }
+    }
+
+    /// The acknowledged items that a write may still change.
+    pub(crate) fn changeable(&self) -> Vec<Item> {
+        let items = self.items.borrow();
+        // If an item is lost, another one can get its id, and must not be changed in its place.
+        let all_ids = Vec::from_iter(items.iter().flat_map(|item| &item.ids));
+        let has_own_id = |item: &Item| all_ids.iter().filter(|id| item.ids.contains(id)).count() <= 1;
+
+        let is_free =
+            |item: &&Item| item.is_acknowledged(State::Created) && !item.is_reserved && has_own_id(item);
+        items.iter().filter(is_free).cloned().collect()
+    }
+
+    /// The `records` of `item`, after the write that leads to `state`.
+    pub(crate) fn sample(&self, item: &Item, state: State, records: Vec<Rc<Record>>) -> Sample {
+        Sample { values: item.values_with(state, &self.session.values.borrow()), records }
+    }
+
+    fn matcher<'b>(&self, item: &'b Item, view: &'b View) -> Matcher<'b> {
+        Matcher::new(item, view, &self.session.values.borrow(), self.session.is_upgraded())
+    }
+
+    pub(crate) fn set_witness(&mut self, item: Item) {
+        self.reserve(&item);
+        let id = item.ids.first().map(|id| (self.collection.key.clone(), id.clone()));
+        self.session.values.borrow_mut().extend(id);
+        self.witness = Some(item);
+    }
+
+    pub(crate) fn reserve(&self, item: &Item) {
+        self.items
+            .borrow_mut()
+            .iter_mut()
+            .filter(|it| it.marker == item.marker)
+            .for_each(|it| it.is_reserved = true);
+    }
+
+    /// `process` is the number of the caller in the history.
+    pub(crate) async fn create(&self, process: u64) -> Item {
+        self.write(process, Item::new(self.session.context), &self.collection.create, State::Created).await
+    }
+
+    /// Returns the item with this write.
+    pub(crate) async fn write(&self, process: u64, mut item: Item, change: &Change, effect: State) -> Item {
+        let (context, element) = (self.session.context, item.element(effect));
+        let invocation = Invocation::begin(process, "add", &element);
+        point(CALLED);
+        let mut write = self.send(&mut item, change, effect).await;
+        if !write.is_acknowledged && write.call.is_accepted() && context.is_judged() && self.can_find(&item) {
+            write.is_acknowledged = self.confirms(&item, effect).await;
+        }
+        let Write { call, is_acknowledged, .. } = write.clone();
+        item.writes.push(write);
+
+        if call.has_no_effect() {
+            invocation.fail(&call.result());
+            return item;
+        }
+        // Also after 4xx: a proxy that repeats a request passes on the answer to the second.
+        if is_acknowledged {
+            invocation.ok(&element);
+            context.shared::<Acknowledged>().0.borrow_mut().push(element);
+        } else {
+            invocation.info(&call.result());
+        }
+        let mut items = self.items.borrow_mut();
+        match items.iter_mut().find(|other| other.marker == item.marker) {
+            Some(known) => known.writes.clone_from(&item.writes),
+            None => items.push(item.clone()),
+        }
+        item
+    }
+
+    /// Sends a write, which counts as acknowledged if its answer promises that. A create gives `item` its ids.
+    pub(crate) async fn send(&self, item: &mut Item, change: &Change, effect: State) -> Write {
+        let call = Rc::new(self.session.send(&change.request, &item.values(effect)).await);
+        if effect == State::Created {
+            item.ids = origin(&call, &item.marker).map(|it| it.ids(&self.collection.ids)).unwrap_or_default();
+        }
+
+        let receipt = call.answer().and_then(|answer| answer.receipt(&item.marker));
+        let is_promised = call.is_accepted() && receipt.is_some() && receipt == change.receipt;
+        Write { effect, is_acknowledged: is_promised && self.can_find(item), call }
+    }
+
+    /// Whether `item` has an id, or the read needs none.
+    pub(crate) fn can_find(&self, item: &Item) -> bool {
+        !item.ids.is_empty() || self.collection.read.as_ref().is_none_or(|read| !read.request.has(ID))
+    }
+
+    /// Whether reads show that a write has had its `effect`.
+    async fn confirms(&self, item: &Item, effect: State) -> bool {
+        sleep(self.collection.lag).await;
+        match (effect, &self.witness) {
+            // A page without its database lacks all items. One answer must show both.
+            (State::Absent, Some(witness)) => {
+                let both = [item.clone(), witness.clone()];
+                let states = self.listed(&both).await.into_iter().flatten().map(|it| it?.state);
+                let list_is_whole = self.collection.read.is_none();
+                list_is_whole && states.eq([Some(State::Absent), Some(State::Created)])
+            }
+            _ => self.shows(item, effect).await,
+        }
+    }
+
+    /// Whether the answer to its create has promised that `item` exists, and a read asks for just that item.
+    pub(crate) fn must_show(&self, item: &Item) -> bool {
+        let receipt = item.writes[0].call.answer().and_then(|answer| answer.receipt(&item.marker));
+        let is_promised = receipt.is_some() && receipt == self.collection.create.receipt;
+
+        let asks_for_it = |read: &View| match read.request.has(ID) {
+            true => !item.ids.is_empty(),
+            false => read.request.has(MARKER),
+        };
+        is_promised && self.collection.read.as_ref().is_some_and(asks_for_it)
+    }
+
+    /// Whether the read, or else the list, has `item` in this `state`.
+    pub(crate) async fn shows(&self, item: &Item, state: State) -> bool {
+        self.look_at(item).await.is_ok_and(|sighting| sighting.is_some_and(|it| it.state == Some(state)))
+    }
+
+    pub(crate) async fn look_at(&self, item: &Item) -> Reading<Option<Sighting>> {
+        match self.read(item).await? {
+            None => Ok(self.listed(slice::from_ref(item)).await?.pop().flatten()),
+            read => Ok(read),
+        }
+    }
+
+    /// `None` without a read, or without the id for it.
+    pub(crate) async fn read(&self, item: &Item) -> Reading<Option<Sighting>> {
+        let (Some(view), mut best) = (&self.collection.read, None::<Sighting>) else { return Ok(None) };
+        let ids = if view.request.has(ID) { item.ids.clone() } else { vec![().into()] };
+        for id in ids {
+            let mut values = item.values(State::Created);
+            values.insert(ID.to_owned(), id);
+            let call = Rc::new(self.session.send(&view.request, &values).await);
+            // Without a login, status 401 says that the item is an account that does not exist.
+            let is_refused = call.status() == Some(401) && self.session.has_login();
+            if call.has_no_effect() || call.is_throttled() || is_refused {
+                return Err(call);
+            }
+
+            let matcher = self.matcher(item, view);
+            let answer = call.success().filter(|answer| answer.status != 202);
+            let record = answer.map(|answer| Rc::new(Record::new(answer.json().clone())));
+            let records = Vec::from_iter(record.filter(|record| matcher.is_in(record)));
+            let sighting = Sighting {
+                state: (!call.is_outage()).then(|| matcher.state(&records)),
+                mentions: 0,
+                ids: Vec::new(),
+                mismatches: matcher.mismatches(&records),
+                records,
+                call,
+            };
+            best = best.into_iter().chain([sighting]).max_by_key(|it| it.state);
+        }
+        Ok(best)
+    }
+
+    fn paging(&self) -> &Paging {
+        match &self.collection.new_list {
+            NewList::Complete(paging) if self.session.is_upgraded() => paging,
+            _ => &self.collection.paging,
+        }
+    }
+
+    /// The list up to the `wanted` items, or else to its end.
+    pub(crate) async fn listing(&self, wanted: Option<&[Item]>) -> Reading<Option<Listing>> {
+        let Some(view) = &self.collection.list else { return Ok(None) };
+        let wanted = wanted.map(|items| Vec::from_iter(items.iter().map(|item| self.matcher(item, view))));
+
+        Listing::read(&self.session, &view.request, self.paging(), wanted.as_deref()).await.map(Some)
+    }
+
+    /// For each item; `None` without a list.
+    pub(crate) async fn listed(&self, items: &[Item]) -> Reading<Vec<Option<Sighting>>> {
+        let listing = self.listing(Some(items)).await?;
+        Ok(items.iter().map(|item| self.sighting_in(listing.as_ref()?, item)).collect())
+    }
+
+    pub(crate) fn sighting_in(&self, listing: &Listing, item: &Item) -> Option<Sighting> {
+        let matcher = self.matcher(item, self.collection.list.as_ref()?);
+        Some(listing.sighting(item, &matcher, &self.collection))
+    }
+
+    /// Those of the `items` that break a rule now.
+    pub(crate) async fn review(&self, items: &[Item]) -> Reading<Vec<Suspect>> {
+        // A copy can be on any page.
+        self.review_with(items, self.listing(None).await?).await
+    }
+
+    /// The same for one item, with no more of the list than is needed to find it.
+    pub(crate) async fn review_one(&self, item: &Item) -> Reading<Option<Suspect>> {
+        let items = slice::from_ref(item);
+        Ok(self.review_with(items, self.listing(Some(items)).await?).await?.pop())
+    }
+
+    async fn review_with(&self, items: &[Item], listing: Option<Listing>) -> Reading<Vec<Suspect>> {
+        let must_list = listing.as_ref().is_some_and(|listing| self.must_have_all(listing));
+        let mut suspects = Vec::new();
+        for item in items {
+            let listed = listing.as_ref().and_then(|listing| self.sighting_in(listing, item));
+            let mut item = item.clone();
+            if !item.is_acknowledged(State::Created) {
+                item.ids = listed.as_ref().map(|listed| listed.ids.clone()).unwrap_or_default();
+            }
+
+            let read = self.read(&item).await?;
+            let Some(mut suspect) = item.judge(&self.collection, read.as_ref(), listed.as_ref()) else {
+                continue;
+            };
+            let is_beyond_list = suspect.anomaly == Anomaly::Unlisted && !must_list;
+            if !is_beyond_list && !self.is_excused(&item, suspect.anomaly) {
+                suspect.is_doubtful |= self.may_have_other_list(suspect.anomaly);
+                suspects.push(suspect);
+            }
+        }
+        Ok(suspects)
+    }
+
+    /// Whether no limit can keep an item out of `listing`.
+    pub(crate) fn must_have_all(&self, listing: &Listing) -> bool {
+        let collection = &self.collection;
+        let has_new_limit = self.session.is_upgraded() && collection.new_list == NewList::Limited;
+        let is_complete = collection.list.as_ref().is_some_and(|list| list.is_complete);
+
+        is_complete && !has_new_limit && !listing.may_be_full(collection)
+    }
+
+    /// Whether `anomaly` may be due to a limit that the new version has given the list.
+    fn may_have_other_list(&self, anomaly: Anomaly) -> bool {
+        let Collection { read, new_list, .. } = &self.collection;
+        let is_possible = match anomaly {
+            Anomaly::Unlisted => *new_list == NewList::Unknown,
+            Anomaly::Lost => read.is_none() && *new_list == NewList::Limited,
+            _ => false,
+        };
+        is_possible && self.session.is_upgraded()
+    }
+
+    fn is_excused(&self, item: &Item, anomaly: Anomaly) -> bool {
+        match anomaly {
+            // Children mention their parent.
+            Anomaly::Duplicated => self.witness.as_ref().is_some_and(|witness| witness.marker == item.marker),
+            // Ids are used again, and a proxy may repeat a delete.
+            Anomaly::Lost => self.items.borrow().iter().any(|other| {
+                let overlaps = |delete: &Write| {
+                    let end_ns = |call: &Call| call.sent_ns + call.latency.as_nanos() as u64;
+                    let create = &item.writes[0].call;
+                    delete.call.sent_ns < end_ns(create)
+                        && (!delete.is_acknowledged || end_ns(&delete.call) > create.sent_ns)
+                };
+                other.ids.iter().any(|id| item.ids.contains(id))
+                    && other.write(State::Absent).is_some_and(overlaps)
+            }),
+            _ => false,
+        }
+    }
+}
+
+/// An item that breaks a rule is read for at least this long. A cache may be stale, or a replica behind.
+pub(crate) const SETTLE: Duration = Duration::from_secs(60);
+
+/// The wait for an item that breaks a rule to become right.
+pub(crate) fn settling<'a>(store: &Store<'a>) -> Waiting<'a> {
+    let context = store.session.context;
+    let (least, most) = match context.limits.settle {
+        Some(settle) => (settle, settle),
+        None if store.collection.lag.is_zero() => (SETTLE, context.patience()),
+        None => (context.patience().max(store.collection.lag * 2), Duration::ZERO),
+    };
+    Waiting::new(context, least, most)
+}

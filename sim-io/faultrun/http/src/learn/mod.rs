@@ -1,0 +1,14 @@
+//! The part of the client in the pilot run: it tries each candidate without faults, and keeps the rules that hold.
+
+pub(crate) mod rules;
+pub(crate) mod repairs;
+pub(crate) mod changes;
+pub(crate) mod contradictions;
+pub(crate) mod trial;
+pub(crate) mod stability;
+pub(crate) mod capacity;
+pub(crate) mod expiry;
+pub(crate) mod replicas;
+pub(crate) mod jobs;
+pub(crate) mod rehearsal;
+pub(crate) mod new_version;

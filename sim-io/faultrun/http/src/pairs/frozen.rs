@@ -1,0 +1,22 @@
+//! Reads the kind of a failure in a timeline of release 89ce7dbb, which did not store its pair.
+//!
+//! The sentences here are those of that release.
+
+use crate::plan::pairs::{FailedPair, Guarantee};
+
+/// The pair of `kind`, with the guarantees that its race may have broken.
+pub(super) fn failed_pair(kind: &str) -> FailedPair {
+    use Guarantee::*;
+
+    let (name, harm) = kind.split_once(": ").unwrap_or((kind, ""));
+    let guarantees = match harm {
+        "the action takes effect twice" => vec![RefusesRepeat, ActsOnce],
+        "a created item is lost" => vec![KeepsItems],
+        "a deleted item is back" => vec![StaysDeleted],
+        "the item is duplicated" => vec![NoDuplicate],
+        "the effect of one is lost" => vec![KeepsUpdates, SameInBothOrders, KeepsEffect],
+        "an update is lost" | "the item has other values" => vec![KeepsUpdates, SameInBothOrders],
+        _ => Vec::new(),
+    };
+    FailedPair { name: name.to_owned(), guarantees }
+}

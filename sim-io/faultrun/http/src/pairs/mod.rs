@@ -1,0 +1,148 @@
+//! Sends two requests at once, and judges them by what the application does when they come one after the other.
+//!
+//! ```text
+//!   each pair in both orders ──► all pairs at one offset ──► at the next offset ──► ... ──► the report, wrong data first
+//! ```
+//!
+//! | module | contents |
+//! |---|---|
+//! | `moves` | the pairs of a collection |
+//! | `attempt` | sends a pair for a new item, in series or at once |
+//! | `snapshot` | what the views show of that item afterwards |
+//! | `offsets` | the time between the two requests |
+//! | `serial` | what a pair does in series |
+//! | `expectation` | the parts of that which an attempt at once must repeat |
+//! | `controls` | new attempts in series, which confirm a difference |
+//! | `contest` | compares the outcomes in series and at once, for one pair |
+//! | `race` | what is wrong, in words |
+//! | `guarantees` | the rules in series that a fix must keep |
+//! | `frozen` | the pair of a released timeline |
+//! | `proof` | the number of attempts that a fix must pass |
+//! | `reports` | the failures of the run, and their order |
+//! | `schedule` | the order of the attempts |
+//!
+//! Invariant: nothing is expected of two requests that the application has not done in series, in the same run.
+
+mod moves;
+mod attempt;
+mod snapshot;
+mod offsets;
+mod serial;
+mod expectation;
+mod controls;
+mod contest;
+mod race;
+mod guarantees;
+mod frozen;
+pub mod proof;
+mod reports;
+mod schedule;
+
+use std::rc::Rc;
+
+use sim_runtime::Handle;
+use sim_runtime::check::{CheckHandle, Need, Reason};
+
+use crate::checks::scope;
+use crate::client::call::Call;
+use crate::client::session::Session;
+use crate::context::Context;
+use crate::items::store::{Store, settling};
+use crate::judge::progress;
+use crate::learn::replicas;
+use crate::plan::learned::Collection;
+use crate::plan::pairs::{FailedPair, Pairs};
+use attempt::Target;
+use contest::Contest;
+pub use reports::conclude;
+
+/// The name of the check, and the property of its failures.
+pub const PROPERTY: &str = scope::PAIRS;
+
+pub(super) fn check() -> CheckHandle {
+    Handle::current().check(PROPERTY)
+}
+
+/// Whether `plan` sends a pair of `collection`.
+pub fn uses(plan: &Pairs, collection: &Collection) -> bool {
+    let has_pair =
+        |failed: FailedPair| moves::pairs_of(collection).iter().any(|pair| pair.name == failed.name);
+    proof::failed_pair(plan).is_none_or(has_pair)
+}
+
+/// `stores` have their first items. `sessions` has one for each site of the plan.
+pub(super) async fn run<'a>(
+    context: &Context,
+    stores: &[Store<'a>],
+    sessions: &[Rc<Session<'a>>],
+    plan: &Pairs,
+) {
+    let mirrors = Vec::from_iter(stores.iter().map(|store| replicas::mirrors(store, sessions)));
+    let mut targets = Vec::new();
+    for (store, mirrors) in stores.iter().zip(&mirrors) {
+        let replica = mirrors.iter().find(|mirror| mirror.takes_writes).map(|mirror| &mirror.store);
+        targets.push(Target::new(store, replica));
+    }
+
+    // Holds become shorter in the course of a run, and a job that overtakes its request needs a long one. But items that
+    // cannot be deleted would leave no room for those of the pairs.
+    let begins_with_jobs = |store: &Store<'_>| context.has_holds && store.collection.delete.is_some();
+    for store in stores.iter().filter(|store| plan.only.is_none() && begins_with_jobs(store)) {
+        progress::try_creates(store).await;
+    }
+
+    let mut contests = Vec::new();
+    for target in &targets {
+        contests
+            .extend(moves::pairs_of(target.collection()).into_iter().map(|pair| Contest::new(target, pair)));
+    }
+    if let Some(failed) = proof::failed_pair(plan) {
+        contests.retain(|contest| contest.name() == failed.name);
+    }
+    if !contests.is_empty() {
+        check().need(Need::Requested);
+    }
+
+    schedule::try_all(context, &mut contests, plan).await;
+    let has_races = contests.iter().any(|contest| !contest.races.is_empty());
+    note_gaps(&contests, plan);
+
+    for store in stores.iter().filter(|_| plan.only.is_none()) {
+        if !begins_with_jobs(store) {
+            progress::try_creates(store).await;
+        }
+        if !has_races && let Some(call) = lasting_failure(store).await {
+            check().undecided(Reason::Refused, store.session.why_refused(&call));
+            return;
+        }
+    }
+}
+
+/// The read of the first item of `store`, if the server keeps failing it.
+async fn lasting_failure(store: &Store<'_>) -> Option<Rc<Call>> {
+    let waiting = settling(store);
+    loop {
+        let call = match store.look_at(store.witness.as_ref()?).await {
+            Ok(sighting) => sighting?.call,
+            Err(call) => call,
+        };
+        if !call.is_outage() {
+            return None;
+        }
+        if !waiting.pause().await {
+            return Some(call);
+        }
+    }
+}
+
+fn note_gaps(contests: &[Contest<'_, '_>], plan: &Pairs) {
+    contests.iter().for_each(Contest::note_gaps);
+    if contests.iter().any(|contest| contest.judged > 0) {
+        return;
+    }
+
+    match plan.only {
+        Some(_) => check().undecided(Reason::Incomplete, "the pair of the timeline does not work any more"),
+        None => check().not_applicable("no pair of requests has worked one after the other"),
+    }
+}

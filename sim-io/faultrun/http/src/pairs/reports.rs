@@ -1,0 +1,111 @@
+//! Gives the run each race when it is confirmed, and orders the races when the run ends, however it ends.
+
+use std::cell::RefCell;
+use std::rc::Rc;
+
+use sim_io::test_results::TestLog;
+use sim_io::{Category, Findings};
+use sim_runtime::Handle;
+use sim_runtime::verdict::Failure;
+
+use super::guarantees::name_of_part;
+use super::race::Race;
+use super::{PROPERTY, proof};
+use crate::client::call::Call;
+use crate::context::Context;
+use crate::plan::pairs::{FailedPair, Pairs};
+
+/// The shapes of the races in which a request has only failed.
+#[derive(Default)]
+struct MereErrors(RefCell<Vec<String>>);
+
+/// The pair that is being sent, and the number of its attempt.
+#[derive(Default)]
+struct CurrentPair(RefCell<Option<(FailedPair, u32)>>);
+
+/// The notes about a race of the present attempt that is still being confirmed.
+#[derive(Default)]
+struct Unconfirmed(RefCell<Vec<String>>);
+
+/// Keeps a `race` for the report of an exit that may prevent its confirmation.
+pub(super) fn note_unconfirmed(context: &Context, race: &Race, calls: &[Rc<Call>; 2]) {
+    let opening = format!("seen before the exit, but not yet confirmed: {PROPERTY}: {}", race.shape);
+    let notes = [opening].into_iter().chain(calls.iter().map(|call| call.note()));
+    context.shared::<Unconfirmed>().0.replace(notes.collect());
+}
+
+pub(super) fn note_current(context: &Context, attempt: Option<(FailedPair, u32)>) {
+    context.shared::<CurrentPair>().0.replace(attempt);
+    context.shared::<Unconfirmed>().0.take();
+}
+
+/// Reports a `race` that has taken so many `tries`.
+pub(super) fn add(context: &Context, pair: FailedPair, race: &Race, tries: u32) {
+    context.shared::<Unconfirmed>().0.take();
+
+    // A race that needs the other pairs too gets no plan of its own, which would have the guarantees.
+    let log = TestLog::of(&Handle::current());
+    for guarantee in &pair.guarantees {
+        log.needs_part(&race.shape, &name_of_part(&pair.name, *guarantee));
+    }
+
+    let opening = match context.has_holds {
+        false => "no fault is needed: the two requests only overlap",
+        true => {
+            "no fault is needed: the two requests overlap, and threads may have been held for some milliseconds"
+        }
+    };
+    let mut details = race.details.clone();
+    details.notes.insert(0, opening.to_owned());
+    details.simpler_parameters = with_one_pair(context, pair, &race.shape, tries);
+
+    let failure = Failure {
+        category: Category::Invariant,
+        property: PROPERTY.to_owned(),
+        shape: race.shape.clone(),
+        evidence: details.to_string(),
+        time_ns: 0,
+        record: 0,
+    };
+    Handle::current().fail_with(failure.category, PROPERTY, &race.shape, details);
+
+    if race.has_wrong_data {
+        context.note_verdict(&failure);
+    } else {
+        context.shared::<MereErrors>().0.borrow_mut().push(failure.shape);
+    }
+}
+
+/// The parameters, as JSON, of a run that only looks for the failure with this `shape`.
+fn with_one_pair(context: &Context, pair: FailedPair, shape: &str, tries: u32) -> Option<String> {
+    context.parameters_with(proof::narrowed(context.pairs.as_ref()?, pair, shape, tries))
+}
+
+/// Call it when a run has ended. `exited` is the property of a server's exit.
+pub fn conclude(context: &Context, exited: &str, found: &mut Findings) {
+    let Some(plan) = &context.pairs else { return };
+    propose_for_exit(context, exited, found);
+    put_in_order(context, plan, found);
+}
+
+/// An exit that has ended the run during a pair probably needs only that pair.
+fn propose_for_exit(context: &Context, exited: &str, found: &mut Findings) {
+    let Some((pair, tries)) = context.shared::<CurrentPair>().0.take() else { return };
+    let Some(exit) = found.failures.iter().position(|failure| failure.property == exited) else { return };
+
+    let shape = format!("{}: {exited}", pair.name);
+    found.amend(exit, |mut details| {
+        details.simpler_parameters = with_one_pair(context, pair, &shape, tries);
+        details.notes(context.shared::<Unconfirmed>().0.take())
+    });
+}
+
+/// The race that the plan looks for comes first, and then wrong data. Otherwise the earlier failure stays ahead.
+fn put_in_order(context: &Context, plan: &Pairs, found: &mut Findings) {
+    let errors = context.shared::<MereErrors>();
+    let rank = |failure: &Failure| {
+        let is_wanted = Some(&failure.shape) == plan.only.as_ref();
+        (failure.category != Category::Invariant, !is_wanted, errors.0.borrow().contains(&failure.shape))
+    };
+    found.failures.sort_by_key(rank);
+}

@@ -1,0 +1,68 @@
+//! How the client gets an account when the file has no `login`.
+//!
+//! Invariant: these values hold no password of the user, only the name of its variable. So they can be saved.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use serde::{Deserialize, Serialize};
+
+use super::Login;
+use super::request::{Headers, Request, Values};
+
+/// These placeholders stand for the credentials in a login or a sign-up.
+pub const USER: &str = "{#user}";
+pub const EMAIL: &str = "{#email}";
+pub const PASSWORD: &str = "{#password}";
+/// The user and the password, encoded for Basic authentication.
+pub const BASIC: &str = "{#basic}";
+pub const TOKEN: &str = "{#token}";
+
+/// The account for which the client signs up.
+pub const OWN_USER: &str = "faultrun";
+const OWN_EMAIL: &str = "faultrun@example.com";
+/// This meets the usual rules for passwords.
+const OWN_PASSWORD: &str = "Only-for-7-tests!";
+
+/// The ways in that a document describes. Each list has alternatives, the most likely first.
+#[derive(Clone, Default, Debug)]
+pub struct Access {
+    pub signups: Vec<Request>,
+    pub logins: Vec<Request>,
+    /// The headers that may carry [`TOKEN`].
+    pub token_headers: Headers,
+    pub has_basic: bool,
+    /// Whether the document says that some writes need a login.
+    pub is_required: bool,
+}
+
+/// A way in that has worked in the first start.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Account {
+    /// Each first start sends this request once.
+    pub signup: Option<Request>,
+    pub login: Login,
+    pub credentials: Credentials,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Credentials {
+    /// The client has made them up. Many logins want the address of mail as the name of the user.
+    Own { user_is_email: bool },
+    /// The names of two variables in the environment of the server.
+    Variables { user: String, password: String },
+}
+
+impl Credentials {
+    /// The values of their placeholders. `variable` gives the value of a variable of the server.
+    pub fn values<'a>(&'a self, variable: impl Fn(&'a str) -> &'a str) -> Values {
+        let [user, email, password] = match self {
+            Self::Own { user_is_email: true } => [OWN_EMAIL, OWN_EMAIL, OWN_PASSWORD],
+            Self::Own { user_is_email: false } => [OWN_USER, OWN_EMAIL, OWN_PASSWORD],
+            Self::Variables { user, password } => [variable(user), variable(user), variable(password)],
+        };
+
+        let basic = STANDARD.encode(format!("{user}:{password}"));
+        let all = [(USER, user), (EMAIL, email), (PASSWORD, password), (BASIC, &basic)];
+        all.into_iter().map(|(name, value)| (name.to_owned(), value.into())).collect()
+    }
+}

@@ -1,0 +1,10 @@
+//! The folders of this crate import only those below them.
+
+#[test]
+fn the_sources_keep_their_layers() {
+    let layers = [
+        "plan", "openapi", "context", "client", "checks", "items", "discover", "learn", "judge", "pairs",
+        "run",
+    ];
+    test_support::layers::assert_kept(env!("CARGO_MANIFEST_DIR"), &layers);
+}

@@ -1,0 +1,3 @@
+//! The tests of the HTTP client that need no real server.
+
+mod layers;

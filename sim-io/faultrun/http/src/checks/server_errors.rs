@@ -43,7 +43,7 @@ pub(crate) fn is_unexplained(session: &Session<'_>, call: &Call) -> bool {
 pub(crate) fn gap(session: &Session<'_>, topic: Topic, name: &str, call: &Call) -> Gap {
     let cause =
         format!("{} at {} gets {} even without faults", call.request(), session.name(), call.result());
-    let gap = Gap::new(topic, name, cause).answer(session.quote(call)).help(HELP);
+    let gap = Gap::new(topic, name, cause).after(call).help(HELP);
 
     let error = ServerError { node: session.server.node, note: call.note() };
     Gap { error: Some(error.into()), ..gap.required_if(true, Reason::Refused) }

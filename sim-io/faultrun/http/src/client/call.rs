@@ -7,14 +7,17 @@ use serde_json::Value;
 use sim_io::NodeId;
 use sim_runtime::details::Details;
 use sim_runtime::secrets;
+use sim_runtime::words::shortened;
 
 use super::answer::{Answer, Silence};
 use super::curl;
 use crate::context::testbed::{Fate, Shown};
+use crate::plan::gaps::{Attempt, Gap};
 use crate::plan::is_secret;
 use crate::plan::learned::Page;
 use crate::plan::request::{Body, Field, Request};
 
+const QUOTED_CHARS: usize = 80;
 const EXCERPT_CHARS: usize = 200;
 pub(crate) const MASK: &str = "***";
 
@@ -106,6 +109,19 @@ impl Call {
 
     /// Its time, its command and its answer, for the evidence of a failure.
     pub(crate) fn note(&self) -> String {
+        let Attempt { command, result, excerpt } = self.attempt();
+        let sent = sim_runtime::words::seconds(self.sent_ns);
+        let colon = if excerpt.is_empty() { "" } else { ": " };
+        format!("at {sent}: {command}\n    {result}{colon}{excerpt}")
+    }
+
+    /// The first words of its answer, unless that is empty.
+    pub(crate) fn quote(&self) -> Option<String> {
+        let body = self.body();
+        (!body.is_empty()).then(|| shortened(&body, QUOTED_CHARS))
+    }
+
+    fn attempt(&self) -> Attempt {
         let excerpt = with_zeros_counted(&self.body());
         let is_empty = self.status() == Some(200) && self.outcome.as_ref().is_ok_and(|it| it.text.is_empty());
         let excerpt = match excerpt.char_indices().nth(EXCERPT_CHARS) {
@@ -113,12 +129,21 @@ impl Call {
             None if is_empty => "(empty)".to_owned(),
             None => excerpt,
         };
-        let sent = sim_runtime::words::seconds(self.sent_ns);
-        let colon = if excerpt.is_empty() { "" } else { ": " };
+
         let is_redirected = self.outcome.as_ref().is_ok_and(|answer| answer.path != self.shown.path);
         let follow = if is_redirected { " -L" } else { "" };
         let command = curl::command(&without_secrets(&self.shown));
-        format!("at {sent}: {command}{follow}\n    {}{colon}{excerpt}", self.result())
+        Attempt { command: command + follow, result: self.result(), excerpt }
+    }
+}
+
+impl Gap {
+    /// Records the last request before the client gave up, and its answer.
+    pub(crate) fn after<'a>(self, call: impl Into<Option<&'a Call>>) -> Self {
+        match call.into() {
+            Some(call) => Self { answer: call.quote(), attempt: Some(call.attempt().into()), ..self },
+            None => self,
+        }
     }
 }
 

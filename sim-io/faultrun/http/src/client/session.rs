@@ -9,7 +9,6 @@ use futures::lock::Mutex;
 use sim_io::time::{Instant, sleep, timeout};
 use sim_runtime::Handle;
 use sim_runtime::check::Why;
-use sim_runtime::words::shortened;
 
 use super::answer::{Answer, Silence};
 use super::call::{Call, MASK, fate_of};
@@ -29,7 +28,6 @@ const LONGEST_THROTTLE: Duration = Duration::from_secs(130);
 /// A check gives up on a rate limit that outlasts this pause.
 const LONGEST_RATE_LIMIT: Duration = Duration::from_secs(3_600);
 const RAISE_THE_LIMIT: &str = "raise the rate limit, or lower `operations`";
-const QUOTED_CHARS: usize = 80;
 /// nginx has status 503 for its rate limit.
 const UNAVAILABLE: (u16, Duration) = (503, Duration::from_secs(2));
 const MOST_REDIRECTS: usize = 6;
@@ -115,13 +113,12 @@ impl<'a> Session<'a> {
 
     /// The beginning of the answer to `call`, unless that is empty.
     pub(crate) fn quote(&self, call: &Call) -> Option<String> {
-        let body = call.body();
-        (!body.is_empty()).then(|| shortened(&body, QUOTED_CHARS))
+        call.quote()
     }
 
     /// For a check that cannot judge, since the server keeps refusing `call`.
     pub(crate) fn why_refused(&self, call: &Call) -> Why {
-        let answer = self.quote(call).map(|text| format!(": {text}")).unwrap_or_default();
+        let answer = call.quote().map(|text| format!(": {text}")).unwrap_or_default();
         let text = format!("{} while no fault occurs{answer}", call.sentence());
         if call.is_throttled() { Why::with_help(text, RAISE_THE_LIMIT) } else { text.into() }
     }

@@ -303,7 +303,7 @@ fn choose_pages(
                     path == "/" && site.is_main && http.pages.is_empty() && http.data.is_empty();
                 let is_broken = is_front_page && call.status() == Some(500);
 
-                let gap = gap(&format!("{name} gives {}", call.result())).answer(session.quote(call));
+                let gap = gap(&format!("{name} gives {}", call.result())).after(call);
                 plan.gaps.push(gap.required_if(is_broken, Reason::Refused));
             }
         }

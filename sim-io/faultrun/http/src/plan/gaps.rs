@@ -16,12 +16,25 @@ pub struct Gap {
     pub cause: String,
     /// The beginning of the body that shows the cause.
     pub answer: Option<String>,
+    /// The last request before the client gave up. `Gap::after` sets it.
+    pub attempt: Option<Box<Attempt>>,
     pub help: Option<String>,
     /// If a pass needs it: the reason for which its check is undecided.
     pub undecided: Option<Reason>,
     /// Set if the cause is a failure of the server. Every seed reports it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<Box<ServerError>>,
+}
+
+/// A request and its answer, without secrets.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Attempt {
+    /// The request as a command for a shell.
+    pub command: String,
+    /// As in `status 422`.
+    pub result: String,
+    /// The beginning of the body of the answer. It may be empty.
+    pub excerpt: String,
 }
 
 /// A request that keeps getting 5xx without faults.
@@ -49,6 +62,7 @@ impl Gap {
             name: name.to_string(),
             cause: cause.to_string(),
             answer: None,
+            attempt: None,
             help: None,
             undecided: None,
             error: None,

@@ -14,6 +14,7 @@ use sim_io::time::sleep;
 use sim_runtime::check::Reason;
 use sim_runtime::words::counted;
 
+use super::assembly::{Fact, Learned};
 use super::rules::rule_gap;
 use super::stability;
 use crate::checks::{scope, server_errors};
@@ -38,37 +39,43 @@ pub(crate) enum Flaw {
 }
 
 /// Creates items until it has `count`, or one is refused. Without faults, each that is accepted must appear.
-///
-/// Returns the gap for a refusal. A pass needs it if the server has failed, which no quota explains.
-pub(crate) async fn fill(store: &mut Store<'_>, count: usize) -> Option<Gap> {
+pub(crate) async fn fill(store: &Store<'_>, count: usize) -> Learned {
     let mut refused: Option<Rc<Call>> = None;
     while refused.is_none() && store.items.borrow().len() < count {
         refused = Some(store.create(0).await.writes.remove(0).call).filter(|call| !call.is_accepted());
     }
 
-    let items = store.items.get_mut();
+    let mut items = store.items.borrow_mut();
     items.retain(|item| item.writes[0].call.is_accepted());
     items.iter_mut().for_each(|item| item.writes[0].is_acknowledged = true);
-    (store.collection.capacity, store.collection.has_quota) = (items.len(), items.len() < count);
 
-    let failed = refused?;
+    let mut learned = Learned { facts: vec![Fact::Capacity(items.len())], gaps: Vec::new() };
+    if let Some(call) = refused {
+        learned.facts.push(Fact::Quota);
+        learned.gaps.push(refusal_gap(store, items.len(), &call));
+    }
+    learned
+}
+
+/// A pass needs this gap if the server has failed, which no quota explains.
+fn refusal_gap(store: &Store<'_>, capacity: usize, failed: &Call) -> Gap {
     // nginx has status 503 for its rate limit, and status 507 is a quota.
     if !failed.is_server_error() || matches!(failed.status(), Some(503 | 507)) {
         let cause = format!(
             "a further create gets {} even without faults, which is taken for a quota",
             failed.result()
         );
-        return Some(limit_gap(store, cause).answer(store.session.quote(&failed)));
+        return limit_gap(store, capacity, cause).answer(store.session.quote(failed));
     }
 
     let cause = format!("after some items, a create gets {} even without faults", failed.result());
-    let gap = rule_gap("create", &store.collection, cause).answer(store.session.quote(&failed));
-    Some(gap.required_if(true, Reason::Refused))
+    let gap = rule_gap("create", &store.collection, cause).answer(store.session.quote(failed));
+    gap.required_if(true, Reason::Refused)
 }
 
-/// Reads all items back. Afterwards, the store has only those that were found. Returns the gaps for the rules that have not held.
-pub(crate) async fn confirm(store: &mut Store<'_>) -> Result<Vec<Gap>, Flaw> {
-    let items = store.items.get_mut().clone();
+/// Reads all items back. Afterwards, the store has only those that were found.
+pub(crate) async fn confirm(store: &Store<'_>) -> Result<Learned, Flaw> {
+    let items = store.items.borrow().clone();
     let gap = |cause: String, reason| {
         let gap = Gap::new(Topic::Collection, &store.collection.name, cause);
         gap.required_if(store.collection.is_declared, reason)
@@ -109,29 +116,31 @@ pub(crate) async fn confirm(store: &mut Store<'_>) -> Result<Vec<Gap>, Flaw> {
         return Err(Flaw::Gap(gap(cause, Reason::Inconclusive).help(help)));
     }
 
-    store.collection.capacity = capacity;
+    let mut facts = vec![Fact::Capacity(capacity)];
     let mut gaps = Vec::new();
     if capacity < items.len() {
         let cause = format!(
             "it shows only {capacity} of {} items even without faults, which is taken for a limit",
             items.len()
         );
-        gaps.push(limit_gap(store, cause));
+        gaps.push(limit_gap(store, capacity, cause));
     }
 
     let has_repetitions = suspects.iter().any(|it| it.anomaly == Anomaly::Duplicated);
-    if store.collection.mentions.take_if(|_| has_repetitions).is_some() {
+    if has_repetitions && store.collection.mentions.is_some() {
+        facts.push(Fact::Mentions(None));
         gaps.push(rule_gap("duplicates", &store.collection, "the list repeats items even without faults"));
     }
 
-    store.items.get_mut().retain(|item| !is_missing(item, &suspects));
-    gaps.extend(stability::forget_unstable(store, &suspects));
-    Ok(gaps)
+    store.items.borrow_mut().retain(|item| !is_missing(item, &suspects));
+    let mut learned = Learned { facts, gaps };
+    learned.extend(stability::unstable_rules(store, &suspects));
+    Ok(learned)
 }
 
 /// Tells the user that seeds stay within the capacity of the collection.
-fn limit_gap(store: &Store<'_>, cause: String) -> Gap {
-    let items = counted(store.collection.capacity as u64, "item");
+fn limit_gap(store: &Store<'_>, capacity: usize, cause: String) -> Gap {
+    let items = counted(capacity as u64, "item");
     rule_gap(&format!("more than {items}"), &store.collection, cause)
 }
 

@@ -11,13 +11,13 @@ use std::time::Duration;
 
 use sim_io::time::sleep;
 
+use super::assembly::{Fact, Learned};
 use super::stability;
 use crate::context::Context;
 use crate::context::waiting::Waiting;
 use crate::context::world::since;
 use crate::items::item::{Anomaly, Item, State, Suspect};
 use crate::items::store::Store;
-use crate::plan::gaps::Gap;
 use crate::plan::learned::Retention;
 
 /// The pilot run first reads its items after this time, and then whenever the time has doubled.
@@ -31,20 +31,21 @@ const CLEARLY_OLDER: Duration = Duration::from_secs(1);
 /// A rarer job is awaited for this long, if that is cheap. Many run each hour.
 const RARE_CLEANUP: Duration = Duration::from_secs(3_700);
 
-/// Watches the newest item of each store, without faults. Returns the gaps for the fields that change with its age.
-pub(crate) async fn measure(context: &Context, stores: &mut [Store<'_>]) -> Vec<Gap> {
+/// Watches the newest item of each store, without faults. Returns for each how long it keeps items, and which fields change with age.
+pub(crate) async fn measure(context: &Context, stores: &[Store<'_>]) -> Vec<Learned> {
     let waiting = Waiting::endless(context);
-    let mut watched = Vec::from_iter(stores);
+    let mut retentions = vec![Retention::default(); stores.len()];
+    let mut watched = Vec::from_iter(0..stores.len());
     let mut pause = FIRST_LOOK;
 
     while !watched.is_empty() {
         sleep(pause).await;
-        for store in std::mem::take(&mut watched) {
-            match state_of_newest(store).await {
-                Some(State::Absent) => store.collection.retention.expires = true,
+        for index in std::mem::take(&mut watched) {
+            match state_of_newest(&stores[index]).await {
+                Some(State::Absent) => retentions[index].expires = true,
                 Some(_) => {
-                    store.collection.retention.kept_for = pause;
-                    watched.push(store);
+                    retentions[index].kept_for = pause;
+                    watched.push(index);
                 }
                 None => {}
             }
@@ -56,14 +57,16 @@ pub(crate) async fn measure(context: &Context, stores: &mut [Store<'_>]) -> Vec<
         }
     }
 
-    let mut gaps = Vec::new();
-    for store in watched {
+    let of_retention = |retention| Learned { facts: vec![Fact::Retention(retention)], gaps: Vec::new() };
+    let mut learned = Vec::from_iter(retentions.into_iter().map(of_retention));
+    for index in watched {
+        let store = &stores[index];
         let Some(newest) = store.items.borrow().last().cloned() else { continue };
         if let Ok(Some(suspect)) = store.review_one(&newest).await {
-            gaps.extend(stability::forget_unstable(store, &[suspect]));
+            learned[index].extend(stability::unstable_rules(store, &[suspect]));
         }
     }
-    gaps
+    learned
 }
 
 /// `None` if the server does not say.

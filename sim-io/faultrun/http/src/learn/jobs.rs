@@ -1,5 +1,6 @@
 //! Learns the field in which new items settle by themselves, as from `pending` to `ready`.
 
+use super::assembly::Fact;
 use crate::context::world::since;
 use crate::items::item::{Item, Sighting};
 use crate::items::learning::PROGRESS;
@@ -11,12 +12,12 @@ use crate::plan::learned::Progress;
 /// The pilot run looks at so many items. One of them may be stuck, which seeds then report.
 pub(crate) const SAMPLES: usize = 5;
 
-/// Notes the field that has left its first value in the items of the pilot run, if there is one.
-pub(crate) async fn learn(store: &mut Store<'_>) {
-    store.collection.progress = settled_field(store).await;
+/// Finds the field that has left its first value in the items of the pilot run, if there is one.
+pub(crate) async fn learn(store: &Store<'_>) -> Fact {
+    let field = settled_field(store).await;
 
     let newest_ns = store.items.borrow().last().map(|item| item.writes[0].call.sent_ns);
-    store.collection.progress_within = newest_ns.map(since).unwrap_or_default();
+    Fact::Progress { field, within: newest_ns.map(since).unwrap_or_default() }
 }
 
 pub(crate) async fn settled_field(store: &Store<'_>) -> Option<Progress> {

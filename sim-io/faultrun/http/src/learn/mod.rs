@@ -1,5 +1,6 @@
 //! The part of the client in the pilot run: it tries each candidate without faults, and keeps the rules that hold.
 
+pub(crate) mod assembly;
 pub(crate) mod rules;
 pub(crate) mod repairs;
 pub(crate) mod changes;

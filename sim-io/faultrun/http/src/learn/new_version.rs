@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use sim_runtime::details::Details;
 
+use super::assembly::{Fact, assemble, assuming};
 use super::rules::LONGEST_LAG;
 use super::{capacity, stability};
 use crate::client::call::Call;
@@ -21,7 +22,7 @@ use crate::items::cycles::{Cycles, Trouble};
 use crate::items::item::{Item, Sighting, State};
 use crate::items::store::Store;
 use crate::items::{fixtures, learning, lookups};
-use crate::plan::learned::{Collection, NewCreate, NewList, NewPage, NewPort, Page, Plan, Site};
+use crate::plan::learned::{NewCreate, NewList, NewPage, NewPort, Page, Plan, Site, View};
 use crate::plan::{Api, Candidate, Document, Http, Paging, has_word};
 
 /// A fresh installation has no faults, so a write that is refused for this long always is.
@@ -52,10 +53,11 @@ pub(crate) async fn run(http: &Http, sessions: &[Rc<Session<'_>>], plan: &mut Pl
         for index in 0..site.collections.len() {
             let mut store = Store::new(session, site.collections[index].clone());
             let new_create = try_create(&mut store, http, site, &mut api).await;
+            let mut facts = vec![Fact::NewCreate(new_create)];
             if new_create == NewCreate::Accepted {
-                try_items(&mut store, http, site, &mut api).await;
+                facts.extend(try_items(&store, http, site, &mut api).await);
             }
-            site.collections[index] = Collection { new_create, ..store.collection };
+            assemble(&mut site.collections[index], facts);
         }
 
         // An application without items can show other pages, and an upgraded one has some.
@@ -180,13 +182,14 @@ async fn described<'a>(
 }
 
 /// Learns the fields, the list and the changes of a collection that has its first item. `api` keeps the document of the new version.
-async fn try_items(store: &mut Store<'_>, http: &Http, site: &Site, api: &mut Option<Api>) {
-    let Some(witness) = store.witness.clone() else { return };
-    try_fields(store, &witness).await;
-    store.collection.fixtures = fixtures::learn_new_version(store).await;
+async fn try_items(store: &Store<'_>, http: &Http, site: &Site, api: &mut Option<Api>) -> Vec<Fact> {
+    let Some(witness) = &store.witness else { return Vec::new() };
+    let mut facts = Vec::from(try_fields(store, witness).await);
+    let store = &assuming(store, facts.clone());
+    facts.push(Fact::Fixtures(fixtures::learn_new_version(store).await));
 
     let result = Cycles::new(vec![store], PATIENCE).run(None, false).await;
-    store.collection.new_changes = match result {
+    let changes = match result {
         Ok(()) => NewCreate::Accepted,
         Err(Trouble::Refused(_, call)) if objects_to_form(&call) => {
             let old = &store.collection.offered;
@@ -197,15 +200,17 @@ async fn try_items(store: &mut Store<'_>, http: &Http, site: &Site, api: &mut Op
         }
         Err(_) => NewCreate::Unknown,
     };
+    facts.push(Fact::NewChanges(changes));
 
     if store.collection.list.as_ref().is_some_and(|list| list.is_complete) {
-        store.collection.new_list = try_list(store, http, site, api).await;
+        facts.push(Fact::NewList(try_list(store, http, site, api).await));
     }
+    facts
 }
 
-async fn try_fields(store: &mut Store<'_>, item: &Item) {
+async fn try_fields(store: &Store<'_>, item: &Item) -> [Fact; 2] {
     let waiting = Waiting::new(store.session.context, store.collection.lag * 2, LONGEST_LAG);
-    let views = loop {
+    let [read, listed] = loop {
         let read = store.read(item).await.ok().flatten();
         let listed = store.listed(std::slice::from_ref(item)).await.ok().and_then(|mut all| all.pop()?);
 
@@ -215,19 +220,20 @@ async fn try_fields(store: &mut Store<'_>, item: &Item) {
         }
     };
 
-    let sample = |sighting: Sighting| store.sample(item, State::Created, sighting.records);
-    let samples = views.map(|sighting| sighting.filter(Sighting::is_present).map(sample));
-    for (view, sample) in [&mut store.collection.read, &mut store.collection.list].into_iter().zip(samples) {
-        if let Some((view, sample)) = view.as_mut().zip(sample) {
-            learning::learn_new_version(&mut view.fields, &sample);
+    let as_shown = |view: &Option<View>, sighting: Option<Sighting>| {
+        let mut view = view.clone()?;
+        if let Some(Sighting { records, .. }) = sighting.filter(Sighting::is_present) {
+            learning::learn_new_version(&mut view.fields, &store.sample(item, State::Created, records));
         }
-    }
+        Some(view)
+    };
+    [Fact::Read(as_shown(&store.collection.read, read)), Fact::List(as_shown(&store.collection.list, listed))]
 }
 
 /// Fills the collection as a seed would, and finds a way to read all of its list.
 async fn try_list(store: &Store<'_>, http: &Http, site: &Site, api: &mut Option<Api>) -> NewList {
-    let mut full = store.at(&store.session);
-    capacity::fill(&mut full, store.collection.capacity).await;
+    let full = store.at(&store.session);
+    _ = capacity::fill(&full, store.collection.capacity).await;
     sim_io::time::sleep(store.collection.lag * 2).await;
 
     let Some(missing) = missing_in_list(&full).await else { return NewList::Unknown };
@@ -237,7 +243,7 @@ async fn try_list(store: &Store<'_>, http: &Http, site: &Site, api: &mut Option<
 
     let described = described(store, http, site, api).await;
     for paging in described.map(|it| it.paging.clone()).into_iter().chain([Paging::Guess]) {
-        full.collection.paging = paging;
+        let full = assuming(&full, [Fact::Paging(paging)]);
         if missing_in_list(&full).await.is_some_and(|missing| !missing.contains(&true)) {
             return NewList::Complete(full.collection.paging);
         }

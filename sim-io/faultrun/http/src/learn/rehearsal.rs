@@ -12,6 +12,7 @@ use sim_io::time::sleep;
 use sim_runtime::check::Reason;
 use sim_runtime::details::Details;
 
+use super::assembly::{Fact, assemble};
 use super::capacity::{self, FURTHER_ITEMS, Flaw};
 use super::trial::{Rejection, Trial};
 use super::{expiry, jobs, replicas};
@@ -80,7 +81,7 @@ pub(crate) async fn run(
         for mut store in tried {
             let before = idle_calls(context).await;
             let count = (plan.operations as usize / 2).div_ceil(sharing) + FURTHER_ITEMS;
-            plan.gaps.extend(capacity::fill(&mut store, count).await);
+            plan.gaps.extend(capacity::fill(&store, count).await.add_to(&mut store));
             // Rules and monitors are items, too.
             let is_busy = async || idle_calls(context).await > BUSY_CALLS + 2 * before;
             if http.data.is_empty() && is_busy().await && is_busy().await {
@@ -96,11 +97,12 @@ pub(crate) async fn run(
                 site.collections.iter().any(|other| other.key == *key)
                     || site.lookups.iter().any(|it| it.key == *key)
             };
-            match capacity::confirm(&mut store).await {
-                Ok(gaps) if store.collection.parents.iter().all(is_kept) => {
-                    plan.gaps.extend(gaps);
+            match capacity::confirm(&store).await {
+                Ok(learned) if store.collection.parents.iter().all(is_kept) => {
+                    plan.gaps.extend(learned.add_to(&mut store));
                     if site.is_main {
-                        store.collection.fixtures = fixtures::learn(&store, &http.setup).await;
+                        let fixtures = fixtures::learn(&store, &http.setup).await;
+                        assemble(&mut store.collection, [Fact::Fixtures(fixtures)]);
                     }
                     site.collections.push(store.collection.clone());
                     kept.push(store);
@@ -116,7 +118,7 @@ pub(crate) async fn run(
         site.lookups.retain(|lookup| site.collections.iter().any(|it| it.parents.contains(&lookup.key)));
     }
     for store in &mut kept {
-        plan.gaps.extend(replicas::learn(store, sessions).await);
+        plan.gaps.extend(replicas::learn(store, sessions).await.add_to(store));
     }
     plan.sites = sites;
     plan.gaps.extend(unusable_document(plan, &offered));
@@ -139,9 +141,10 @@ async fn measure_retention(context: &Context, stores: &mut [Store<'_>], plan: &m
         lessons.has_ended = true;
         (lessons.requests, lessons.request_calls)
     });
-    plan.gaps.extend(expiry::measure(context, stores).await);
-    for store in stores.iter_mut() {
-        jobs::learn(store).await;
+    let retentions = expiry::measure(context, stores).await;
+    for (store, mut learned) in stores.iter_mut().zip(retentions) {
+        learned.facts.push(jobs::learn(store).await);
+        plan.gaps.extend(learned.add_to(store));
     }
     context.study().change(|lessons| (lessons.requests, lessons.request_calls) = counts);
 

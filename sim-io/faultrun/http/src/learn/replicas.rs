@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use sim_runtime::check::Reason;
 
+use super::assembly::{Fact, Learned};
 use super::rules::{LONGEST_LAG, rule_gap};
 use crate::client::session::Session;
 use crate::context::waiting::Waiting;
 use crate::items::cycles::{Cycles, Trouble};
 use crate::items::item::Suspect;
 use crate::items::store::{Reading, Store};
-use crate::plan::gaps::Gap;
 use crate::plan::learned::Replica;
 
 /// The pilot run has no faults, so a replica that refuses writes for this long always does.
@@ -33,12 +33,13 @@ pub(crate) fn mirrors<'a>(store: &Store<'a>, sessions: &[Rc<Session<'a>>]) -> Ve
     present.map(|it| Mirror { store: store.at(&sessions[it.site]), takes_writes: it.takes_writes }).collect()
 }
 
-/// Finds the replicas that have the items of `store`. Returns the gaps for the others.
-pub(crate) async fn learn<'a>(store: &mut Store<'a>, sessions: &[Rc<Session<'a>>]) -> Vec<Gap> {
+/// Finds the replicas that have the items of `store`. The others are gaps.
+pub(crate) async fn learn<'a>(store: &Store<'a>, sessions: &[Rc<Session<'a>>]) -> Learned {
     let cluster = &store.session.context.cluster;
     let server = store.session.server.clone();
     let service_of = |node| cluster.host(node).map(|host| host.service);
 
+    let mut facts = Vec::new();
     let mut gaps = Vec::new();
     for (site, session) in sessions.iter().enumerate() {
         if session.server == server || !session.server.is_replica_of(&server, cluster) {
@@ -81,9 +82,9 @@ pub(crate) async fn learn<'a>(store: &mut Store<'a>, sessions: &[Rc<Session<'a>>
                 false
             }
         };
-        store.collection.replicas.push(Replica { site, takes_writes });
+        facts.push(Fact::Replica(Replica { site, takes_writes }));
     }
-    gaps
+    Learned { facts, gaps }
 }
 
 /// Takes an item through its life at `mirror`. Returns false if the collection is full, and no new item could be tried.

@@ -13,11 +13,11 @@ use std::collections::BTreeSet;
 
 use sim_runtime::check::Reason;
 
+use super::assembly::{Fact, Learned};
 use super::rules::rule_gap;
 use crate::items::fields::Mismatch;
 use crate::items::item::{Anomaly, Item, Suspect};
 use crate::items::store::Store;
-use crate::plan::gaps::Gap;
 
 /// Whether the items for which `is_affected` holds are the oldest or the newest.
 pub(crate) fn depends_on_age(is_affected: &[bool]) -> bool {
@@ -43,11 +43,12 @@ pub(crate) fn damaged(items: &[Item], suspects: &[Suspect]) -> Vec<Suspect> {
     suspects.iter().filter(|suspect| is_defect && is_damaged(suspect)).cloned().collect()
 }
 
-/// Removes the rules that the `suspects` break from the collection of `store`. Returns their gaps.
-pub(crate) fn forget_unstable(store: &mut Store<'_>, suspects: &[Suspect]) -> Vec<Gap> {
+/// The rules that the `suspects` break, which seeds must not apply.
+pub(crate) fn unstable_rules(store: &Store<'_>, suspects: &[Suspect]) -> Learned {
     let items = store.items.borrow().clone();
-    let collection = &mut store.collection;
+    let collection = &store.collection;
     let mismatches = || suspects.iter().flat_map(|suspect| &suspect.mismatches);
+    let mut facts = Vec::new();
     let mut gaps = Vec::new();
 
     for name in BTreeSet::from_iter(mismatches().map(|mismatch| &mismatch.field.name)) {
@@ -55,16 +56,15 @@ pub(crate) fn forget_unstable(store: &mut Store<'_>, suspects: &[Suspect]) -> Ve
         let is_random = is_scattered(&items, suspects, |suspect| suspect.mismatches.iter().any(is_of_field));
         let is_damaged = mismatches().any(|mismatch| is_of_field(mismatch) && mismatch.is_damage());
 
-        let fields = collection.views_mut().flat_map(|view| &mut view.fields);
-        fields.filter(|field| field.name == *name).for_each(|field| field.forget());
+        facts.push(Fact::UnstableField(name.clone()));
         let gap = rule_gap(&format!("field `{name}`"), collection, "it changes even without faults");
         gaps.push(gap.required_if(is_random || is_damaged, Reason::Inconclusive));
     }
 
     if suspects.iter().any(|suspect| suspect.anomaly == Anomaly::Unlisted) {
-        collection.list.iter_mut().for_each(|list| list.is_complete = false);
+        facts.push(Fact::PartialList);
         let gap = rule_gap("list", collection, "it lacks some items even without faults");
         gaps.push(gap.required_if(has_holes(&items, suspects), Reason::Inconclusive));
     }
-    gaps
+    Learned { facts, gaps }
 }

@@ -1,0 +1,238 @@
+//! The runs of a campaign, and its result.
+//!
+//! ```text
+//!   first start ──► pilot run ──► first start of the new version ──► seeds with restarts ──► a seed with pairs
+//! ```
+
+use std::fmt;
+use std::sync::Arc;
+
+use faultrun_http::context::Purpose;
+use faultrun_http::context::study::Study;
+use faultrun_http::plan::Http;
+use faultrun_http::plan::learned::{Collection, Plan};
+use faultrun_http::plan::pairs::Pairs;
+use sim_io::Category;
+use sim_io::runner::campaign::Summary;
+use sim_io::runner::conclusion::{Ending, Evidence};
+use sim_runtime::check::{CheckRow, CheckTable};
+use sim_runtime::counter::Counter;
+use sim_runtime::verdict::{Failure, RunReport};
+
+use super::message::{Request, Response};
+use super::run::run;
+use super::server::Process;
+use super::testbed::{Cluster, RunSettings};
+
+/// The budget of a seed with pairs in system calls, as in faultrun.
+const CALLS_OF_PAIRS: u64 = 350_000;
+/// The default of `--idle-allowed`.
+const IDLE_ALLOWED_PER_MILLION: u32 = 10_000;
+
+pub(crate) struct Campaign {
+    cluster: Cluster,
+    seeds: u64,
+    pairs: Option<Pairs>,
+}
+
+impl Campaign {
+    /// Two seeds with restarts of one server, `web:8000`.
+    pub(crate) fn new(handler: impl Fn(&Process, &Request) -> Response + Send + Sync + 'static) -> Self {
+        Self::of_async(async move |process, request| handler(process, request))
+    }
+
+    /// The same for a handler that waits.
+    pub(crate) fn of_async(
+        handler: impl AsyncFn(&Process, &Request) -> Response + Send + Sync + 'static,
+    ) -> Self {
+        let handler = Arc::new(handler);
+        let cluster = Cluster {
+            handler: Arc::new(move |process, request| {
+                let handler = handler.clone();
+                Box::pin(async move { (*handler)(&process, &request).await })
+            }),
+            at_boot: Box::new(|_| {}),
+            http: Http { operations: Some(40), ..Http::default() },
+            environment: Default::default(),
+            replicas: 1,
+            has_upgrade: false,
+        };
+        Self { cluster, seeds: 2, pairs: None }
+    }
+
+    /// Each process calls `start` before it listens.
+    pub(crate) fn at_boot(mut self, start: impl Fn(&Process) + Send + Sync + 'static) -> Self {
+        self.cluster.at_boot = Box::new(start);
+        self
+    }
+
+    /// Changes what the cluster file has under `http`.
+    pub(crate) fn http(mut self, change: impl FnOnce(&mut Http)) -> Self {
+        change(&mut self.cluster.http);
+        self
+    }
+
+    pub(crate) fn environment(mut self, name: &str, value: &str) -> Self {
+        self.cluster.environment.insert(name.to_owned(), value.to_owned());
+        self
+    }
+
+    pub(crate) fn replicas(mut self, count: u16) -> Self {
+        self.cluster.replicas = count;
+        self
+    }
+
+    /// Each seed restarts the servers with the new version.
+    pub(crate) fn upgrade(mut self) -> Self {
+        self.cluster.has_upgrade = true;
+        self
+    }
+
+    /// Sets the number of seeds with restarts. None is needed for a look at the plan.
+    pub(crate) fn seeds(self, seeds: u64) -> Self {
+        Self { seeds, ..self }
+    }
+
+    /// Adds a seed that sends each pair of requests at once so many times.
+    pub(crate) fn pairs(self, tries: u32) -> Self {
+        let pairs = serde_json::json!({"tries": tries, "calls": CALLS_OF_PAIRS});
+        Self { pairs: Some(serde_json::from_value(pairs).unwrap()), ..self }
+    }
+
+    /// Runs until a seed fails.
+    pub(crate) fn run(self) -> Ended {
+        let cluster = Arc::new(self.cluster);
+        let plan = match settle(&cluster) {
+            Ok(plan) => plan,
+            Err(error) => return Ended { status: 2, reasons: vec![error], ..Ended::default() },
+        };
+
+        let pairs = self.pairs.filter(|_| !cluster.has_upgrade && plan.collections().next().is_some());
+        let seeds = (0..self.seeds).map(|_| None).chain(pairs.map(Some));
+        let mut summary = Summary::default();
+        let mut failures = Vec::new();
+        for (seed, pairs) in (1..).zip(seeds) {
+            let report = run(RunSettings { seed, pairs, ..settings(&cluster, Purpose::Seed, &plan) });
+            assert_is_verdict(&report);
+            summary.add(&report, &[]);
+
+            failures.extend(report.findings.failures);
+            if failures.iter().any(|failure| failure.category.is_failure()) {
+                break;
+            }
+        }
+
+        let evidence =
+            Evidence { idle_allowed_per_million: IDLE_ALLOWED_PER_MILLION, ..Evidence::of(&summary) };
+        let conclusion = evidence.conclude();
+        let status = match conclusion.ending {
+            Ending::Passed => 0,
+            Ending::Failed => 1,
+            Ending::NotAPass => 3,
+        };
+        Ended { status, reasons: conclusion.gaps, failures, checks: evidence.checks, plan, summary }
+    }
+}
+
+fn settings(cluster: &Arc<Cluster>, purpose: Purpose, plan: &Plan) -> RunSettings {
+    let study = Study::default();
+    RunSettings { cluster: cluster.clone(), seed: 0, purpose, plan: plan.clone(), study, pairs: None }
+}
+
+fn settle(cluster: &Arc<Cluster>) -> Result<Plan, String> {
+    let explored = learn(cluster, Purpose::FirstStart, &Plan::default())?;
+    let mut plan = learn(cluster, Purpose::Pilot, &explored)?;
+
+    if cluster.has_upgrade
+        && plan.has_requests()
+        && let Ok(new) = learn(cluster, Purpose::FirstStartOfNewVersion, &plan)
+    {
+        plan.sites = new.sites;
+    }
+    Ok(plan)
+}
+
+fn learn(cluster: &Arc<Cluster>, purpose: Purpose, plan: &Plan) -> Result<Plan, String> {
+    let (report, lessons) = Study::until_harmless(plan, |study| {
+        let report = run(RunSettings { study: study.clone(), ..settings(cluster, purpose, plan) });
+        assert_is_verdict(&report);
+        report
+    });
+
+    match lessons.error {
+        Some(error) => Err(error),
+        None if !lessons.has_ended => {
+            Err(format!("a run without faults fails: {:?}", report.findings.failures))
+        }
+        None => Ok(lessons.plan),
+    }
+}
+
+/// A panic of the client or of a handler must not count as a defect that was found.
+fn assert_is_verdict(report: &RunReport) {
+    for failure in &report.findings.failures {
+        let is_of_server = matches!(failure.category, Category::Invariant | Category::Stuck);
+        assert!(is_of_server || !failure.category.is_failure(), "{failure:#?}");
+    }
+}
+
+/// The result of a campaign. It displays as a report with all failures, checks and notes.
+#[derive(Default)]
+pub(crate) struct Ended {
+    /// The exit status of faultrun. It is 2 if the campaign could not begin.
+    pub(crate) status: u8,
+    /// The failures of all seeds. An idle run has one too.
+    pub(crate) failures: Vec<Failure>,
+    pub(crate) checks: CheckTable,
+    pub(crate) plan: Plan,
+    /// The causes of status 2 or 3.
+    reasons: Vec<String>,
+    summary: Summary,
+}
+
+impl Ended {
+    /// Asserts the status, and that the report contains each of `parts`.
+    #[track_caller]
+    pub(crate) fn expect(&self, status: u8, parts: &[&str]) -> &Self {
+        let report = self.to_string();
+        assert_eq!(self.status, status, "{report}");
+        for part in parts {
+            assert!(report.contains(part), "`{part}` is not in:\n{report}");
+        }
+        self
+    }
+
+    #[track_caller]
+    pub(crate) fn check(&self, name: &str) -> &CheckRow {
+        self.checks.get(name).unwrap_or_else(|| panic!("no check `{name}`:\n{self}"))
+    }
+
+    /// `name` is as in `POST /notes`.
+    #[track_caller]
+    pub(crate) fn collection(&self, name: &str) -> &Collection {
+        let found = self.plan.collections().find(|collection| collection.name == name);
+        found.unwrap_or_else(|| panic!("no collection `{name}`:\n{self}{:#?}", self.plan.gaps))
+    }
+}
+
+impl fmt::Display for Ended {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "status {} after {} seeds {}", self.status, self.summary.runs, self.reasons.join("; "))?;
+        for Failure { category, property, shape, evidence, .. } in &self.failures {
+            writeln!(f, "{category:?}: {property}: {shape}\n  {evidence}")?;
+        }
+
+        for CheckRow { name, scope, held, broken, undecided, example, .. } in self.checks.rows() {
+            writeln!(f, "{name}: {held} held, {broken} broken, {undecided} undecided")?;
+            let why = example.iter().flat_map(|it| [&it.why.text].into_iter().chain(&it.why.help));
+            scope.iter().chain(why).try_for_each(|line| writeln!(f, "  {line}"))?;
+        }
+
+        for (counter, count) in self.summary.coverage.counters() {
+            if let Counter::Note(note) = counter {
+                writeln!(f, "note: {note} ({count})")?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::{MAX_BYTES, resembles_document};
+use super::text::{MAX_BYTES, resembles_document};
 use crate::plan::{ProjectDocument, has_word};
 
 /// A document is looked for in so many levels of folders.
@@ -12,7 +12,9 @@ const FOREIGN_FOLDERS: [&str; 5] = ["node_modules", "vendor", "target", "venv", 
 const MOST_FOLDERS: usize = 1_000;
 const MOST_DOCUMENTS: usize = 4;
 
-/// The outermost ones. They may be broken.
+/// Returns up to four files in or below `folder` that look like OpenAPI documents, the outermost first.
+///
+/// The files are not parsed, so they may be invalid. Hidden folders, folders of dependencies and unreadable files are skipped.
 pub fn in_project(folder: &Path) -> Vec<ProjectDocument> {
     let mut found = Vec::new();
     let mut level = vec![folder.to_owned()];

@@ -33,9 +33,7 @@ use crate::plan::Api;
 use document::Document;
 pub use files::in_project;
 pub(crate) use scalars::text_for_pattern;
-
-/// The largest public documents have about 12 MiB.
-pub const MAX_BYTES: usize = 16 << 20;
+pub use text::{MAX_BYTES, resembles_document};
 
 /// The error says what is wrong, as in "it has no `paths`".
 pub fn read(text: &str) -> Result<Api, String> {
@@ -45,14 +43,4 @@ pub fn read(text: &str) -> Result<Api, String> {
 /// The value of `login` that the document suggests.
 pub fn login(text: &str) -> Option<Value> {
     login::draft(&Document::new(&text::parse(text).ok()?).ok()?)
-}
-
-/// Whether `text` is meant to be a document, though it may be broken.
-pub fn resembles_document(text: &str) -> bool {
-    let has_version = |key: &str| {
-        let is_version = |rest: &str| rest.trim_start_matches([' ', ':', '"', '\'']).starts_with(['2', '3']);
-        text.match_indices(key).any(|(at, _)| is_version(&text[at + key.len()..]))
-    };
-    !text.trim_start().starts_with('<')
-        && ["openapi\"", "swagger\"", "openapi:", "swagger:"].into_iter().any(has_version)
 }

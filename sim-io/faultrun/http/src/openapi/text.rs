@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use saphyr_parser::{Event, Parser, ScalarStyle, StrInput};
 use serde_json::{Map, Value};
 
-use super::MAX_BYTES;
 use crate::plan::request::text_of;
 
+/// The largest public documents have about 12 MiB.
+pub const MAX_BYTES: usize = 16 << 20;
 /// About that of `serde_json`.
 const MAX_DEPTH: usize = 128;
 /// What a value costs besides its text.
@@ -142,4 +143,14 @@ fn charge(value: &Value, depth: usize, copied: &mut usize) -> Result<(), &'stati
         }),
         _ => Ok(()),
     }
+}
+
+/// Whether `text` is meant to be a document, though it may be broken.
+pub fn resembles_document(text: &str) -> bool {
+    let has_version = |key: &str| {
+        let is_version = |rest: &str| rest.trim_start_matches([' ', ':', '"', '\'']).starts_with(['2', '3']);
+        text.match_indices(key).any(|(at, _)| is_version(&text[at + key.len()..]))
+    };
+    !text.trim_start().starts_with('<')
+        && ["openapi\"", "swagger\"", "openapi:", "swagger:"].into_iter().any(has_version)
 }

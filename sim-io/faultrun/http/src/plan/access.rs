@@ -1,12 +1,11 @@
-//! How the client gets an account when the file has no `login`.
+//! Logins, and how the client gets an account when the file has no `login`.
 //!
-//! Invariant: these values hold no password of the user, only the name of its variable. So they can be saved.
+//! Invariant: an account holds no password of the user, only the name of its variable. So it can be saved.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
 
-use super::Login;
 use super::request::{Headers, Request, Values};
 
 /// These placeholders stand for the credentials in a login or a sign-up.
@@ -22,6 +21,19 @@ pub const OWN_USER: &str = "faultrun";
 const OWN_EMAIL: &str = "faultrun@example.com";
 /// This meets the usual rules for passwords.
 const OWN_PASSWORD: &str = "Only-for-7-tests!";
+
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
+pub struct Login {
+    pub steps: Vec<Request>,
+    /// Of the requests that follow them.
+    pub headers: Headers,
+}
+
+impl Login {
+    pub fn is_empty(&self) -> bool {
+        self.steps.is_empty() && self.headers.is_empty()
+    }
+}
 
 /// The ways in that a document describes. Each list has alternatives, the most likely first.
 #[derive(Clone, Default, Debug)]

@@ -7,10 +7,11 @@ use serde::{Deserialize, Serialize};
 use sim_io::NodeId;
 
 use super::access::Account;
+use super::candidates::{Candidate, Lookup, Paging};
 use super::fields::{Fixture, ItemField};
 use super::gaps::{Defect, Gap, Topic};
 use super::request::{JsonPath, Request, Values};
-use super::{Candidate, Lookup, Paging, Server};
+use super::settings::Server;
 
 /// A seed uses at most so many collections, besides their parents.
 pub const COLLECTIONS_PER_RUN: usize = 3;

@@ -1,0 +1,94 @@
+//! Requests that may work, before the pilot run has tried them.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::access::Access;
+use super::request::{JsonPath, Request};
+
+/// The requests that an OpenAPI document suggests.
+#[derive(Clone, Default, Debug)]
+pub struct Api {
+    /// What precedes each path, according to the document.
+    pub base: String,
+    pub pages: Vec<String>,
+    /// The most promising come first, each after its parents.
+    pub candidates: Vec<Candidate>,
+    pub lookups: Vec<Lookup>,
+    pub access: Access,
+    /// Operations that are left out, each with the reason.
+    pub unused: Vec<(String, &'static str)>,
+}
+
+impl Api {
+    pub const TOO_MANY: &str = "only some collections of a document are tried; name others under `data`";
+}
+
+/// Requests that may create and show the items of one collection. The pilot run finds out whether they do.
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
+pub struct Candidate {
+    /// As in `POST /notes`.
+    pub name: String,
+    /// The placeholder that stands for one of its items in the requests of other collections.
+    pub key: String,
+    /// The keys in its requests, and in theirs.
+    pub parents: Vec<String>,
+    /// Alternatives, the best first. The same goes for `updates`.
+    pub creates: Vec<Request>,
+    pub id: IdHint,
+    pub read: Option<Request>,
+    pub list: Option<Request>,
+    /// The list with its optional filters for the parents. Without them, it may show the items of a default parent.
+    pub filtered_list: Option<Request>,
+    pub paging: Paging,
+    pub updates: Vec<Request>,
+    pub delete: Option<Request>,
+    /// Further writes to one item, such as `POST /orders/{id}/pay`.
+    pub actions: Vec<Request>,
+    /// Whether the document has the header `If-Match` for its update.
+    pub takes_tags: bool,
+    pub is_declared: bool,
+}
+
+/// A list from which the id of a parent can be taken, if the client does not create that parent.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Lookup {
+    /// The placeholder that gets the id.
+    pub key: String,
+    pub list: Request,
+    pub id: IdHint,
+    /// The value to try if the list has no item.
+    pub fallback: Option<Value>,
+    /// The value in the pilot run.
+    pub found: Option<Value>,
+}
+
+/// Where to look for the id in the answer to a create.
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
+pub enum IdHint {
+    #[default]
+    Anywhere,
+    At(JsonPath),
+    /// The parameters of an item's path, such as `owner` and `repo`.
+    Named(Vec<String>),
+}
+
+/// The query parameter for further pages of a list that does not link to them.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+pub enum Paging {
+    #[default]
+    None,
+    Number(String),
+    Offset(String),
+    Cursor(String),
+    /// The usual names of all three.
+    Guess,
+}
+
+impl Candidate {
+    pub fn requests_mut(&mut self) -> impl Iterator<Item = &mut Request> {
+        let writes = self.creates.iter_mut().chain(&mut self.updates).chain(&mut self.delete);
+        let writes = writes.chain(&mut self.actions);
+        writes.chain(&mut self.read).chain(&mut self.list).chain(&mut self.filtered_list)
+    }
+}

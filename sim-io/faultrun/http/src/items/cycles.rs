@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use sim_io::time::{Instant, sleep};
 
+use super::effects::{self, Until};
 use super::item::{Anomaly, Item, State, Suspect, Write};
 use super::store::{Store, settling};
 use crate::client::call::Call;
@@ -104,13 +105,24 @@ impl<'a, 'b> Cycles<'a, 'b> {
             Some(item) => item,
             None => self.step(None, &collection.create, State::Created).await?,
         };
+        if collection.has_ids_only_in_list && item.ids.is_empty() {
+            item.ids = self.store().ids_in_list(&item).await;
+            if item.ids.is_empty() {
+                // The list has just shown the item, so it has failed now.
+                self.has_error = true;
+                return Ok(());
+            }
+        }
+
         if let Some(update) = &collection.update {
             item = self.step(Some(&item), update, State::Updated).await?;
         }
 
         if let Some(delete) = self.delete() {
             self.step(Some(&item), delete, State::Absent).await?;
-            self.leftovers = self.leftovers.saturating_sub(1);
+
+            let leaves_list = collection.list.as_ref().is_none_or(|list| list.tombstone.is_none());
+            self.leftovers = self.leftovers.saturating_sub(leaves_list.into());
         }
         Ok(())
     }
@@ -127,10 +139,10 @@ impl<'a, 'b> Cycles<'a, 'b> {
             self.note(&change.request.to_string(), &call).await?;
             self.leftovers += usize::from(effect == State::Created && call.is_accepted());
 
-            // The first attempt may have deleted it in spite of its error.
-            let is_repeated_delete = effect == State::Absent && attempts > 1 && !call.is_outage();
+            // The first attempt may have deleted or renamed it in spite of its error.
+            let is_repeated = effect != State::Created && attempts > 1 && !call.is_outage();
             let limit = SHORTEST_WAIT.max(store.collection.lag * 2) * attempts;
-            let may_have_effect = call.is_accepted() && store.can_find(&item) || is_repeated_delete;
+            let may_have_effect = call.is_accepted() && store.can_find(&item) || is_repeated;
             if is_acknowledged || may_have_effect && self.appears(&item, effect, limit).await {
                 let is_acknowledged = call.is_accepted();
                 item.writes.push(Write { effect, is_acknowledged, call });
@@ -171,21 +183,8 @@ impl<'a, 'b> Cycles<'a, 'b> {
     async fn appears(&self, item: &Item, state: State, limit: Duration) -> bool {
         let store = self.store();
         let waiting = Waiting::new(store.session.context, limit, limit);
-        loop {
-            let read = store.read(item).await.ok().flatten();
-            let is_read = read.is_some_and(|sighting| sighting.state == Some(state));
-            let is_listed = async || {
-                let listed = store.listed(std::slice::from_ref(item)).await.unwrap_or_default();
-                listed.iter().flatten().any(|sighting| sighting.state == Some(state))
-            };
-
-            if is_read || is_listed().await {
-                return true;
-            }
-            if !waiting.pause().await {
-                return false;
-            }
-        }
+        let (views, _) = effects::watch(store, item, Until::OneShows(state), |_| &waiting).await;
+        effects::any_shows(&views, state)
     }
 
     /// Reads `item` at each server until it breaks no rule.

@@ -183,6 +183,19 @@ impl Item {
         }
     }
 
+    /// The item after an update of its name, with those of its ids that contain the name.
+    pub(crate) fn renamed(&self) -> Self {
+        let [old, new] = [State::Created, State::Updated].map(|state| self.value(state));
+        let names = self
+            .ids
+            .iter()
+            .filter_map(Value::as_str)
+            .filter(|id| id.contains(&self.marker) && !id.contains(&new));
+        let ids = names.map(|id| id.replace(&old, &self.marker).replace(&self.marker, &new).into());
+
+        Self { ids: ids.collect(), ..self.clone() }
+    }
+
     /// A header has as text what JSON has as a number.
     pub(crate) fn has_id(&self, id: &Value) -> bool {
         self.ids.iter().any(|own| text_of(own) == text_of(id))

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use std::slice;
 use std::time::Duration;
 
+use serde_json::Value;
 use sim_io::checks::Invocation;
 use sim_io::probe::point;
 use sim_io::time::sleep;
@@ -15,6 +16,7 @@ use super::item::{Anomaly, Item, Sighting, State, Suspect, Write};
 use super::learning::Sample;
 use super::listing::Listing;
 use super::record::Record;
+use super::tombstones;
 use crate::client::call::Call;
 use crate::client::session::Session;
 use crate::context::waiting::Waiting;
@@ -30,7 +32,7 @@ pub(crate) struct Store<'a> {
     pub(crate) items: RefCell<Vec<Item>>,
     /// An item that is never changed. It is the parent in the requests of other collections.
     pub(crate) witness: Option<Item>,
-    /// The request that has kept it from accepting an item after the faults.
+    /// The request that has kept it from accepting an item, after the faults or in the pilot run.
     pub(crate) refusal: RefCell<Option<Rc<Call>>>,
     /// Whether a final read has met an error of the server, although that had recovered.
     pub(crate) has_relapsed: Cell<bool>,
@@ -147,14 +149,25 @@ impl<'a> Store<'a> {
 
     /// Sends a write, which counts as acknowledged if its answer promises that. A create gives `item` its ids.
     pub(crate) async fn send(&self, item: &mut Item, change: &Change, effect: State) -> Write {
-        let call = Rc::new(self.session.send(&change.request, &item.values(effect)).await);
-        if effect == State::Created {
+        let is_renamed = self.collection.update_renames && item.write(State::Updated).is_some();
+        let values = if is_renamed { item.renamed().values(effect) } else { item.values(effect) };
+        let call = Rc::new(self.session.send(&change.request, &values).await);
+
+        if effect == State::Created && self.collection.has_ids_only_in_list && call.is_accepted() {
+            sleep(self.collection.lag).await;
+            item.ids = self.ids_in_list(item).await;
+        } else if effect == State::Created {
             item.ids = origin(&call, &item.marker).map(|it| it.ids(&self.collection.ids)).unwrap_or_default();
         }
 
         let receipt = call.answer().and_then(|answer| answer.receipt(&item.marker));
         let is_promised = call.is_accepted() && receipt.is_some() && receipt == change.receipt;
         Write { effect, is_acknowledged: is_promised && self.can_find(item), call }
+    }
+
+    pub(crate) async fn ids_in_list(&self, item: &Item) -> Vec<Value> {
+        let listed = self.listed(slice::from_ref(item)).await.unwrap_or_default();
+        listed.into_iter().flatten().flat_map(|sighting| sighting.ids).collect()
     }
 
     /// Whether `item` has an id, or the read needs none.
@@ -203,6 +216,18 @@ impl<'a> Store<'a> {
 
     /// `None` without a read, or without the id for it.
     pub(crate) async fn read(&self, item: &Item) -> Reading<Option<Sighting>> {
+        let is_absent = |sighting: &Sighting| sighting.state == Some(State::Absent);
+        let sighting = self.read_by_ids(item).await?;
+        if !self.collection.update_renames || !sighting.as_ref().is_some_and(is_absent) {
+            return Ok(sighting);
+        }
+
+        // The old name is read first, so that a rename between the two reads cannot hide the item.
+        let renamed = self.read_by_ids(&item.renamed()).await?;
+        Ok(renamed.filter(|it| !is_absent(it) || item.is_acknowledged(State::Updated)).or(sighting))
+    }
+
+    async fn read_by_ids(&self, item: &Item) -> Reading<Option<Sighting>> {
         let (Some(view), mut best) = (&self.collection.read, None::<Sighting>) else { return Ok(None) };
         let ids = if view.request.has(ID) { item.ids.clone() } else { vec![().into()] };
         for id in ids {
@@ -227,7 +252,7 @@ impl<'a> Store<'a> {
                 records,
                 call,
             };
-            best = best.into_iter().chain([sighting]).max_by_key(|it| it.state);
+            best = best.into_iter().chain([tombstones::applied(view, sighting)]).max_by_key(|it| it.state);
         }
         Ok(best)
     }
@@ -254,8 +279,8 @@ impl<'a> Store<'a> {
     }
 
     pub(crate) fn sighting_in(&self, listing: &Listing, item: &Item) -> Option<Sighting> {
-        let matcher = self.matcher(item, self.collection.list.as_ref()?);
-        Some(listing.sighting(item, &matcher, &self.collection))
+        let view = self.collection.list.as_ref()?;
+        Some(tombstones::applied(view, listing.sighting(item, &self.matcher(item, view), &self.collection)))
     }
 
     /// Those of the `items` that break a rule now.

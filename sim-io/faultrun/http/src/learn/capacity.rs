@@ -51,6 +51,7 @@ pub(crate) async fn fill(store: &Store<'_>, count: usize) -> Learned {
 
     let mut learned = Learned { facts: vec![Fact::Capacity(items.len())], gaps: Vec::new() };
     if let Some(call) = refused {
+        store.refusal.replace(Some(call.clone()));
         learned.facts.push(Fact::Quota);
         learned.gaps.push(refusal_gap(store, items.len(), &call));
     }
@@ -65,11 +66,11 @@ fn refusal_gap(store: &Store<'_>, capacity: usize, failed: &Call) -> Gap {
             "a further create gets {} even without faults, which is taken for a quota",
             failed.result()
         );
-        return limit_gap(store, capacity, cause).answer(store.session.quote(failed));
+        return limit_gap(store, capacity, cause).after(failed);
     }
 
     let cause = format!("after some items, a create gets {} even without faults", failed.result());
-    let gap = rule_gap("create", &store.collection, cause).answer(store.session.quote(failed));
+    let gap = rule_gap("create", &store.collection, cause).after(failed);
     gap.required_if(true, Reason::Refused)
 }
 
@@ -89,7 +90,7 @@ pub(crate) async fn confirm(store: &Store<'_>) -> Result<Learned, Flaw> {
         }
         Err(call) => {
             let gap = gap(format!("a read gets {}", call.result()), scope::reason_of(&call));
-            return Err(Flaw::Gap(gap.answer(store.session.quote(&call))));
+            return Err(Flaw::Gap(gap.after(&*call)));
         }
     };
     let losses = defects(store, &items, &suspects);
@@ -98,22 +99,25 @@ pub(crate) async fn confirm(store: &Store<'_>) -> Result<Learned, Flaw> {
         return Err(Flaw::Defect(evidence::defect(store, &proven)));
     }
 
+    let shown_by = |anomaly| suspects.iter().rfind(|it| it.anomaly == anomaly).map(|it| &*it.shown_by);
+    let last_miss = shown_by(Anomaly::Lost).or(shown_by(Anomaly::Unreadable));
     if let Some(id) = reused_id(store, &items, &suspects) {
         let cause =
             format!("even without faults, a create gets the id {id} of an earlier item, which is then gone");
         let gap = Gap::new(Topic::Collection, &store.collection.name, cause);
-        return Err(Flaw::Gap(gap.required_if(true, Reason::Inconclusive)));
+        return Err(Flaw::Gap(gap.after(last_miss).required_if(true, Reason::Inconclusive)));
     }
 
     let missing = Vec::from_iter(items.iter().map(|item| is_missing(item, &suspects)));
     let capacity = missing.iter().filter(|is_missing| !**is_missing).count();
     let is_limit = stability::depends_on_age(&missing);
     if capacity < LEAST_CAPACITY && capacity == items.len() {
-        return Err(Flaw::Gap(gap("only a few items can be created".to_owned(), Reason::Refused)));
+        let gap = gap("only a few items can be created".to_owned(), Reason::Refused);
+        return Err(Flaw::Gap(gap.after(store.refusal.borrow().as_deref())));
     } else if capacity < LEAST_CAPACITY || !is_limit {
         let cause = "created items go missing without faults".to_owned();
         let help = "give it a `read` for single items under `data`, or a `list` that has all";
-        return Err(Flaw::Gap(gap(cause, Reason::Inconclusive).help(help)));
+        return Err(Flaw::Gap(gap(cause, Reason::Inconclusive).after(last_miss).help(help)));
     }
 
     let mut facts = vec![Fact::Capacity(capacity)];
@@ -123,13 +127,15 @@ pub(crate) async fn confirm(store: &Store<'_>) -> Result<Learned, Flaw> {
             "it shows only {capacity} of {} items even without faults, which is taken for a limit",
             items.len()
         );
-        gaps.push(limit_gap(store, capacity, cause));
+        gaps.push(limit_gap(store, capacity, cause).after(last_miss));
     }
 
-    let has_repetitions = suspects.iter().any(|it| it.anomaly == Anomaly::Duplicated);
-    if has_repetitions && store.collection.mentions.is_some() {
+    if let Some(call) = shown_by(Anomaly::Duplicated).filter(|_| store.collection.mentions.is_some()) {
         facts.push(Fact::Mentions(None));
-        gaps.push(rule_gap("duplicates", &store.collection, "the list repeats items even without faults"));
+        gaps.push(
+            rule_gap("duplicates", &store.collection, "the list repeats items even without faults")
+                .after(call),
+        );
     }
 
     store.items.borrow_mut().retain(|item| !is_missing(item, &suspects));

@@ -19,8 +19,21 @@ use crate::plan::gaps::Gap;
 use crate::plan::learned::Collection;
 use crate::plan::request::{Method, Request};
 
+/// The gap for a read whose `call` has missed an item, although an update or a delete at the same path finds it.
+pub(crate) fn missed_by_read(collection: &Collection, call: &Call) -> Option<Gap> {
+    let had_right_id = !collection.has_ids_only_in_list;
+    let read = collection.offered.read.as_ref().filter(|_| had_right_id && finds_nothing(call))?;
+    let mut changes = collection.update.iter().chain(&collection.delete);
+
+    let gap =
+        rule_gap("read", collection, "it finds no item, although a write to the same path does").after(call);
+    changes
+        .any(|change| change.request.path == read.path)
+        .then(|| gap.required_if(true, Reason::Inconclusive))
+}
+
 /// Whether the answer to a read says that there is no such item.
-pub(crate) fn finds_nothing(read: &Call) -> bool {
+fn finds_nothing(read: &Call) -> bool {
     let is_empty = read.success().is_some_and(|answer| is_blank(answer.json()));
     is_empty || matches!(read.status(), Some(404 | 410))
 }

@@ -3,8 +3,12 @@
 pub(crate) mod assembly;
 pub(crate) mod rules;
 pub(crate) mod repairs;
-pub(crate) mod changes;
-pub(crate) mod contradictions;
+mod examples;
+mod contradictions;
+mod creates;
+mod views;
+mod verdicts;
+mod changes;
 pub(crate) mod trial;
 pub(crate) mod stability;
 pub(crate) mod capacity;

@@ -19,6 +19,7 @@ use crate::context::world::open_ports;
 use crate::discover::document;
 use crate::discover::exploration::{is_installer, when_started};
 use crate::items::cycles::{Cycles, Trouble};
+use crate::items::effects::{self, Until};
 use crate::items::item::{Item, Sighting, State};
 use crate::items::store::Store;
 use crate::items::{fixtures, learning, lookups};
@@ -210,15 +211,7 @@ async fn try_items(store: &Store<'_>, http: &Http, site: &Site, api: &mut Option
 
 async fn try_fields(store: &Store<'_>, item: &Item) -> [Fact; 2] {
     let waiting = Waiting::new(store.session.context, store.collection.lag * 2, LONGEST_LAG);
-    let [read, listed] = loop {
-        let read = store.read(item).await.ok().flatten();
-        let listed = store.listed(std::slice::from_ref(item)).await.ok().and_then(|mut all| all.pop()?);
-
-        let views = [read, listed];
-        if views.iter().flatten().all(Sighting::is_present) || !waiting.pause().await {
-            break views;
-        }
-    };
+    let ([read, listed], _) = effects::watch(store, item, Until::AllShow(State::Created), |_| &waiting).await;
 
     let as_shown = |view: &Option<View>, sighting: Option<Sighting>| {
         let mut view = view.clone()?;

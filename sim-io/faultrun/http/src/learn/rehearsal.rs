@@ -14,7 +14,8 @@ use sim_runtime::details::Details;
 
 use super::assembly::{Fact, assemble};
 use super::capacity::{self, FURTHER_ITEMS, Flaw};
-use super::trial::{Rejection, Trial};
+use super::rules::Rejection;
+use super::trial::Trial;
 use super::{expiry, jobs, replicas};
 use crate::checks::{scope, server_errors};
 use crate::client::call::difference;

@@ -56,7 +56,7 @@ pub(crate) async fn learn<'a>(store: &Store<'a>, sessions: &[Rc<Session<'a>>]) -
 
             let cause = fault.as_ref().map_or_else(|call| call.sentence(), Suspect::words);
             let gap = gap(&format!("it does not have the items of {}: {cause}", store.session.name()));
-            gaps.push(gap.required_if(has_answered && is_same_service, Reason::Inconclusive));
+            gaps.push(gap.after(&**call).required_if(has_answered && is_same_service, Reason::Inconclusive));
             continue;
         }
 
@@ -70,6 +70,7 @@ pub(crate) async fn learn<'a>(store: &Store<'a>, sessions: &[Rc<Session<'a>>]) -
             Err(Trouble::Breach(suspect)) => {
                 gaps.push(
                     gap(&format!("after its writes, {}", suspect.words()))
+                        .after(&*suspect.shown_by)
                         .required_if(true, Reason::Inconclusive),
                 );
                 false
@@ -78,7 +79,7 @@ pub(crate) async fn learn<'a>(store: &Store<'a>, sessions: &[Rc<Session<'a>>]) -
                 // A standby says that it takes no writes.
                 let has_failed = is_same_service && call.status() == Some(500);
                 let gap = gap(&format!("only its reads are checked, since a write gets {}", call.result()));
-                gaps.push(gap.required_if(has_failed, Reason::Refused));
+                gaps.push(gap.after(&*call).required_if(has_failed, Reason::Refused));
                 false
             }
         };

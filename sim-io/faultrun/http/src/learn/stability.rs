@@ -58,12 +58,15 @@ pub(crate) fn unstable_rules(store: &Store<'_>, suspects: &[Suspect]) -> Learned
 
         facts.push(Fact::UnstableField(name.clone()));
         let gap = rule_gap(&format!("field `{name}`"), collection, "it changes even without faults");
+        let last = suspects.iter().rfind(|suspect| suspect.mismatches.iter().any(is_of_field));
+        let gap = gap.after(last.map(|suspect| &*suspect.shown_by));
         gaps.push(gap.required_if(is_random || is_damaged, Reason::Inconclusive));
     }
 
-    if suspects.iter().any(|suspect| suspect.anomaly == Anomaly::Unlisted) {
+    if let Some(last) = suspects.iter().rfind(|suspect| suspect.anomaly == Anomaly::Unlisted) {
         facts.push(Fact::PartialList);
-        let gap = rule_gap("list", collection, "it lacks some items even without faults");
+        let gap =
+            rule_gap("list", collection, "it lacks some items even without faults").after(&*last.shown_by);
         gaps.push(gap.required_if(has_holes(&items, suspects), Reason::Inconclusive));
     }
     Learned { facts, gaps }

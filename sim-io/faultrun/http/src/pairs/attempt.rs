@@ -89,7 +89,8 @@ impl<'a, 'b> Target<'a, 'b> {
 
         let item = &mut subject.items[0];
         let call = store.send(item, &store.collection.create, State::Created).await.call;
-        if !call.is_accepted() || !store.can_find(item) {
+        let is_unlisted = store.collection.has_ids_only_in_list && item.ids.is_empty();
+        if !call.is_accepted() || !store.can_find(item) || is_unlisted {
             return Err(call);
         }
         subject.created.push(item.clone());

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use sim_io::NodeId;
 
 use super::access::Account;
 use super::candidates::{Candidate, Lookup, Paging};
-use super::fields::{Fixture, ItemField};
+use super::fields::{Fixture, ItemField, Place};
 use super::gaps::{Defect, Gap, Topic};
 use super::request::{JsonPath, Request, Values};
 use super::settings::Server;
@@ -179,12 +180,16 @@ pub struct Collection {
     pub ids: Vec<IdSource>,
     /// The same for an element of the list.
     pub listed_ids: Vec<IdSource>,
+    /// Whether the answer to a create lacks the id, so that the list is read after it.
+    pub has_ids_only_in_list: bool,
     pub read: Option<View>,
     pub list: Option<View>,
     pub paging: Paging,
     /// How often the list has the marker of one item, if that is constant.
     pub mentions: Option<usize>,
     pub update: Option<Change>,
+    /// Whether the update changes a name that is also the id.
+    pub update_renames: bool,
     pub delete: Option<Change>,
     /// Whether the delete also works for an item that was updated. An update can change the name that the delete uses.
     pub deletes_updated: bool,
@@ -293,8 +298,17 @@ pub struct View {
     /// At least one of them is a key.
     pub fields: Vec<ItemField>,
     pub shows_delete: bool,
+    pub tombstone: Option<Tombstone>,
     /// Whether it is a list that has had all items.
     pub is_complete: bool,
+}
+
+/// The member in which a view marks a deleted item that it keeps.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Tombstone {
+    pub place: Place,
+    /// The value of a deleted item, if no word says what it means.
+    pub status: Option<Value>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

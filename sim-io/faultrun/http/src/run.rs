@@ -21,6 +21,7 @@ use crate::client::setup;
 use crate::context::world::{give_up, since};
 use crate::context::{Context, Purpose};
 use crate::discover::exploration;
+use crate::items::ledger::Ledger;
 use crate::items::lookups;
 use crate::items::store::Store;
 use crate::judge::final_reads::{self, NoItem};
@@ -118,6 +119,11 @@ impl<'a> Client<'a> {
     /// Does `operation`, or else the most similar one. Returns whether that was a write, and whether it succeeded.
     pub async fn perform(&self, worker: u64, operation: Operation, stream: &mut Stream) -> (bool, bool) {
         operations::perform(&self.pages, &self.stores, worker, operation, stream).await
+    }
+
+    /// The writes for which [`Self::perform`] has returned no success, and which a later read has acknowledged.
+    pub fn late_acknowledgements(&self) -> u64 {
+        self.context.shared::<Ledger>().count_late_planned()
     }
 
     pub async fn judge_pages(&self) {

@@ -48,6 +48,13 @@ impl Tally {
             self.acknowledged_writes += u64::from(is_write && is_ok);
         }
     }
+
+    /// So many writes from the time of the faults, which were added without success, have shown their effect since.
+    pub(super) fn acknowledge_writes(&mut self, name: &'static str, count: u64) {
+        self.acknowledged.entry(name).and_modify(|acknowledged| *acknowledged += count);
+        self.acknowledged_before_healing += count;
+        self.acknowledged_writes += count;
+    }
 }
 
 /// Of so many operations, a correct system may refuse all but one: only one client gets a lock that all ask for.

@@ -9,6 +9,7 @@ use sim_runtime::secrets;
 use sim_runtime::words::without_numbers;
 use ureq_proto::http::{HeaderMap, response};
 
+use super::contents::shape_of;
 use super::html::{Html, without_query};
 use crate::openapi::MAX_BYTES;
 use crate::plan::has_word;
@@ -113,6 +114,7 @@ impl Answer {
             landing: without_query(&self.path).to_owned(),
             media_type: media_type.unwrap_or("no media type").to_lowercase(),
             reports_error: (!self.text.trim().is_empty()).then(|| self.reports_error()),
+            shape: shape_of(self.json()),
         }
     }
 

@@ -121,7 +121,7 @@ impl Call {
         (!body.is_empty()).then(|| shortened(&body, QUOTED_CHARS))
     }
 
-    fn attempt(&self) -> Attempt {
+    pub(crate) fn attempt(&self) -> Attempt {
         let excerpt = with_zeros_counted(&self.body());
         let is_empty = self.status() == Some(200) && self.outcome.as_ref().is_ok_and(|it| it.text.is_empty());
         let excerpt = match excerpt.char_indices().nth(EXCERPT_CHARS) {

@@ -2,9 +2,11 @@
 
 pub(crate) mod wire;
 pub(crate) mod html;
+pub(crate) mod contents;
 pub(crate) mod answer;
 pub(crate) mod curl;
 pub(crate) mod call;
+pub(crate) mod advice;
 pub(crate) mod cookies;
 pub(crate) mod tokens;
 pub(crate) mod credentials;

@@ -14,7 +14,7 @@ use super::answer::{Answer, Silence};
 use super::call::{Call, MASK, fate_of};
 use super::cookies::Cookies;
 use super::html::{resolve, without_query};
-use super::{credentials, tokens, wire};
+use super::{advice, credentials, tokens, wire};
 use crate::context::Context;
 use crate::context::world::since;
 use crate::plan::learned::Site;
@@ -27,7 +27,6 @@ const CALM_TIMEOUT: Duration = Duration::from_secs(30);
 const LONGEST_THROTTLE: Duration = Duration::from_secs(130);
 /// A check gives up on a rate limit that outlasts this pause.
 const LONGEST_RATE_LIMIT: Duration = Duration::from_secs(3_600);
-const RAISE_THE_LIMIT: &str = "raise the rate limit, or lower `operations`";
 /// nginx has status 503 for its rate limit.
 const UNAVAILABLE: (u16, Duration) = (503, Duration::from_secs(2));
 const MOST_REDIRECTS: usize = 6;
@@ -118,9 +117,8 @@ impl<'a> Session<'a> {
 
     /// For a check that cannot judge, since the server keeps refusing `call`.
     pub(crate) fn why_refused(&self, call: &Call) -> Why {
-        let answer = call.quote().map(|text| format!(": {text}")).unwrap_or_default();
-        let text = format!("{} while no fault occurs{answer}", call.sentence());
-        if call.is_throttled() { Why::with_help(text, RAISE_THE_LIMIT) } else { text.into() }
+        let fact = format!("{} while no fault occurs", call.sentence());
+        advice::given_up(&fact, call, advice::for_call(call, self.has_login()))
     }
 
     /// Sends nothing for so long that our own requests no longer count for a rate limit.

@@ -292,7 +292,7 @@ fn choose_pages(
             // Many links lead to the login, or to the installer.
             Some(page)
                 if !path.starts_with(&page.usual.landing)
-                    && found.iter().any(|it| it.usual == page.usual) => {}
+                    && found.iter().any(|it| it.usual.is_like(&page.usual)) => {}
             Some(page) => found.push(page),
             None if lacks_login => plan.gaps.push(needing_login(gap(""))),
             None if call.success().is_some() => plan.gaps.push(gap("it is larger than 1 MiB")),
@@ -351,7 +351,7 @@ fn keep_pages_of_all_replicas(cluster: &Hosts, broken: &[Server], plan: &mut Pla
                 || is_standby && other.server.may_replace(server, cluster)
         };
         let has = |other: &Site, page: &Page| {
-            other.pages.iter().any(|it| it.path == page.path && it.usual == page.usual)
+            other.pages.iter().any(|it| it.path == page.path && it.usual.is_like(&page.usual))
         };
         dropped
             .extend(pages.extract_if(.., |page| !all.iter().filter(is_rival).all(|other| has(other, page))));

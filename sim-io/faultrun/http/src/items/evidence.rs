@@ -4,8 +4,8 @@ use sim_io::Category;
 use sim_runtime::details::Details;
 use sim_runtime::words::shortened;
 
-use super::fields::Mismatch;
 use super::item::{Anomaly, State, Suspect};
+use super::mismatch::Mismatch;
 use super::store::Store;
 use crate::client::call::masked_json;
 use crate::plan::gaps::Defect;

@@ -13,9 +13,11 @@ use std::rc::Rc;
 
 use serde_json::Value;
 
+use super::identity::{Element, Entry};
 use super::item::{Item, State};
-use super::record::{Record, is_empty, is_same};
-use crate::plan::fields::{Assignment, ItemField, NewField};
+use super::mismatch::Mismatch;
+use super::record::{Record, is_same};
+use crate::plan::fields::{Assignment, ItemField};
 use crate::plan::learned::View;
 use crate::plan::request::{MARKER, UUID, VALUE, Values, filled_json, text_of};
 
@@ -73,45 +75,6 @@ impl Written {
     }
 }
 
-/// A field that has none of its possible values.
-#[derive(Clone)]
-pub(crate) struct Mismatch {
-    pub(crate) field: ItemField,
-    pub(crate) expected: Value,
-    /// `None` if the view lacks the member.
-    pub(crate) shown: Option<Value>,
-    /// Whether it has its value from before an acknowledged update.
-    pub(crate) is_outdated: bool,
-    /// Whether the new version may have changed the field on purpose.
-    pub(crate) is_doubtful: bool,
-}
-
-impl Mismatch {
-    /// `None` if the new version does not have `field` in that form.
-    pub(crate) fn new(
-        field: &ItemField,
-        expected: Value,
-        record: &Record,
-        is_upgraded: bool,
-    ) -> Option<Self> {
-        let shown = field.place.as_ref().and_then(|place| record.at(place).next().cloned());
-        let is_doubtful = match field.in_new_version {
-            _ if !is_upgraded => false,
-            NewField::Dropped => return None,
-            NewField::Kept => false,
-            NewField::Emptied => true,
-            NewField::Unknown => !shown.as_ref().is_some_and(is_empty),
-        };
-        Some(Self { field: field.clone(), expected, shown, is_outdated: false, is_doubtful })
-    }
-
-    /// Whether no ordinary work of a server explains it, as it may explain another number.
-    pub(crate) fn is_damage(&self) -> bool {
-        let is_own_text = self.expected.as_str().is_some_and(crate::plan::markers::has_marker);
-        is_own_text || self.shown.as_ref().is_none_or(is_empty)
-    }
-}
-
 /// Finds one item in the answers of one view.
 pub(crate) struct Matcher<'a> {
     item: &'a Item,
@@ -144,6 +107,25 @@ impl<'a> Matcher<'a> {
             true => key.has_words_in(record),
             false => key.is_in(record, field, self.is_upgraded),
         })
+    }
+
+    /// The entries of `element` that have a key of the item at its usual place. Any other mention refers to the item.
+    pub(crate) fn entries<'b>(&self, element: &'b Element) -> Vec<Entry<'b>> {
+        let mut entries: Vec<Entry<'b>> = Vec::new();
+        for (field, key) in &self.keys {
+            let Some(place) = &field.place else { continue };
+            for entry in Entry::find(element, place, &|shown| key.agrees_with(shown, false)) {
+                if entries.iter().all(|known| !std::ptr::eq(known.json, entry.json)) {
+                    entries.push(entry);
+                }
+            }
+        }
+
+        // If the element is the item, its arrays hold parts of it, such as tags or versions.
+        if let Some(whole) = entries.iter().position(|entry| entry.group.is_none()) {
+            return vec![entries.swap_remove(whole)];
+        }
+        entries
     }
 
     /// `records` are those that have the item.

@@ -4,9 +4,10 @@
 
 use std::rc::Rc;
 
-use super::fields::{Mismatch, Written};
+use super::fields::Written;
 use super::learning::{self, Sample};
 use super::listing::Listing;
+use super::mismatch::Mismatch;
 use super::record::Record;
 use super::store::{Store, settling};
 use crate::client::call::Call;

@@ -11,7 +11,7 @@ use serde_json::Value;
 use sim_runtime::Handle;
 use sim_runtime::rng::mix;
 
-use super::fields::Mismatch;
+use super::mismatch::Mismatch;
 use super::record::Record;
 use crate::client::call::Call;
 use crate::context::Context;
@@ -40,6 +40,13 @@ pub(crate) struct Write {
     pub(crate) call: Rc<Call>,
 }
 
+impl Write {
+    /// Whether the server has said that it will do the work later.
+    pub(crate) fn is_job(&self) -> bool {
+        self.call.status() == Some(202)
+    }
+}
+
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum State {
     Absent,
@@ -52,7 +59,7 @@ pub enum State {
 pub(crate) struct Sighting {
     /// `None` after an error of the server.
     pub(crate) state: Option<State>,
-    /// Of a list: how often it has the marker, and the ids that it gives the item.
+    /// Of a list: how often it has the item (`identity`), and the ids that it gives it.
     pub(crate) mentions: usize,
     pub(crate) ids: Vec<Value>,
     /// The parts of the answer that have the item.
@@ -207,6 +214,11 @@ impl Item {
 
     pub(crate) fn is_acknowledged(&self, effect: State) -> bool {
         self.write(effect).is_some_and(|write| write.is_acknowledged)
+    }
+
+    /// Its last write, if the server has accepted it, but neither a receipt nor a read has acknowledged it.
+    pub(crate) fn pending_write(&self) -> Option<&Write> {
+        self.writes.last().filter(|write| !write.is_acknowledged && write.call.is_accepted())
     }
 
     /// The rule that its read and its list break, if any.

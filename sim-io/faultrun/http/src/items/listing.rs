@@ -6,6 +6,7 @@ use std::rc::Rc;
 use serde_json::{Value, json};
 
 use super::fields::Matcher;
+use super::identity::{self, Element, Entry};
 use super::ids::Origin;
 use super::item::{Item, Sighting};
 use super::record::{Record, may_be_id};
@@ -14,7 +15,7 @@ use crate::client::call::Call;
 use crate::client::html::resolve;
 use crate::client::session::Session;
 use crate::plan::learned::Collection;
-use crate::plan::markers::markers_in;
+use crate::plan::markers::{has_marker, markers_in};
 use crate::plan::request::{Request, Values, text_of};
 use crate::plan::{Paging, has_word, words_of};
 
@@ -28,6 +29,8 @@ pub(crate) struct Listing {
     pages: Vec<(Rc<Call>, Rc<Record>)>,
     /// Of the outermost arrays. One that a later page repeats is left out, since the order of a list need not be stable.
     pub(crate) elements: Vec<Rc<Record>>,
+    /// The same with all repetitions.
+    all_elements: Vec<Element>,
     markers: BTreeSet<String>,
 }
 
@@ -65,9 +68,14 @@ impl Listing {
         let known = self.elements.len() + self.markers.len();
         let page = Record::new(answer.json().clone());
 
-        let mut elements = Vec::from_iter(elements(&page.json).into_iter().map(Record::new));
-        elements.retain(|element| !self.elements.iter().any(|other| is_same(element, other)));
-        self.elements.extend(elements.into_iter().map(Rc::new));
+        let earlier = self.elements.len();
+        for (section, json) in elements("", &page.json) {
+            let record = Rc::new(Record::new(json));
+            if !self.elements[..earlier].iter().any(|other| is_same(&record, other)) {
+                self.elements.push(record.clone());
+            }
+            self.all_elements.push(Element { page: self.pages.len(), section, record });
+        }
         self.markers.extend(markers_in(&page.lowercase).map(str::to_owned));
         self.pages.push((call.clone(), page.into()));
 
@@ -129,19 +137,41 @@ impl Listing {
         self.elements.iter().filter(is_own).map(|element| &element.json)
     }
 
+    /// The entries that stand for `item`, and do not just refer to it.
+    fn entries(&self, item: &Item, matcher: &Matcher<'_>) -> Vec<Entry<'_>> {
+        let elements = Vec::from_iter(self.all_elements.iter().filter(|it| matcher.is_in(&it.record)));
+        let entries = Vec::from_iter(elements.iter().flat_map(|element| matcher.entries(element)));
+        if !entries.is_empty() {
+            return entries;
+        }
+
+        // The place of the key is not known yet, or another version has moved it. An element that refers to the item also has a
+        // marker of its own.
+        let others = |it: &Element| markers_in(&it.record.lowercase).filter(|it| *it != item.marker).count();
+        let fewest = elements.iter().map(|element| others(element)).min();
+        elements.into_iter().filter(|element| Some(others(element)) == fewest).map(Entry::whole).collect()
+    }
+
     pub(crate) fn sighting(&self, item: &Item, matcher: &Matcher<'_>, collection: &Collection) -> Sighting {
+        let ids_in = |json| Origin { json, location: None, marker: &item.marker }.ids(&collection.listed_ids);
+        let mut entries = self.entries(item, matcher);
+        for entry in &mut entries {
+            // The id that requests use outranks a guess, unless it is a name that a copy would share.
+            if let Some(id) = ids_in(entry.json).iter().map(text_of).find(|id| !has_marker(id)) {
+                entry.ids = vec![id];
+            }
+        }
+        let mut mentions = identity::count(&entries);
+
         let mut records = Vec::from_iter(self.elements.iter().filter(|it| matcher.is_in(it)).cloned());
-        let mut mentions = records.len();
-        let ids_in = |element: &Rc<Record>| {
-            Origin { json: &element.json, location: None, marker: &item.marker }.ids(&collection.listed_ids)
-        };
-        let ids = records.first().map(ids_in).unwrap_or_default();
+        records.sort_by_key(|record| !entries.iter().any(|entry| Rc::ptr_eq(&entry.element.record, record)));
+        let ids = entries.first().map(|entry| ids_in(&entry.element.record.json)).unwrap_or_default();
 
         // The list is a page of HTML, or JSON of an unusual form.
         if records.is_empty() {
             records.extend(self.pages.iter().map(|(_, page)| page).filter(|it| matcher.is_in(it)).cloned());
-            mentions =
-                records.iter().map(|page| page.lowercase.matches(&item.marker).count()).max().unwrap_or(0);
+            let counts = records.iter().map(|page| identity::count_in_text(&page.lowercase, &item.marker));
+            mentions = counts.max().unwrap_or(0);
         }
 
         Sighting {
@@ -172,14 +202,14 @@ fn is_same(one: &Record, other: &Record) -> bool {
     one.json == other.json || has_same_markers && ids(one) == ids(other)
 }
 
-/// The elements of the outermost arrays, and of the objects that have items by their ids.
-fn elements(json: &Value) -> Vec<Value> {
+/// The elements of the outermost arrays, and of the objects that have items by their ids. Each comes with its section.
+fn elements(section: &str, json: &Value) -> Vec<(String, Value)> {
     let of_member = |(key, member): (&String, &Value)| match member {
-        Value::Object(_) if may_be_id(key) => vec![json!({ key: member })],
-        _ => elements(member),
+        Value::Object(_) if may_be_id(key) => vec![(section.to_owned(), json!({ key: member }))],
+        _ => elements(&format!("{section}/{key}"), member),
     };
     match json {
-        Value::Array(items) => items.clone(),
+        Value::Array(items) => items.iter().map(|item| (section.to_owned(), item.clone())).collect(),
         Value::Object(members) => members.iter().flat_map(of_member).collect(),
         _ => Vec::new(),
     }

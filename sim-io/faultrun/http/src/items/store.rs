@@ -14,6 +14,7 @@ use super::fields::Matcher;
 use super::ids::Origin;
 use super::item::{Anomaly, Item, Sighting, State, Suspect, Write};
 use super::learning::Sample;
+use super::ledger::Ledger;
 use super::listing::Listing;
 use super::record::Record;
 use super::tombstones;
@@ -37,10 +38,6 @@ pub(crate) struct Store<'a> {
     /// Whether a final read has met an error of the server, although that had recovered.
     pub(crate) has_relapsed: Cell<bool>,
 }
-
-/// The elements that acknowledged writes have added to the history.
-#[derive(Default)]
-pub(crate) struct Acknowledged(pub(crate) RefCell<Vec<String>>);
 
 /// The error is a request whose answer says nothing about the items.
 pub(crate) type Reading<T> = Result<T, Rc<Call>>;
@@ -123,7 +120,8 @@ impl<'a> Store<'a> {
         point(CALLED);
         let mut write = self.send(&mut item, change, effect).await;
         if !write.is_acknowledged && write.call.is_accepted() && context.is_judged() && self.can_find(&item) {
-            write.is_acknowledged = self.confirms(&item, effect).await;
+            sleep(self.collection.lag).await;
+            write.is_acknowledged = self.has_effect(&item, effect).await == Some(true);
         }
         let Write { call, is_acknowledged, .. } = write.clone();
         item.writes.push(write);
@@ -135,7 +133,7 @@ impl<'a> Store<'a> {
         // Also after 4xx: a proxy that repeats a request passes on the answer to the second.
         if is_acknowledged {
             invocation.ok(&element);
-            context.shared::<Acknowledged>().0.borrow_mut().push(element);
+            context.shared::<Ledger>().add(element);
         } else {
             invocation.info(&call.result());
         }
@@ -175,19 +173,81 @@ impl<'a> Store<'a> {
         !item.ids.is_empty() || self.collection.read.as_ref().is_none_or(|read| !read.request.has(ID))
     }
 
-    /// Whether reads show that a write has had its `effect`.
-    async fn confirms(&self, item: &Item, effect: State) -> bool {
-        sleep(self.collection.lag).await;
-        match (effect, &self.witness) {
-            // A page without its database lacks all items. One answer must show both.
-            (State::Absent, Some(witness)) => {
-                let both = [item.clone(), witness.clone()];
-                let states = self.listed(&both).await.into_iter().flatten().map(|it| it?.state);
-                let list_is_whole = self.collection.read.is_none();
-                list_is_whole && states.eq([Some(State::Absent), Some(State::Created)])
-            }
-            _ => self.shows(item, effect).await,
+    /// Whether a write of `item` has had its `effect`. `None` if the answers do not tell.
+    async fn has_effect(&self, item: &Item, effect: State) -> Option<bool> {
+        if effect != State::Absent {
+            return Some(self.look_at(item).await.ok()??.state? == effect);
         }
+
+        // A server without its database lacks all items, so it must show the witness at the same time.
+        let witness = self.witness.as_ref()?;
+        let shows_delete = |view: &Option<View>| view.as_ref().is_some_and(|view| view.shows_delete);
+        if shows_delete(&self.collection.read) {
+            let is_absent = async |item| Some(self.read(item).await.ok()??.state? == State::Absent);
+            if !is_absent(item).await? {
+                return Some(false);
+            }
+            // The server may have finished its start between the first two reads.
+            return if is_absent(witness).await? { None } else { is_absent(item).await };
+        }
+
+        let listing = self.listing(Some(&[item.clone(), witness.clone()])).await.ok()??;
+        let is_whole = self.collection.read.is_none() || self.must_have_all(&listing);
+        let is_listed = |item| self.sighting_in(&listing, item).is_some_and(|it| it.is_present());
+        (shows_delete(&self.collection.list) && is_whole && is_listed(witness)).then(|| !is_listed(item))
+    }
+
+    /// The items with a pending write. The pilot run has none, since it waits for each effect itself.
+    pub(crate) fn pending(&self) -> Vec<Item> {
+        let is_pending = |item: &&Item| self.session.context.is_judged() && item.pending_write().is_some();
+        self.items.borrow().iter().filter(is_pending).cloned().collect()
+    }
+
+    /// Looks for the effect of the pending write of `item`, which acknowledges it. `None` if the answers do not tell.
+    pub(crate) async fn follow_up(&self, item: &Item) -> Option<bool> {
+        let effect = item.pending_write()?.effect;
+        let has_effect = self.has_effect(item, effect).await?;
+        if has_effect {
+            self.acknowledge(item, effect, &[]);
+        }
+        Some(has_effect)
+    }
+
+    /// Acknowledges the create or the update whose effect any read happens to show. One absence does not prove a delete.
+    fn notice(&self, item: &Item, sighting: Option<&Sighting>) {
+        if let Some(Sighting { state: Some(state @ (State::Created | State::Updated)), ids, .. }) = sighting {
+            self.acknowledge(item, *state, ids);
+        }
+    }
+
+    fn acknowledge(&self, item: &Item, effect: State, listed_ids: &[Value]) {
+        let context = self.session.context;
+        let is_meant = |known: &Item| {
+            known.marker == item.marker && known.pending_write().is_some_and(|write| write.effect == effect)
+        };
+        let index = self.items.borrow().iter().position(is_meant);
+        let Some(index) = index.filter(|_| context.is_judged()) else { return };
+
+        let known = &mut self.items.borrow_mut()[index];
+        if known.ids.is_empty() {
+            known.ids = listed_ids.to_vec();
+        }
+        if self.can_find(known)
+            && let Some(write) = known.writes.last_mut()
+        {
+            write.is_acknowledged = true;
+            context.shared::<Ledger>().add_late(&item.element(effect));
+        }
+    }
+
+    /// `item`, with the acknowledgement that reads have given its pending write since it was copied.
+    pub(crate) fn refreshed(&self, item: &Item) -> Item {
+        let items = self.items.borrow();
+        let acknowledged = item.pending_write().and_then(|pending| {
+            let is_same = |write: &Write| write.is_acknowledged && Rc::ptr_eq(&write.call, &pending.call);
+            items.iter().find(|known| known.writes.last().is_some_and(is_same))
+        });
+        acknowledged.unwrap_or(item).clone()
     }
 
     /// Whether the answer to its create has promised that `item` exists, and a read asks for just that item.
@@ -254,6 +314,7 @@ impl<'a> Store<'a> {
             };
             best = best.into_iter().chain([tombstones::applied(view, sighting)]).max_by_key(|it| it.state);
         }
+        self.notice(item, best.as_ref());
         Ok(best)
     }
 
@@ -269,7 +330,11 @@ impl<'a> Store<'a> {
         let Some(view) = &self.collection.list else { return Ok(None) };
         let wanted = wanted.map(|items| Vec::from_iter(items.iter().map(|item| self.matcher(item, view))));
 
-        Listing::read(&self.session, &view.request, self.paging(), wanted.as_deref()).await.map(Some)
+        let listing = Listing::read(&self.session, &view.request, self.paging(), wanted.as_deref()).await?;
+        for item in self.pending() {
+            self.notice(&item, self.sighting_in(&listing, &item).as_ref());
+        }
+        Ok(Some(listing))
     }
 
     /// For each item; `None` without a list.
@@ -299,10 +364,10 @@ impl<'a> Store<'a> {
         let must_list = listing.as_ref().is_some_and(|listing| self.must_have_all(listing));
         let mut suspects = Vec::new();
         for item in items {
-            let listed = listing.as_ref().and_then(|listing| self.sighting_in(listing, item));
-            let mut item = item.clone();
-            if !item.is_acknowledged(State::Created) {
-                item.ids = listed.as_ref().map(|listed| listed.ids.clone()).unwrap_or_default();
+            let mut item = self.refreshed(item);
+            let listed = listing.as_ref().and_then(|listing| self.sighting_in(listing, &item));
+            if let Some(listed) = listed.as_ref().filter(|_| !item.is_acknowledged(State::Created)) {
+                item.ids.clone_from(&listed.ids);
             }
 
             let read = self.read(&item).await?;
@@ -338,10 +403,21 @@ impl<'a> Store<'a> {
         is_possible && self.session.is_upgraded()
     }
 
+    /// Whether `item` is a parent in a list of plain text or HTML, where a reference looks like a copy.
+    fn may_be_named_by_children(&self, item: &Item) -> bool {
+        let Self { session, collection, witness, .. } = self;
+        let mut fields = collection.list.iter().flat_map(|list| &list.fields);
+        let is_text = fields.all(|field| field.place.as_ref().is_none_or(|place| place.0.is_empty()));
+
+        // The plan of the pilot run has no collections yet.
+        let may_have_children = !session.context.is_judged()
+            || session.context.plan().collections().any(|other| other.parents.contains(&collection.key));
+        is_text && may_have_children && witness.as_ref().is_some_and(|it| it.marker == item.marker)
+    }
+
     fn is_excused(&self, item: &Item, anomaly: Anomaly) -> bool {
         match anomaly {
-            // Children mention their parent.
-            Anomaly::Duplicated => self.witness.as_ref().is_some_and(|witness| witness.marker == item.marker),
+            Anomaly::Duplicated => self.may_be_named_by_children(item),
             // Ids are used again, and a proxy may repeat a delete.
             Anomaly::Lost => self.items.borrow().iter().any(|other| {
                 let overlaps = |delete: &Write| {

@@ -11,9 +11,10 @@ use sim_io::time::sleep;
 use sim_runtime::check::{Need, Reason, Why};
 use sim_runtime::details::Details;
 
-use super::{history, progress, retrial};
+use super::{accepted, history, progress, retrial};
 use crate::checks::awaiting::await_as;
 use crate::checks::scope;
+use crate::client::advice;
 use crate::client::call::Call;
 use crate::client::session::Session;
 use crate::context::Context;
@@ -83,7 +84,7 @@ pub(crate) async fn until_accepted(store: &Store<'_>) -> Result<Item, NoItem> {
             for item in accepted.iter().take(1).chain(accepted.iter().skip(1).next_back()) {
                 let read = match store.look_at(item).await {
                     Ok(Some(sighting)) if sighting.state == Some(State::Created) => {
-                        return Ok(item.clone());
+                        return Ok(store.refreshed(item));
                     }
                     Err(call) if call.is_throttled() => return Err(NoItem::Refused(call)),
                     other => other.map_or_else(Some, |sighting| sighting.map(|it| it.call)),
@@ -159,8 +160,9 @@ pub(crate) async fn judge<'a>(context: &Context, stores: &[Store<'a>], sessions:
                 Review::Undecided(Reason::RateLimited, store.session.why_refused(&call))
             }
             // The loss of a parent says more.
-            (Err(_), None) if has_broken_parent => {
-                Review::Undecided(Reason::Incomplete, "its parents are lost".into())
+            (Err(call), None) if has_broken_parent => {
+                let why = advice::shown_by("its parents are lost", &call, "fix that failure first");
+                Review::Undecided(Reason::Incomplete, why)
             }
             (Err(call), None) => return end_as_unreadable(store, &call),
         };
@@ -206,6 +208,8 @@ async fn review_everywhere<'a, 'b>(
             return (server, result);
         }
     }
+
+    accepted::await_jobs(store).await;
     (store, Ok(Review::Judged(Vec::new())))
 }
 
@@ -253,7 +257,10 @@ async fn review(store: &Store<'_>, process: u64) -> Reading<Review> {
         NewCreate::Dropped => Ok(Review::Excused("the new version lacks it, also on a fresh installation")),
         NewCreate::Unknown => {
             let text = format!("after the upgrade, {}, and the items are gone", refusal.sentence());
-            Ok(Review::Undecided(Reason::Inconclusive, Why::with_help(text, NO_FRESH_INSTALLATION)))
+            Ok(Review::Undecided(
+                Reason::Inconclusive,
+                advice::given_up(&text, &refusal, NO_FRESH_INSTALLATION),
+            ))
         }
         NewCreate::Accepted | NewCreate::Refused => result,
     }
@@ -298,7 +305,7 @@ async fn read_items(store: &Store<'_>, process: u64) -> Reading<Review> {
         return Ok(Review::Undecided(Reason::Inconclusive, history::doubt(suspect)));
     }
 
-    let Some(control) = control.filter(|_| suspects.iter().any(is_missing)) else {
+    let Some((control, missing)) = control.zip(suspects.iter().find(|it| is_missing(it))) else {
         return Ok(Review::Judged(suspects));
     };
     let of_missing = match control.explain(store).await {
@@ -308,11 +315,12 @@ async fn read_items(store: &Store<'_>, process: u64) -> Reading<Review> {
             scope::check_of_data(&store.collection).need(Need::Requested);
             Review::Excused("its items have expired, as they do without faults")
         }
-        Absence::Unclear => Review::Undecided(
-            Reason::Inconclusive,
-            "items are missing, and a new one disappears too, but none did so at that age without faults"
-                .into(),
-        ),
+        Absence::Unclear => {
+            let fact =
+                "items are missing, and a new one disappears too, but none did so at that age without faults";
+            let help = "if items should expire, give them a longer lifetime for the test";
+            Review::Undecided(Reason::Inconclusive, advice::shown_by(fact, &missing.shown_by, help))
+        }
     };
     note(&format!("items of {} were missing, but a new one expired as soon", store.collection.name));
 

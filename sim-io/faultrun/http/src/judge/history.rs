@@ -16,12 +16,14 @@ use sim_runtime::{Handle, World};
 
 use super::causes::{self, Causes, Found};
 use crate::checks::scope;
+use crate::client::advice;
 use crate::client::call::masked_json;
 use crate::context::Context;
 use crate::items::evidence::{Failure, PROPERTY, describe, differences};
 use crate::items::fixtures::Damage;
 use crate::items::item::{Anomaly, State, Suspect};
-use crate::items::store::{Acknowledged, Store};
+use crate::items::ledger::Ledger;
+use crate::items::store::Store;
 use crate::plan::gaps::{Defect, NO_FRESH_INSTALLATION};
 
 /// From the final read on. The first is the one that the checker reports.
@@ -38,7 +40,8 @@ impl Failure {
 
 /// Makes the final read.
 pub(crate) fn conclude(context: &Context, mut suspects: Vec<(&Store<'_>, Suspect)>) {
-    let mut elements = context.shared::<Acknowledged>().0.take();
+    let ledger = context.shared::<Ledger>();
+    let mut elements = ledger.close();
     suspects.sort_by_key(|(_, it)| {
         (it.anomaly != Anomaly::Duplicated, it.contradicted_write().map(|write| write.call.sent_ns))
     });
@@ -66,7 +69,7 @@ pub(crate) fn conclude(context: &Context, mut suspects: Vec<(&Store<'_>, Suspect
             Handle::current().fail_with(Category::Invariant, PROPERTY, &failure.shape, failure.details);
             continue;
         }
-        for element in alike.iter().map(|suspect| suspect.item.element(suspect.effect())) {
+        for element in alike.iter().map(|it| ledger.element_of(it.item.element(it.effect()))) {
             elements.retain(|other| *other != element);
             elements.extend(std::iter::repeat_n(
                 element,
@@ -86,7 +89,7 @@ pub(crate) fn doubt(suspect: &Suspect) -> Why {
         Anomaly::Lost => "the new version has a limit on its list; give the collection a `read` under `data`",
         _ => NO_FRESH_INSTALLATION,
     };
-    Why::with_help(format!("after the upgrade, {fact}"), help)
+    advice::shown_by(&format!("after the upgrade, {fact}"), &suspect.shown_by, help)
 }
 
 /// Reports a rule that an item has broken after the final read.
@@ -103,7 +106,7 @@ pub(crate) fn report_fixture(store: &Store<'_>, damage: &Damage) {
     let fate = if *is_lost { "is lost" } else { "has changed" };
     if *is_doubtful {
         let text = format!("after the upgrade, the item of `{request}` in `setup` {fate}");
-        let why = Why::with_help(text, NO_FRESH_INSTALLATION);
+        let why = advice::shown_by(&text, shown_by, NO_FRESH_INSTALLATION);
         return scope::check_of_data(&store.collection).undecided(Reason::Inconclusive, why);
     }
 

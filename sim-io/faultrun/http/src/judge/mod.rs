@@ -5,5 +5,6 @@ pub mod operations;
 pub(crate) mod causes;
 pub mod history;
 pub mod progress;
+pub(crate) mod accepted;
 pub(crate) mod retrial;
 pub(crate) mod final_reads;

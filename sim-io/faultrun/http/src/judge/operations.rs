@@ -7,7 +7,8 @@ use sim_runtime::{Handle, Owner};
 use super::pages::Pages;
 use crate::client::call::difference;
 use crate::context::world::{ACKNOWLEDGED, CALLED};
-use crate::items::item::{Item, State, Write};
+use crate::items::item::{Item, State};
+use crate::items::ledger::Ledger;
 use crate::items::store::Store;
 use crate::learn::capacity::FURTHER_ITEMS;
 use crate::plan::request::ID;
@@ -78,14 +79,25 @@ pub(crate) async fn perform(
     if let Operation::Write(effect) = operation
         && let Some(item) = write(store, worker, effect, stream).await
     {
-        let Write { is_acknowledged, call, .. } = item.writes.last().expect("it was written");
-        if *is_acknowledged {
+        let write = item.writes.last().expect("it was written");
+        if write.is_acknowledged {
             announce_write(store, stream);
-        } else if call.is_accepted() {
-            store.session.log_out();
+        } else if write.call.is_accepted() {
+            store.session.context.shared::<Ledger>().await_planned(item.element(write.effect));
+            // The session may have expired in silence.
+            if !write.is_job() {
+                store.session.log_out();
+            }
         }
         // A server that keeps its rate limit does not make a run idle.
-        return (!call.is_throttled(), *is_acknowledged);
+        return (!write.call.is_throttled(), write.is_acknowledged);
+    }
+
+    // The sooner a write is acknowledged, the more faults it must survive.
+    let mut pending = store.pending();
+    pending.retain(|item| store.can_find(item));
+    if !pending.is_empty() {
+        return (false, store.follow_up(stream.pick(&pending)).await.is_some());
     }
     let item = stream.pick(&store.items.borrow()).clone();
     (false, store.look_at(&item).await.is_ok_and(|sighting| sighting.is_some_and(|it| it.state.is_some())))

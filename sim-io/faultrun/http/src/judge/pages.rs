@@ -10,12 +10,13 @@ use std::time::Duration;
 use sim_io::test_results::TestLog;
 use sim_io::time::{Instant, sleep};
 use sim_runtime::Handle;
-use sim_runtime::check::{Need, Reason, Why};
+use sim_runtime::check::{Need, Reason};
 use sim_runtime::details::Details;
 use sim_runtime::rng::Stream;
 
 use crate::checks::awaiting::{await_as, end_as_awaited};
 use crate::checks::scope;
+use crate::client::advice;
 use crate::client::call::{Call, difference};
 use crate::client::session::Session;
 use crate::context::waiting::Waiting;
@@ -49,9 +50,9 @@ pub(crate) struct Pages<'a> {
 pub(crate) enum Reply {
     Works,
     /// The new version lacks the page, also on a fresh installation. This and the next have a sentence about the answer.
-    Dropped(String),
+    Dropped(String, Rc<Call>),
     /// The page differs since the upgrade, and no fresh installation shows whether it should.
-    Changed(String),
+    Changed(String, Rc<Call>),
 }
 
 /// `page` keeps the server from recovering, so removing it is no fix.
@@ -111,7 +112,7 @@ impl<'a> Pages<'a> {
 
     /// Returns when all pages, and at least `streak` requests in a row, have had answers that are no failure. They are listed by
     /// path. The error is a rate limit that does not end.
-    pub(crate) async fn until_recovered(&self, streak: usize) -> Result<BTreeMap<&str, Reply>, Box<Call>> {
+    pub(crate) async fn until_recovered(&self, streak: usize) -> Result<BTreeMap<&str, Reply>, Rc<Call>> {
         let (waiting, mut pages) =
             (Waiting::endless(self.session.context), self.chosen.iter().cycle().peekable());
         let (mut right, mut wrong, mut has_rested) = (0, 0, false);
@@ -203,23 +204,23 @@ impl<'a> Pages<'a> {
         self.session.context.without_limit(self.sample()).await;
 
         let working = replies.values().filter(|reply| matches!(reply, Reply::Works)).count();
-        let changed = replies.values().filter(|reply| matches!(reply, Reply::Changed(_))).count();
+        let changed = replies.values().filter(|reply| matches!(reply, Reply::Changed(..))).count();
         check.held(working as u64, "page");
 
         for (path, reply) in &replies {
             let is_declared = self.session.declares(path);
             match reply {
                 Reply::Works => {}
-                Reply::Dropped(sentence) | Reply::Changed(sentence) if working == 0 => {
-                    return self.report_outage(sentence);
+                Reply::Dropped(sentence, call) | Reply::Changed(sentence, call) if working == 0 => {
+                    return self.report_outage(sentence, call);
                 }
-                Reply::Dropped(sentence) if is_declared => {
+                Reply::Dropped(sentence, call) if is_declared => {
                     let help = "if the new version should lack it, remove it from `pages`";
-                    check.undecided(Reason::Refused, Why::with_help(sentence, help));
+                    check.undecided(Reason::Refused, advice::given_up(sentence, call, help));
                 }
-                Reply::Dropped(_) => {}
-                Reply::Changed(sentence) => {
-                    let why = Why::with_help(sentence, NO_FRESH_INSTALLATION);
+                Reply::Dropped(..) => {}
+                Reply::Changed(sentence, call) => {
+                    let why = advice::given_up(sentence, call, NO_FRESH_INSTALLATION);
                     let is_minor = !is_declared && *path != "/" && changed < working;
                     if is_minor && !self.has_fresh_installation() {
                         Handle::current()
@@ -240,10 +241,11 @@ impl<'a> Pages<'a> {
     }
 
     /// No page works since the upgrade. The new version may have moved them all, but it is far more often broken.
-    fn report_outage(&self, example: &str) {
+    fn report_outage(&self, example: &str, call: &Call) {
         let world = Handle::current();
         let text = format!("no page of {} works; {example}", self.session.name());
-        let why = Why::with_help(text, "name a page that both versions have in `pages` under `http`");
+        let why =
+            advice::given_up(&text, call, "name a page that both versions have in `pages` under `http`");
 
         world.check(scope::PAGES).undecided(Reason::Refused, why.clone());
         if let Some(upgrade) = self.session.context.upgrade {
@@ -252,7 +254,7 @@ impl<'a> Pages<'a> {
     }
 
     /// The reply for an answer of another version that has this `difference`. `None` if it is a failure.
-    fn excuse(&self, page: &Page, call: &Call, difference: &str) -> Option<Reply> {
+    fn excuse(&self, page: &Page, call: &Rc<Call>, difference: &str) -> Option<Reply> {
         if !self.session.is_upgraded() || call.is_outage() || call.is_throttled() {
             return None;
         }
@@ -262,22 +264,23 @@ impl<'a> Pages<'a> {
             NewPage::Kept => return None,
             NewPage::Moved(usual) if usual.difference(&call.answer()?.appearance()).is_some() => return None,
             NewPage::Moved(_) => Reply::Works,
-            NewPage::Dropped => Reply::Dropped(sentence),
-            NewPage::Unknown => Reply::Changed(sentence),
+            NewPage::Dropped => Reply::Dropped(sentence, call.clone()),
+            NewPage::Unknown => Reply::Changed(sentence, call.clone()),
         };
         note(&format!("after the upgrade, {} got {difference}", call.request()));
         Some(reply)
     }
 
     /// Requests `page`. A wrong answer becomes the evidence of the run, should its time end.
-    async fn request(&self, page: &Page) -> Result<Reply, Box<Call>> {
-        let (session, call) = (&self.session, self.session.get(&page.path).await);
+    async fn request(&self, page: &Page) -> Result<Reply, Rc<Call>> {
+        let session = &self.session;
+        let call = Rc::new(session.get(&page.path).await);
         let Some(difference) = difference(page, &call) else { return Ok(Reply::Works) };
         if let Some(reply) = self.excuse(page, &call, &difference) {
             return Ok(reply);
         }
         if call.is_throttled() {
-            return Err(call.into());
+            return Err(call);
         }
         let (name, usual) = (session.name(), page.usual.status);
         let (what, sentence) = match call.is_preliminary {
@@ -301,6 +304,6 @@ impl<'a> Pages<'a> {
         if !call.is_outage() {
             session.log_out();
         }
-        Err(call.into())
+        Err(call)
     }
 }

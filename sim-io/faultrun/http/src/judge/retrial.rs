@@ -8,12 +8,13 @@
 
 use std::rc::Rc;
 
-use sim_runtime::check::{Reason, Why};
+use sim_runtime::check::Reason;
 use sim_runtime::details::Details;
 
 use super::history;
 use crate::checks::awaiting::{await_as, end_as_awaited};
 use crate::checks::scope;
+use crate::client::advice;
 use crate::client::call::Call;
 use crate::context::waiting::Waiting;
 use crate::context::world::note;
@@ -71,7 +72,8 @@ async fn attempt<'a, 'b>(
                     "an item from before the end of the faults cannot be changed: {}",
                     outcome(&call)
                 );
-                scope::check_of_data(&store.collection).undecided(Reason::Refused, text);
+                let why = advice::given_up(&text, &call, advice::for_call(&call, store.session.has_login()));
+                scope::check_of_data(&store.collection).undecided(Reason::Refused, why);
             }
         }
         result => result.map_err(|trouble| (store, trouble))?,
@@ -141,7 +143,7 @@ async fn report(store: &Store<'_>, trouble: Trouble) {
         Trouble::Breach(suspect) => history::report_late(store, &suspect),
         Trouble::Refused(_, call) if may_differ => {
             let text = format!("after the upgrade, {}", outcome(&call));
-            check.undecided(Reason::Inconclusive, Why::with_help(text, NO_FRESH_INSTALLATION));
+            check.undecided(Reason::Inconclusive, advice::given_up(&text, &call, NO_FRESH_INSTALLATION));
         }
         // It has just accepted an item, so this may be a quota that the pilot run has not reached.
         Trouble::Refused(template, call)

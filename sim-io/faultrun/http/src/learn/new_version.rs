@@ -111,7 +111,7 @@ fn classify(session: &Session<'_>, page: &Page, call: &Call, is_catch_all: bool)
         return NewPage::Dropped;
     }
 
-    let shows_trouble = now.reports_error != Some(false);
+    let shows_trouble = now.reports_error != Some(false) || now.shape.has_complaint();
     if shows_trouble || is_installer(call) || has_word(&now.landing, OUT_OF_SERVICE) {
         return NewPage::Unknown;
     }

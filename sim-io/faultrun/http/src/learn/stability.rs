@@ -15,8 +15,8 @@ use sim_runtime::check::Reason;
 
 use super::assembly::{Fact, Learned};
 use super::rules::rule_gap;
-use crate::items::fields::Mismatch;
 use crate::items::item::{Anomaly, Item, Suspect};
+use crate::items::mismatch::Mismatch;
 use crate::items::store::Store;
 
 /// Whether the items for which `is_affected` holds are the oldest or the newest.

@@ -13,6 +13,7 @@ use super::fields::{Fixture, ItemField, Place};
 use super::gaps::{Defect, Gap, Topic};
 use super::request::{JsonPath, Request, Values};
 use super::settings::Server;
+use super::shape::Shape;
 
 /// A seed uses at most so many collections, besides their parents.
 pub const COLLECTIONS_PER_RUN: usize = 3;
@@ -143,11 +144,18 @@ pub struct Appearance {
     pub media_type: String,
     /// Whether its title or its first words report an error. `None` if it is empty.
     pub reports_error: Option<bool>,
+    pub shape: Shape,
 }
 
 impl Appearance {
     pub fn is_success(&self) -> bool {
         (200..300).contains(&self.status)
+    }
+
+    /// Whether they are equal but for their data.
+    pub(crate) fn is_like(&self, other: &Self) -> bool {
+        let has_error = self.shape.is_error(&other.shape) || other.shape.is_error(&self.shape);
+        !has_error && *self == Self { shape: self.shape.clone(), ..other.clone() }
     }
 
     /// How `now` is worse, as in `status 500`.
@@ -164,7 +172,8 @@ impl Appearance {
         } else if have_contents && now.media_type != self.media_type {
             Some(format!("{} in place of {}", now.media_type, self.media_type))
         } else {
-            (have_contents && now.reports_error > self.reports_error).then(|| "an error message".to_owned())
+            let is_error = now.reports_error > self.reports_error || self.shape.is_error(&now.shape);
+            (have_contents && is_error).then(|| "an error message".to_owned())
         }
     }
 }
@@ -185,7 +194,7 @@ pub struct Collection {
     pub read: Option<View>,
     pub list: Option<View>,
     pub paging: Paging,
-    /// How often the list has the marker of one item, if that is constant.
+    /// How often the list has one item, if that is constant.
     pub mentions: Option<usize>,
     pub update: Option<Change>,
     /// Whether the update changes a name that is also the id.

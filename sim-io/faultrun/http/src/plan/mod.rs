@@ -8,6 +8,7 @@ pub mod fields;
 pub mod access;
 mod candidates;
 mod settings;
+pub mod shape;
 pub mod learned;
 pub mod hosts;
 pub(crate) mod markers;

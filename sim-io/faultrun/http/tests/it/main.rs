@@ -5,3 +5,4 @@ mod harness;
 
 mod campaigns;
 mod layers;
+mod verdicts;

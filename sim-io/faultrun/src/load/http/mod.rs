@@ -68,6 +68,9 @@ impl Steps for Requester<'_> {
     async fn finish(&mut self) {
         self.context.awaiting(NO_ANSWER.to_owned(), self.client.judge_pages()).await;
         self.client.judge_data().await;
+
+        let late = self.client.late_acknowledgements();
+        self.context.state.change_quietly(|state| state.tally.acknowledge_writes(timing::OPERATION, late));
     }
 }
 

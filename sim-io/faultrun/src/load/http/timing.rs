@@ -16,6 +16,8 @@ use crate::model::parameters::Requests;
 
 /// The tasks that make requests at the same time.
 pub(super) const WORKERS: u64 = 2;
+/// The name of all their operations in the tally.
+pub(super) const OPERATION: &str = "request";
 
 /// Carries out the operations of one worker, until the faults end.
 pub(super) async fn work(context: &Context, client: &Client<'_>, me: &Node, requests: Requests, worker: u64) {
@@ -43,7 +45,7 @@ pub(super) async fn work(context: &Context, client: &Client<'_>, me: &Node, requ
         let operation = Operation::draw(failures, &mut stream);
         timetable.note_sent();
         let (is_write, is_ok) = client.perform(worker, operation, &mut stream).await;
-        context.state.change(|state| state.tally.add("request", is_write, Phase::Faults, is_ok));
+        context.state.change(|state| state.tally.add(OPERATION, is_write, Phase::Faults, is_ok));
         timetable.note_outcome(is_ok);
         failures = if is_ok { 0 } else { failures + 1 };
     }

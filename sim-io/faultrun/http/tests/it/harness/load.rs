@@ -64,7 +64,7 @@ pub(super) async fn run(testbed: &FakeTestbed, begin_faults: impl FnOnce()) {
         client.judge_data().await;
     };
     within(testbed, "recovery", testbed.patience(), judge).await;
-    judge_idleness(&writes);
+    judge_idleness(&writes, client.late_acknowledgements());
 }
 
 /// Ends the run as stuck if `step` exceeds its `limit`, which the client can renew.
@@ -107,8 +107,8 @@ async fn work(testbed: &FakeTestbed, client: &Client<'_>, worker: u32) -> Vec<bo
     writes
 }
 
-fn judge_idleness(writes: &[bool]) {
-    let acknowledged = writes.iter().filter(|is_ok| **is_ok).count();
+fn judge_idleness(writes: &[bool], late: u64) {
+    let acknowledged = writes.iter().filter(|is_ok| **is_ok).count() + late as usize;
     if acknowledged * IDLE_BELOW_ONE_IN < writes.len() {
         let evidence = format!("only {acknowledged} of {} writes were acknowledged", writes.len());
         Handle::current().fail(Category::Idle, ACKNOWLEDGED_WRITES, "too few", evidence);

@@ -75,6 +75,11 @@ impl<'a> Client<'a> {
             self.pages.push(pages);
         }
         let mut chosen = Vec::from_iter(plan.collections());
+        // Parents are used anyway, so those of the main item must not take its place in the first seed.
+        let main =
+            plan.sites.first().and_then(|site| site.collections.iter().position(|it| it.offered.is_main));
+        let parents = main.map_or(0, |main| chosen[main].parents.len().min(main));
+        chosen.rotate_left(parents.saturating_sub(COLLECTIONS_PER_RUN - 1));
         chosen.rotate_left(first);
         match &self.context.pairs {
             Some(plan) => chosen.retain(|collection| pairs::uses(plan, collection)),

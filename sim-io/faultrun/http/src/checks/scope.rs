@@ -217,12 +217,13 @@ fn list_by_cause<'a>(gaps: impl Iterator<Item = &'a Gap>, most_rows: usize, worl
     for gap in gaps {
         match groups.iter_mut().find(|group| group[0].cause == gap.cause) {
             Some(group) if group.iter().any(|other| other.name == gap.name) => {}
+            Some(group) if gap.is_major => group.insert(0, gap),
             Some(group) => group.push(gap),
             None => groups.push(vec![gap]),
         }
     }
     // A user can do most about a gap with an answer and a cure.
-    groups.sort_by_key(|group| (group[0].help.is_none(), group[0].answer.is_none()));
+    groups.sort_by_key(|group| (!group[0].is_major, group[0].help.is_none(), group[0].answer.is_none()));
     let others: usize = groups.iter().skip(most_rows).map(Vec::len).sum();
 
     for (row, group) in (1..=most_rows).zip(&groups) {
@@ -252,12 +253,26 @@ pub(crate) fn name_of(gap: &Gap) -> String {
     }
 }
 
+/// A gap on which the user must act also gets advice, and its last request.
 fn why_of(gap: &Gap) -> Why {
-    let text = match &gap.answer {
+    let must_act = gap.undecided.is_some() || gap.is_major;
+    let attempt = gap.attempt.as_ref().filter(|_| must_act);
+
+    let text = match attempt.map(|it| &it.excerpt).or(gap.answer.as_ref()).filter(|it| !it.is_empty()) {
         Some(answer) => format!("{}: {answer}", gap.cause),
         None => gap.cause.clone(),
     };
-    Why { text, help: gap.help.clone() }
+    let usual = match gap.topic {
+        Topic::Page => "fix the page, or add its path to `skip` under `http`",
+        _ => {
+            "this happens without faults: fix the server, or declare the right requests under `data` in `http`"
+        }
+    };
+    let help = gap.help.as_deref().or(must_act.then_some(usual)).map(|help| match attempt {
+        Some(attempt) => format!("{help}. This request got {}: {}", attempt.result, attempt.command),
+        None => help.to_owned(),
+    });
+    Why { text, help }
 }
 
 fn list_unreached(cluster: &Hosts, plan: &Plan, world: &Handle) {

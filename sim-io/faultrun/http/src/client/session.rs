@@ -6,6 +6,7 @@ use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
 use futures::lock::Mutex;
+use serde_json::Value;
 use sim_io::time::{Instant, sleep, timeout};
 use sim_runtime::Handle;
 use sim_runtime::check::Why;
@@ -45,6 +46,8 @@ pub(crate) struct Session<'a> {
     pub(crate) values: RefCell<Values>,
     /// That of the file, or of an account that the client has found.
     login: Login,
+    /// The answers to the steps of the last login.
+    pub(crate) login_answers: RefCell<Vec<Value>>,
     cookies: RefCell<Cookies>,
     logged_in: Cell<Option<Instant>>,
     /// The login that the server has not refused, while the next one is due.
@@ -73,6 +76,7 @@ impl<'a> Session<'a> {
             declared: site.is_main.then_some(http),
             values: values.clone().into(),
             login,
+            login_answers: RefCell::default(),
             cookies: RefCell::default(),
             logged_in: Cell::new(None),
             replaced_login: Cell::new(None),
@@ -180,7 +184,16 @@ impl<'a> Session<'a> {
         self.log_out();
     }
 
-    fn login_steps(&self) -> &[Request] {
+    /// The headers that identify the user, with their secrets.
+    pub(crate) fn login_headers(&self) -> Headers {
+        let headers =
+            self.login.headers.iter().chain(self.declared.into_iter().flat_map(|http| &http.headers));
+        Request { headers: headers.cloned().collect(), ..Request::default() }
+            .filled(&self.values.borrow())
+            .headers
+    }
+
+    pub(crate) fn login_steps(&self) -> &[Request] {
         &self.login.steps
     }
 
@@ -219,6 +232,7 @@ impl<'a> Session<'a> {
         }
         // A page of a login has no form for a user whose session is still valid.
         let earlier = self.cookies.take();
+        self.login_answers.take();
         for step in self.login_steps() {
             let mut call = self.send_without_login(step).await;
             let is_accepted = call.is_accepted();
@@ -226,6 +240,7 @@ impl<'a> Session<'a> {
                 call = self.follow(call, Request::default(), &Headers::new()).await;
             }
             note_rejected_form(step, &mut call);
+            self.login_answers.borrow_mut().extend(call.success().map(|answer| answer.json().clone()));
             // The page that follows a login often does not exist.
             let has_landed = is_accepted && call.answer().is_some_and(|it| it.status == 404);
             if !call.is_accepted() && !has_landed {

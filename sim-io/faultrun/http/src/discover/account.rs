@@ -8,11 +8,13 @@
 
 use serde_json::Value;
 
+use crate::client::call::Call;
 use crate::client::credentials::{environment, values_of};
 use crate::client::session::Session;
 use crate::items::item::{Item, State};
 use crate::items::record::Record;
 use crate::plan::access::{Account, BASIC, Credentials, OWN_USER, TOKEN};
+use crate::plan::gaps::{Gap, Topic};
 use crate::plan::hosts::Environment;
 use crate::plan::learned::Site;
 use crate::plan::request::{JsonPath, MARKER, Request, VALUE, Values};
@@ -29,6 +31,30 @@ const OTHER_SYSTEMS: &str = "db database postgres postgresql pg mysql mariadb mo
 const USER_ENDINGS: [&str; 6] = ["_USERNAME", "_USER", "_EMAIL", "_LOGIN", "_NAME", ""];
 /// The words in the name of a token, the most likely first.
 const TOKEN_NAMES: [&str; 5] = ["access", "token", "jwt", "key", "bearer"];
+
+const GIVE_AN_ACCOUNT: &str =
+    "let a new user log in at once, or give an existing account as `login` under `http`";
+
+/// The request at which the search for an account has ended. `None` if there was nothing to try.
+pub(crate) type Obstacle = Option<Box<Gap>>;
+
+/// `step` is as in "the sign-up".
+fn obstacle(step: &str, call: &Call) -> Obstacle {
+    let lack = if call.is_accepted() { ", but no token or cookie" } else { "" };
+    let gap = Gap::new(Topic::Other, "login", format!("{step} {}{lack}", call.sentence()));
+    Some(gap.after(call).help(GIVE_AN_ACCOUNT).into())
+}
+
+/// Of several refusals, the first that says more than that a guess was wrong.
+fn most_telling(calls: &[Call]) -> Option<&Call> {
+    calls.iter().min_by_key(|call| {
+        let is_about_account = has_word(
+            &call.body(),
+            "confirm confirmed unconfirmed verify verified unverified activate activated inactive approval",
+        );
+        (!call.is_server_error(), !is_about_account, call.is_unknown_to_server())
+    })
+}
 
 /// The accounts that `environment` may give the service, those of administrators first.
 fn variables(environment: &Environment) -> Vec<Credentials> {
@@ -51,32 +77,43 @@ pub(crate) async fn find(
     site: &Site,
     api: &Api,
     earlier: Option<&Account>,
-) -> Option<Account> {
+) -> Result<Account, Obstacle> {
     let access = &api.access;
     if access.logins.is_empty() && !access.has_basic {
-        return None;
+        return Err(None);
     }
     let search = Search { visitor, http, site, api, locked: locked_pages(visitor, api).await };
     if search.locked.is_empty() && !access.is_required {
-        return None;
+        return Err(None);
     }
 
     let known =
         earlier.map(|account| account.credentials.clone()).filter(|it| matches!(it, Credentials::Own { .. }));
     let given = environment(visitor.context, &site.server).map(variables).unwrap_or_default();
+    let mut refused = Vec::new();
     for credentials in given.into_iter().chain(known) {
-        if let Some(account) = search.log_in(credentials).await {
-            return Some(account);
+        match search.log_in(credentials).await {
+            Ok(account) => return Ok(account),
+            Err(calls) => refused.extend(calls),
         }
     }
 
-    let signup = search.sign_up().await?;
+    let signup = search.sign_up().await.map_err(|calls| {
+        // A create of users that needs a login itself is no sign-up.
+        match most_telling(&calls).filter(|call| call.status() != Some(401)) {
+            Some(call) => obstacle("the sign-up", call),
+            None => obstacle("with the account in the environment, the login", most_telling(&refused)?),
+        }
+    })?;
+
+    refused.clear();
     for user_is_email in [false, true] {
-        if let Some(account) = search.log_in(Credentials::Own { user_is_email }).await {
-            return Some(Account { signup: Some(signup), ..account });
+        match search.log_in(Credentials::Own { user_is_email }).await {
+            Ok(account) => return Ok(Account { signup: Some(signup), ..account }),
+            Err(calls) => refused.extend(calls),
         }
     }
-    None
+    Err(most_telling(&refused).and_then(|call| obstacle("after the sign-up, the login", call)))
 }
 
 /// Some pages that a visitor may not see.
@@ -99,31 +136,39 @@ struct Search<'a, 'b> {
 }
 
 impl Search<'_, '_> {
-    /// Returns the request that was accepted.
-    async fn sign_up(&self) -> Option<Request> {
+    /// Returns the request that was accepted, or else those that were refused.
+    async fn sign_up(&self) -> Result<Request, Vec<Call>> {
         let context = self.visitor.context;
         let mut values = Item::new(context).values(State::Created);
         values.extend([MARKER, VALUE].map(|name| (name.to_owned(), OWN_USER.into())));
         values.extend(values_of(&Credentials::Own { user_is_email: false }, context, &self.site.server));
 
+        let mut refused = Vec::new();
         for signup in self.api.access.signups.iter().filter(|it| !self.visitor.skips(&it.path)) {
             let request = signup.filled(&values);
-            if self.visitor.send_without_login(&request).await.is_accepted() {
-                return Some(request);
+            let call = self.visitor.send_without_login(&request).await;
+            if call.is_accepted() {
+                return Ok(request);
             }
+            refused.push(call);
         }
-        None
+        Err(refused)
     }
 
-    async fn log_in(&self, credentials: Credentials) -> Option<Account> {
+    /// The error has the requests that have given no access.
+    async fn log_in(&self, credentials: Credentials) -> Result<Account, Vec<Call>> {
         let access = &self.api.access;
         let account = |login| Account { signup: None, login, credentials: credentials.clone() };
         let values = values_of(&credentials, self.visitor.context, &self.site.server);
 
+        let mut refused = Vec::new();
         for step in access.logins.iter().filter(|it| !self.visitor.skips(&it.path)) {
             let call = self.visitor.send_without_login(&step.filled(&values)).await;
             self.visitor.forget_cookies();
-            let Some(answer) = call.answer().filter(|_| call.is_accepted()) else { continue };
+            let Some(answer) = call.answer().filter(|_| call.is_accepted()) else {
+                refused.push(call);
+                continue;
+            };
 
             let mut logins = Vec::new();
             if let Some(path) = token_in(answer.json()) {
@@ -137,32 +182,41 @@ impl Search<'_, '_> {
             }
 
             for login in &logins {
-                if self.opens_a_page(account(login.clone())).await {
-                    return Some(account(login.clone()));
+                if self.open_a_page(account(login.clone())).await.is_ok() {
+                    return Ok(account(login.clone()));
                 }
             }
             // The pages may be open to all, or only to administrators.
             if let Some(login) = logins.into_iter().next() {
-                return Some(account(login));
+                return Ok(account(login));
             }
+            refused.push(call);
         }
 
         let headers = vec![("Authorization".to_owned(), format!("Basic {BASIC}"))];
         let basic = account(Login { steps: Vec::new(), headers });
-        (access.has_basic && self.opens_a_page(basic.clone()).await).then_some(basic)
-    }
-
-    async fn opens_a_page(&self, account: Account) -> bool {
-        let site = Site { account: Some(account), ..self.site.clone() };
-        let session = Session::new(self.visitor.context, self.http, &site, &Values::new());
-        for path in &self.locked {
-            match session.get(path).await.status() {
-                Some(200..300) => return true,
-                Some(401) => return false,
-                _ => {}
+        if access.has_basic {
+            match self.open_a_page(basic.clone()).await {
+                Ok(()) => return Ok(basic),
+                Err(calls) => refused.extend(calls),
             }
         }
-        false
+        Err(refused)
+    }
+
+    async fn open_a_page(&self, account: Account) -> Result<(), Vec<Call>> {
+        let site = Site { account: Some(account), ..self.site.clone() };
+        let session = Session::new(self.visitor.context, self.http, &site, &Values::new());
+        let mut refused = Vec::new();
+        for path in &self.locked {
+            let call = session.get(path).await;
+            match call.status() {
+                Some(200..300) => return Ok(()),
+                Some(401) => return Err(vec![call]),
+                _ => refused.push(call),
+            }
+        }
+        Err(refused)
     }
 }
 

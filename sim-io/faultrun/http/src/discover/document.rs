@@ -10,8 +10,9 @@ use crate::client::html::without_query;
 use crate::client::session::Session;
 use crate::context::waiting::Waiting;
 use crate::openapi;
+use crate::plan::gaps::{Gap, Topic};
 use crate::plan::learned::{Plan, Site};
-use crate::plan::{Api, Document, Http, may_harm};
+use crate::plan::{Api, Candidate, Document, Http, Lookup, may_harm};
 
 /// Where common frameworks serve it, or a page that names it.
 const USUAL_PATHS: &str = "/ /openapi.json /swagger.json /openapi.yaml /api/openapi.json /api/v1/openapi.json \
@@ -24,6 +25,10 @@ const RARER_PATHS: &str = "/docs-json /api/docs-json /docs/swagger.json /api/doc
     /api/swagger /redoc /apispec_1.json /api/spec.yaml /api/spec.json";
 /// With the paths that these pages name.
 const MOST_REQUESTS: usize = 56;
+/// A server that refuses more of these paths also refuses those that it does not have.
+const MOST_WITHHELD: usize = 3;
+
+const NAME_A_COPY: &str = "put a valid copy into the project, and name it in `openapi` under `http`";
 
 /// The requests of the document, with their full paths. The error concerns a document that the file has `named`.
 pub(crate) async fn find(
@@ -37,8 +42,10 @@ pub(crate) async fn find(
         Some(Document::Served(path)) => {
             let call = session.get(path).await;
             let answer = call.success().ok_or_else(|| crate::client::call::refusal("`openapi`", &call))?;
-            let unusable =
-                |why| Details::new(format!("cannot use the document {path} of {}: {why}", session.name()));
+            let unusable = |why| {
+                Details::new(format!("cannot use the document {path} of {}: {why}", session.name()))
+                    .notes([call.note()])
+            };
             (openapi::read(&answer.text).map_err(unusable)?, path.clone())
         }
         None => match search(session, plan).await {
@@ -75,6 +82,7 @@ async fn search(session: &Session<'_>, plan: &mut Plan) -> Option<(Api, String)>
     // The first requests make an application load its code, so they say little about the cost of further ones.
     let budget = LazyCell::new(|| Waiting::endless(session.context));
     let mut rarer = RARER_PATHS.split(' ').map(str::to_owned).take_while(|_| budget.is_cheap());
+    let mut withheld = Vec::new();
     while let Some(path) = paths.pop_front().or_else(|| rarer.next()).filter(|_| tried.len() < MOST_REQUESTS)
     {
         if session.skips(&path) || !tried.insert(path.clone()) {
@@ -84,14 +92,22 @@ async fn search(session: &Session<'_>, plan: &mut Plan) -> Option<(Api, String)>
         match call.success() {
             Some(answer) if openapi::resembles_document(&answer.text) => match openapi::read(&answer.text) {
                 Ok(api) => return Some((api, path)),
-                Err(why) => plan.leave_out(name, why),
+                Err(why) => plan.gaps.push(Gap::new(Topic::Other, name, why).after(&call).help(NAME_A_COPY)),
             },
             Some(answer) => named_in(session, answer).for_each(|path| paths.push_front(path)),
             None if matches!(call.outcome, Err(Silence::TooLarge)) => {
                 plan.leave_out(name, format!("it is larger than {} MiB", openapi::MAX_BYTES >> 20));
             }
+            None if path != "/" && (call.is_server_error() || session.lacks_login(&call)) => {
+                let gap = Gap::new(Topic::Other, name, format!("it gets {}", call.result()));
+                withheld.push(gap.after(&call).help(NAME_A_COPY).major());
+            }
             None => {}
         }
+    }
+
+    if withheld.len() <= MOST_WITHHELD {
+        plan.gaps.extend(withheld.into_iter().take(1));
     }
     None
 }
@@ -132,11 +148,15 @@ fn with_base(mut api: Api, base: String, place: &str) -> Api {
     let with_base = |name: &String| name.replacen(' ', &format!(" {}", api.base), 1);
     api.unused.iter_mut().for_each(|(name, _)| *name = with_base(name));
     for candidate in &mut api.candidates {
-        candidate.name = with_base(&candidate.name);
-        candidate.requests_mut().for_each(|request| request.path.insert_str(0, &api.base));
+        let prefix = |it: &mut Candidate| {
+            it.name = with_base(&it.name);
+            it.requests_mut().for_each(|request| request.path.insert_str(0, &api.base));
+        };
+        prefix(candidate);
+        candidate.as_own.iter_mut().for_each(prefix);
     }
 
-    let lists = api.lookups.iter_mut().map(|lookup| &mut lookup.list);
+    let lists = api.lookups.iter_mut().flat_map(Lookup::requests_mut);
     let others = lists.chain(&mut api.access.signups).chain(&mut api.access.logins);
     others.for_each(|request| request.path.insert_str(0, &api.base));
     api

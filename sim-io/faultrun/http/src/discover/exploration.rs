@@ -107,7 +107,10 @@ async fn explore(
     let api = document::find(session, http, site, plan).await?;
     add_candidates(session, http, &api, site, plan);
 
-    site.account = find_account(session, http, site, &api, plan).await;
+    match find_account(session, http, site, &api, plan).await {
+        Ok(account) => site.account = Some(account),
+        Err(obstacle) => site.login_obstacle = obstacle.map(|gap| *gap),
+    }
     let member = site.account.as_ref().map(|_| Session::new(session.context, http, site, &plan.saved));
     let session = member.as_ref().unwrap_or(session);
     if member.is_some() && root.is_some() {
@@ -167,7 +170,7 @@ async fn find_account(
     site: &Site,
     api: &Api,
     plan: &Plan,
-) -> Option<Account> {
+) -> Result<Account, account::Obstacle> {
     let cluster = &session.context.cluster;
     let mut replicas = plan.sites.iter().filter(|other| other.server.is_replica_of(&site.server, cluster));
     let earlier = replicas.find_map(|other| other.account.as_ref());
@@ -175,13 +178,13 @@ async fn find_account(
     let has_guesses = site.candidates.iter().any(|candidate| !candidate.is_declared);
     let has_credentials = !http.login.is_empty() || http.headers.iter().any(|(name, _)| is_secret(name));
     if has_credentials || !has_guesses && earlier.is_none() {
-        return None;
+        return Err(None);
     }
 
     let began = Instant::now();
     let account = account::find(session, http, site, api, earlier).await?;
     session.context.study().change(|lessons| lessons.setup_time += began.elapsed());
-    Some(account)
+    Ok(account)
 }
 
 fn add_candidates(session: &Session<'_>, http: &Http, api: &Api, site: &mut Site, plan: &mut Plan) {
@@ -284,8 +287,13 @@ fn choose_pages(
     plan: &mut Plan,
 ) {
     let (name, mut found) = (session.name(), Vec::<Page>::new());
+    // An API can be open although `/` is forbidden, or is the login of its user interface.
+    let others = || calls.iter().filter(|(path, _)| path != "/").map(|(_, call)| call);
+    let is_open = others().any(|call| call.success().is_some_and(|it| !it.is_markup()))
+        && !others().any(|call| session.lacks_login(call))
+        && !site.candidates.is_empty();
     for (path, call) in calls {
-        let lacks_login = session.lacks_login(call);
+        let lacks_login = !is_open && session.lacks_login(call);
         let gap = |cause: &str| Gap::new(Topic::Page, path, cause);
         match page_of(path, call).filter(|_| call.success().is_some_and(|it| it.text.len() <= MAX_PAGE_BYTES))
         {
@@ -294,7 +302,9 @@ fn choose_pages(
                 if !path.starts_with(&page.usual.landing)
                     && found.iter().any(|it| it.usual.is_like(&page.usual)) => {}
             Some(page) => found.push(page),
-            None if lacks_login => plan.gaps.push(needing_login(gap(""))),
+            None if lacks_login => {
+                plan.gaps.push(needing_login(gap("").after(call), site.login_obstacle.as_ref()))
+            }
             None if call.success().is_some() => plan.gaps.push(gap("it is larger than 1 MiB")),
             None if path == "/" && !call.is_outage() => {}
             None => {
@@ -315,14 +325,16 @@ fn choose_pages(
     let gap = |cause: &str| Gap::new(Topic::Other, &application, cause);
     if is_installer(root) {
         plan.gaps.push(gap("it shows only its installer").help("add `setup` under `http`"));
-    } else if session.lacks_login(root) {
+    } else if !is_open && session.lacks_login(root) {
         plan.gaps.push(gap("it shows only its login").help(ADD_A_LOGIN));
     } else if site.is_main
         && site.pages.is_empty()
         && !has_data
         && root.status().is_some_and(|it| it < 500 || it == 501)
     {
-        plan.gaps.push(gap(&format!("`/` gets {}", root.result())).help("name other `pages` under `http`"));
+        plan.gaps.push(
+            gap(&format!("`/` gets {}", root.result())).after(root).help("name other `pages` under `http`"),
+        );
     }
     // It must at least answer again.
     site.pages.extend(page_of("/", root).filter(|_| site.pages.is_empty() && !root.is_outage()));

@@ -13,6 +13,7 @@ pub(crate) mod ledger;
 pub(crate) mod store;
 pub(crate) mod effects;
 pub(crate) mod evidence;
+mod own_user;
 pub(crate) mod lookups;
 pub(crate) mod fixtures;
 pub(crate) mod cycles;

@@ -15,5 +15,6 @@ pub(crate) mod capacity;
 pub(crate) mod expiry;
 pub(crate) mod replicas;
 pub(crate) mod jobs;
+mod selection;
 pub(crate) mod rehearsal;
 pub(crate) mod new_version;

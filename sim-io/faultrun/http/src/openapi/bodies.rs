@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 use super::document::{Document, Operation, STEP, Schema, items, members};
 use super::scalars::{self, TEXTS, choices_of, is_file, is_in};
 use crate::plan::request::{Body, Field, ID, MARKER, NUMBER, VALUE, text_of};
-use crate::plan::{has_word, is_secret, words_of};
+use crate::plan::{has_word, is_secret, noun, words_of};
 
 /// Optional properties with these words refer to other things, or change how the server treats an item.
 const NO_DETAILS: &str = "id uid uuid parent type kind status state version ttl expire expiry expiration timeout interval \
@@ -335,10 +335,4 @@ pub(super) fn free_object() -> Value {
 
 fn required_of<'a>(parameters: &BTreeMap<&'a str, &Value>) -> BTreeSet<&'a str> {
     parameters.iter().filter(|(_, it)| it["required"] == true).map(|(name, _)| *name).collect()
-}
-
-/// What `work_pools` and `workPool`, or `categories` and `category`, have in common.
-pub(super) fn noun(name: &str) -> String {
-    let regular = words_of(name).concat().replace("children", "child").replace("people", "person");
-    regular.trim_end_matches(['s', 'e', 'i', 'y']).to_owned()
 }

@@ -7,8 +7,10 @@
 //! | `document` | its operations and schemas, alike for versions 2 and 3 |
 //! | `patterns`, `scalars`, `bodies` | bodies from schemas and examples |
 //! | `access` | its sign-ups and logins |
-//! | `lists` | the lists that may have parents |
-//! | `pairing` | which operations belong to one collection |
+//! | `routes`, `slots`, `groups` | which operations belong to one collection |
+//! | `ranking` | which collections matter most |
+//! | `lists` | the lists and pages that may name parents |
+//! | `pairing` | the requests of each collection |
 //! | `login` | a draft of the login |
 //!
 //! Documents are often invalid or untrue, so they are read leniently, and the result is only a guess that the pilot run tests.
@@ -21,6 +23,10 @@ mod patterns;
 mod scalars;
 mod bodies;
 mod access;
+mod routes;
+mod slots;
+mod groups;
+mod ranking;
 mod lists;
 mod pairing;
 mod login;

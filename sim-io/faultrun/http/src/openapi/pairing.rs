@@ -1,26 +1,23 @@
-//! Finds the collections of a document by the shapes of its paths.
-//!
-//! | create | item | list |
-//! |---|---|---|
-//! | `POST /notes`, or `/notes/create` | `/notes/{id}`, or another path that returns the same schema | `GET /notes`, or `POST /notes/search` |
-//! | `PUT /notes/{name}` | that path | the same |
-//! | `POST /notes/{path}`, also with an empty path | that path | the same |
+//! Turns the operations of each collection into requests.
 //!
 //! A path below that of an item, and a property such as `note_id`, make that item a parent. It is created first, or else taken from
-//! its list.
+//! its list. A parent that may be the user who is logged in also gives the candidate a variant for that user.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 
 use super::access::access;
-use super::bodies::{Extent, Filler, Targets, free_object, noun};
-use super::document::{Document, Operation, STEP, shape_of, url_part};
-use super::lists::Lists;
+use super::bodies::{Extent, Filler, Targets, free_object};
+use super::document::{Document, Operation, shape_of, url_part};
+use super::groups::{self, Group, IdPlace, Step, VOLATILE};
+use super::lists::{self, Lists};
+use super::ranking;
+use super::routes::{Route, Routes, Verb, last_name, nouns};
 use super::scalars::MOST_CHOICES;
+use crate::plan::identity::{Attribute, Identity};
 use crate::plan::request::{Body, ID, MARKER, Method, NUMBER, Request, UUID, VALUE, braced_words};
-use crate::plan::{Api, Candidate, IdHint, Lookup, Paging, has_word, may_harm, words_of};
+use crate::plan::{Api, Candidate, IdHint, Lookup, Paging, Source, has_word, may_harm, noun, words_of};
 
 /// The pilot run tries fewer.
 const MOST_COLLECTIONS: usize = 100;
@@ -29,38 +26,36 @@ const MOST_PARENTS: usize = 4;
 /// Of one collection. Each adds three pairs of requests.
 const MOST_ACTIONS: usize = 3;
 
-const SEARCHES: [&str; 5] = ["list", "all", "filter", "search", "query"];
-const CREATES: [&str; 3] = ["/create", "/add", "/new"];
-/// Such items need not outlast a restart, or they change how the application treats us.
-const VOLATILE: &str = "session token login auth oauth oauth2 password totp mfa lock lease cache hook webhook automation trigger cron \
-    mirror migrate import restore";
-/// A write to these replaces the settings of the application, unless they have items that can be deleted.
-const SETTINGS: &str = "config configuration setting preference";
-
-/// The operations of one collection.
-struct Group<'a> {
-    create: Operation<'a>,
-    /// The shape of the path of an item.
-    item: Option<String>,
-    list: Option<Operation<'a>>,
-}
-
+#[derive(Clone)]
 struct Pairing<'a, 'b> {
     document: &'b Document<'a>,
-    /// The keys of the items that can be parents, by the shape of their path.
+    routes: &'b Routes<'a>,
+    /// The keys of the items that can be parents, by their subject.
     by_shape: BTreeMap<String, String>,
     targets: Targets,
+    /// Set if parameters stand for the user who is logged in. One such as `{owner}` then gets this attribute.
+    own: Option<Attribute>,
+}
+
+/// The item that a request concerns.
+#[derive(Copy, Clone)]
+struct Concerned<'a> {
+    noun: &'a str,
+    id: IdPlace<'a>,
 }
 
 pub(super) fn api(document: &Document<'_>) -> Result<Api, String> {
     let mut api = Api { base: document.base(), ..Api::default() };
-    let groups = groups(document, &mut api.unused);
-    let mut pairing = Pairing { document, by_shape: BTreeMap::new(), targets: Targets::default() };
+    let routes = &Routes::of(document);
+    let groups = usable_groups(document, routes, &mut api.unused);
+    let mut pairing =
+        Pairing { document, routes, by_shape: BTreeMap::new(), targets: Targets::default(), own: None };
+    let no_item = Concerned { noun: "", id: IdPlace::Nowhere };
     let mut reads: Vec<_> =
         document.all().filter(|it| it.method == Method::Get && !it.path.contains('{')).collect();
     reads.sort_by_key(|read| read.path.matches('/').count());
     reads.truncate(MOST_PAGES);
-    let pages = Vec::from_iter(reads.iter().map(|read| pairing.request(*read, None, Extent::None)));
+    let pages = Vec::from_iter(reads.iter().map(|read| pairing.request(*read, no_item, Extent::None)));
     let fixed = |page: Request| {
         braced_words(&page.path).fold(page.path.clone(), |path, (_, it)| path.replace(it, "1"))
     };
@@ -68,53 +63,82 @@ pub(super) fn api(document: &Document<'_>) -> Result<Api, String> {
     document.check_work()?;
 
     let mut lists = Lists::default();
-    reads.iter().zip(&api.pages).for_each(|(read, page)| lists.add(document, *read, &Request::get(page)));
+    reads
+        .iter()
+        .zip(&api.pages)
+        .for_each(|(read, page)| lists.add(document, routes, *read, &Request::get(page)));
     pairing.by_shape = lists.by_shape;
     pairing.targets.keys = lists.by_noun;
     api.lookups = lists.lookups;
     api.access = access(document);
     for (number, group) in groups.iter().enumerate().rev() {
-        if let Some(item) = &group.item {
-            pairing.by_shape.insert(item.clone(), key(number));
-            pairing.targets.keys.insert(noun(last_name(item)), key(number));
+        if group.item.is_some() || group.steps().next().is_some() {
+            pairing.by_shape.extend(group.item.clone().map(|item| (item, key(number))));
+            pairing.targets.keys.insert(group.noun.clone(), key(number));
             pairing
                 .targets
                 .links
-                .extend(link(document, item, &key(number)).map(|it| (noun(last_name(item)), it)));
+                .extend(link(document, group, &key(number)).map(|it| (group.noun.clone(), it)));
         }
     }
 
-    let all = (0..).zip(&groups).map(|(at, it)| (key(at), pairing.candidate(key(at), it)));
+    let for_own_user = [Attribute::Name, Attribute::Id].map(|usual| pairing.for_own_user(usual));
+    let all = (0..)
+        .zip(&groups)
+        .map(|(at, group)| (key(at), with_variants(pairing.candidate(key(at), group), group, &for_own_user)));
     let all = BTreeMap::from_iter(all.take_while(|_| document.check_work().is_ok()));
-    api.unused.extend(groups[all.len()..].iter().map(|group| (name_of(group.create), Api::TOO_MANY)));
-    let mut keys = Vec::from_iter((0..all.len()).map(key));
-    keys.sort_by_cached_key(|key| {
-        !is_complete(&all[key])
-            || all[key].parents.iter().filter_map(|it| all.get(it)).any(|it| !is_complete(it))
-    });
-    for key in keys {
-        if add_after_parents(&key, &all, &mut Vec::new(), &mut api.candidates).is_none() {
-            api.unused.push((all[&key].name.clone(), "their parents cannot be created first"));
-        }
-    }
+    api.unused.extend(groups[all.len()..].iter().map(|group| (name_of(group), Api::TOO_MANY)));
+    add_in_order(&pairing, &groups, &all, &mut api);
 
-    let of_collection = |it: &Candidate| {
-        Some(Lookup {
-            key: it.key.clone(),
-            list: it.list.clone()?,
-            id: it.id.clone(),
-            fallback: None,
-            found: None,
-        })
-    };
+    let of_collection =
+        |it: &Candidate| Some(Lookup::new(it.key.clone(), Source::List(it.list.clone()?, it.id.clone())));
     api.lookups.extend(api.candidates.iter().filter_map(of_collection));
-    api.lookups.retain(|lookup| api.candidates.iter().any(|it| it.parents.contains(&lookup.key)));
+    api.lookups.splice(..0, lists::of_login(&api.pages));
+    let variants = || api.candidates.iter().flat_map(|it| it.as_own.iter().chain([it]));
+    api.lookups.retain(|lookup| variants().any(|it| it.parents.contains(&lookup.key)));
     Ok(api)
 }
 
+/// Adds `all` candidates to `api`, the main one first, but each after its parents.
+fn add_in_order(
+    pairing: &Pairing<'_, '_>,
+    groups: &[Group<'_>],
+    all: &BTreeMap<String, Candidate>,
+    api: &mut Api,
+) {
+    let ranked = groups.iter().zip((0..all.len()).map(|at| &all[&key(at)]));
+    let (mut complete, incomplete): (Vec<_>, Vec<_>) = ranked
+        .partition(|(_, it)| it.parents.iter().filter_map(|key| all.get(key)).chain([*it]).all(is_complete));
+    ranking::put_main_first(pairing.document, pairing.routes, &mut complete);
+
+    for (_, candidate) in complete.iter().chain(&incomplete) {
+        if add_after_parents(&candidate.key, all, &mut Vec::new(), &mut api.candidates).is_none() {
+            api.unused.push((candidate.name.clone(), "their parents cannot be created first"));
+        }
+    }
+    for candidate in &mut api.candidates {
+        candidate.is_main = complete.first().is_some_and(|(_, main)| main.key == candidate.key);
+    }
+}
+
+/// Adds a variant for each of the `pairings` that puts the user who is logged in into the create.
+fn with_variants<'a>(mut candidate: Candidate, group: &Group<'a>, pairings: &[Pairing<'a, '_>]) -> Candidate {
+    let item = Concerned { noun: &group.noun, id: group.create.id };
+    let mut seen = Vec::new();
+    for pairing in pairings {
+        let placeholders = pairing.request(group.create.operation, item, Extent::None).placeholders();
+        if seen.contains(&placeholders) || !Identity::all().any(|it| placeholders.contains(&it.key())) {
+            break;
+        }
+        seen.push(placeholders);
+        candidate.as_own.push(pairing.candidate(candidate.key.clone(), group));
+    }
+    candidate
+}
+
 /// The address of the item with this `key`, unless its path has further parameters. Servers look only at its path.
-fn link(document: &Document<'_>, item: &str, key: &str) -> Option<String> {
-    let path = document.operation(Method::Get, item)?.path;
+fn link(document: &Document<'_>, group: &Group<'_>, key: &str) -> Option<String> {
+    let path = group.read.filter(|read| matches!(read.id, IdPlace::Path))?.operation.path;
     let [(_, parameter)] = Vec::from_iter(braced_words(path))[..] else { return None };
 
     Some(format!("http://localhost{}{}", document.base(), path.replace(parameter, key)))
@@ -124,107 +148,40 @@ fn link(document: &Document<'_>, item: &str, key: &str) -> Option<String> {
 fn is_complete(candidate: &Candidate) -> bool {
     let is_known = |(_, name): (_, &str)| name.starts_with("{#") || [MARKER, VALUE].contains(&name);
     candidate.creates.first().is_some_and(|create| braced_words(&create.path).all(is_known))
+        || candidate.as_own.iter().any(is_complete)
 }
 
 fn key(number: usize) -> String {
     format!("{{#{number}}}")
 }
 
-/// The last segment that is no parameter.
-fn last_name(shape: &str) -> &str {
-    shape.rsplit('/').find(|segment| *segment != "{}").unwrap_or_default()
+fn name_of(group: &Group<'_>) -> String {
+    bare(group.create.operation).to_string()
 }
 
-fn name_of(operation: Operation<'_>) -> String {
-    format!("{} {}", operation.method.name(), operation.path)
+/// `operation` as the document writes it.
+fn bare(operation: Operation<'_>) -> Request {
+    Request::new(operation.method, operation.path, Body::None)
 }
 
 /// The most promising come first.
-fn groups<'a>(document: &Document<'a>, unused: &mut Vec<(String, &'static str)>) -> Vec<Group<'a>> {
-    let answer = |operation| document.answer(operation)["$ref"].as_str();
-    let is_outer_item = |shape: &str| shape.ends_with("{}") && !shape.trim_end_matches("/{}").contains('{');
-    let items_by_answer: BTreeMap<_, _> = (document.operations.keys().filter(|shape| is_outer_item(shape)))
-        .filter_map(|it| Some(((answer(document.operation(Method::Get, it)?)?, noun(last_name(it))), it)))
-        .collect();
-    let mut groups = Vec::new();
-    for create in document.all().filter(|it| matches!(it.method, Method::Post | Method::Put)) {
-        if !document.spend(STEP * create.path.len()) {
-            break;
-        }
-        let shape = shape_of(create.path);
-        let (collection, item) = match (create.method, shape.strip_suffix("/{}")) {
-            (Method::Post, None) if SEARCHES.contains(&last_name(&shape)) => continue,
-            (Method::Post, None) => {
-                let shape = CREATES.iter().find_map(|verb| shape.strip_suffix(verb)).unwrap_or(&shape);
-                let below = Some(format!("{shape}/{{}}")).filter(|item| {
-                    let next = document.operations.range(item.clone()..).next();
-                    next.is_some_and(|(other, _)| other.starts_with(item))
-                });
-                let alike =
-                    || items_by_answer.get(&(answer(create)?, noun(last_name(shape)))).copied().cloned();
-                (shape, below.or_else(alike))
-            }
-            (Method::Post | Method::Put, Some(above))
-                if CREATES
-                    .iter()
-                    .chain(&[""])
-                    .all(|verb| document.operation(Method::Post, &format!("{above}{verb}")).is_none()) =>
-            {
-                (above, Some(shape.clone()))
-            }
-            _ => continue,
-        };
-        let search =
-            |method| SEARCHES.iter().find_map(|it| document.operation(method, &format!("{collection}/{it}")));
-        let list =
-            ["", "s"].iter().find_map(|end| document.operation(Method::Get, &format!("{collection}{end}")));
-        let list = list.or_else(|| search(Method::Get)).or_else(|| search(Method::Post));
-        let of_item = |method| document.operation(method, item.as_ref()?);
-        if list.is_none() && of_item(Method::Get).is_none() {
-            unused.push((name_of(create), "the document has no read or list for them"));
-        } else if has_word(&shape, VOLATILE)
-            || may_harm(&shape) && !is_plain_plural(&shape, of_item(Method::Get))
-            || of_item(Method::Delete).is_none() && has_word(&shape, SETTINGS)
-        {
-            unused.push((
-                name_of(create),
-                "by their names, they concern logins, locks, settings, triggers or other systems",
-            ));
-        } else {
-            groups.push(Group { create, item, list });
+fn usable_groups<'a>(
+    document: &Document<'a>,
+    routes: &Routes<'a>,
+    unused: &mut Vec<(String, &'static str)>,
+) -> Vec<Group<'a>> {
+    let mut usable = Vec::new();
+    for group in groups::all(document, routes) {
+        match group.objection() {
+            Some(why) => unused.push((name_of(&group), why)),
+            None => usable.push(group),
         }
     }
-    groups.sort_by_cached_key(|group| rank(document, group));
-    let further = groups.split_off(groups.len().min(MOST_COLLECTIONS));
-    unused.extend(further.iter().map(|group| (name_of(group.create), Api::TOO_MANY)));
-    groups
-}
 
-/// Whether only the last word of `shape` seems harmful, and that is a plural with items to `read`, as in `/bus-stops`.
-fn is_plain_plural(shape: &str, read: Option<Operation<'_>>) -> bool {
-    let mut words = words_of(shape);
-    let is_plural = words.pop().is_some_and(|last| last.ends_with('s'));
-
-    is_plural && read.is_some() && !may_harm(&words.join(" "))
-}
-
-/// Lower is better. An item with many paths below it is central to the application.
-fn rank(document: &Document<'_>, Group { create, item, list }: &Group<'_>) -> impl Ord + use<> {
-    let of_item = item.as_ref().and_then(|item| document.operations.get(item)).map_or(0, Vec::len);
-    let below =
-        item.iter().flat_map(|item| document.operations.range(format!("{item}/")..format!("{item}0")));
-    let shape = shape_of(create.path);
-    let is_marginal = has_word(&shape, "admin key") || create.own["deprecated"] == true;
-    // A write to the path of an item is often only an update, or a link to an item that exists.
-    let is_doubtful = shape.ends_with("{}") || item.is_none();
-    (
-        is_doubtful,
-        is_marginal,
-        Reverse(
-            of_item.min(3) + usize::from(list.is_some()) + (below.take(100).count() + 1).ilog2() as usize,
-        ),
-        shape.matches('/').count(),
-    )
+    usable.sort_by_cached_key(|group| ranking::rank(routes, group));
+    let further = usable.split_off(usable.len().min(MOST_COLLECTIONS));
+    unused.extend(further.iter().map(|group| (name_of(group), Api::TOO_MANY)));
+    usable
 }
 
 /// Returns the keys of the candidate and of all its parents. `None` if they form a cycle.
@@ -255,10 +212,20 @@ fn add_after_parents(
 }
 
 impl<'a> Pairing<'a, '_> {
-    fn candidate(&self, key: String, Group { create, item, list }: &Group<'a>) -> Candidate {
-        let item = item.as_deref();
-        let of_item = |method| self.document.operation(method, item?);
-        let plain = |operation| self.request(operation, item, Extent::None);
+    fn for_own_user(&self, usual: Attribute) -> Self {
+        let mut pairing = Self { own: Some(usual), ..self.clone() };
+        for identity in Identity::all().filter(|it| it.attribute == Attribute::Id) {
+            pairing.targets.keys.extend(identity.words().map(|word| (noun(word), identity.key())));
+        }
+        pairing
+    }
+
+    fn candidate(&self, key: String, group: &Group<'a>) -> Candidate {
+        let Group { create: Step { operation: create, id }, list, .. } = group;
+        let at = |id| Concerned { noun: &group.noun, id };
+        let item = at(*id);
+        let of_item = |step: Step<'a>| self.request(step.operation, at(step.id), Extent::None);
+        let plain = |operation| self.request(operation, at(IdPlace::Nowhere), Extent::None);
         let named_by_us = |request: Request| {
             Request { path: request.path.replace(ID, MARKER), ..request }
                 .filled(&[(ID.to_owned(), MARKER.into())].into())
@@ -275,20 +242,23 @@ impl<'a> Pairing<'a, '_> {
             let is_unique = of_numbers.has(NUMBER) || of_numbers.has(UUID);
             creates.extend((is_unique && !of_numbers.has(ID)).then_some(of_numbers));
         }
-        let updates =
-            [of_item(Method::Patch), of_item(Method::Put).or(of_item(Method::Post))].into_iter().flatten();
-        let fullest_update = updates.clone().next().map(|it| self.request(it, item, Extent::All));
-        let mut updates =
-            Vec::from_iter(updates.flat_map(|it| self.writes(it, item)).filter_map(changing_something));
+        let updates = group.updates.iter();
+        let fullest_update =
+            updates.clone().next().map(|it| self.request(it.operation, at(it.id), Extent::All));
+        let mut updates = Vec::from_iter(
+            updates.flat_map(|it| self.writes(it.operation, at(it.id))).filter_map(changing_something),
+        );
+        // Without the id, a write may change all items.
+        updates.retain(|update| update.has(ID));
         let keys_in =
             |request: &Request| request.placeholders().into_iter().filter(|name| name.starts_with("{#"));
         let parents: Vec<_> = creates.first().into_iter().flat_map(keys_in).collect();
         for alternatives in [&mut creates, &mut updates] {
             alternatives.retain(|request| keys_in(request).all(|key| parents.contains(&key)));
         }
-        let mut actions = item.map(|item| self.actions(item)).unwrap_or_default();
+        let mut actions = self.actions(group);
         // An update without a text cannot be judged as one, but it can still meet a delete.
-        actions.extend(fullest_update.filter(|_| updates.is_empty()));
+        actions.extend(fullest_update.filter(|it| updates.is_empty() && it.has(ID)));
         actions.retain(|request| keys_in(request).all(|key| parents.contains(&key)));
 
         let has_tag = |update| {
@@ -297,41 +267,55 @@ impl<'a> Pairing<'a, '_> {
                 .keys()
                 .any(|name| name.eq_ignore_ascii_case("if-match"))
         };
-        let takes_tags = [Method::Patch, Method::Put].into_iter().filter_map(of_item).any(has_tag);
+        let takes_tags = group.updates.iter().map(|step| step.operation).any(has_tag);
 
-        let any_of_item = item.and_then(|item| self.document.operations.get(item)?.first());
+        let id_names = group.steps().next().map(|step| match step.id {
+            IdPlace::Slot(slot) => vec![slot.name.to_owned()],
+            _ => last_parameters(step.operation.path.trim_end_matches(|letter| letter != '}')),
+        });
         Candidate {
             filtered_list: list.and_then(|list| self.filtered(list, plain(list), &parents)),
-            name: name_of(*create),
+            name: name_of(group),
             key,
             parents,
             creates,
-            id: any_of_item.map_or(IdHint::Anywhere, |it| IdHint::Named(last_parameters(it.path))),
-            read: of_item(Method::Get).map(plain),
+            id: id_names.map_or(IdHint::Anywhere, IdHint::Named),
+            read: group.read.map(of_item),
             list: list.map(plain).map(unfiltered),
             paging: list.map(|list| self.paging(list)).unwrap_or_default(),
             updates,
-            delete: of_item(Method::Delete).map(plain),
+            delete: group.delete.map(of_item).filter(|delete| delete.has(ID)),
             actions,
             takes_tags,
-            is_declared: false,
+            apparent_update: group.apparent_update.map(bare),
+            apparent_delete: group.apparent_delete.map(bare),
+            ..Candidate::default()
         }
     }
 
-    /// The writes directly below the path of an `item`, such as `POST /orders/{id}/pay`, that create no items of their own.
-    fn actions(&self, item: &str) -> Vec<Request> {
-        let below = self.document.operations.range(format!("{item}/")..format!("{item}0")).take(MOST_PAGES);
-        let is_action = |shape: &&String| {
-            let verb = &shape[item.len() + 1..];
-            let is_harmless = !may_harm(verb) && !has_word(verb, VOLATILE) && !SEARCHES.contains(&verb);
-            is_harmless && !verb.contains(['/', '{']) && self.document.operation(Method::Get, shape).is_none()
+    /// The writes directly below the path of an item, such as `POST /orders/{id}/pay`, that create no items of their own.
+    fn actions(&self, group: &Group<'a>) -> Vec<Request> {
+        let Some(item) = &group.item else { return Vec::new() };
+        let is_action = |route: &&Route<'a>| {
+            let shape = shape_of(route.operation.path);
+            let (above, verb) = shape.rsplit_once(['/', ':']).unwrap_or_default();
+            let is_write =
+                matches!(route.operation.method, Method::Post | Method::Put) && !route.may(Verb::List);
+            let is_harmless = !may_harm(verb) && !has_word(verb, VOLATILE);
+            let is_step = group.steps().any(|step| step.operation.path == route.operation.path);
+
+            let is_plain = !verb.contains('{') && self.document.operation(Method::Get, &shape).is_none();
+            is_write && is_harmless && is_plain && !is_step && nouns(above) == *item
         };
 
-        let shapes = below.map(|(shape, _)| shape).filter(is_action);
-        let writes = shapes.filter_map(|shape| {
-            [Method::Post, Method::Put].into_iter().find_map(|method| self.document.operation(method, shape))
-        });
-        writes.take(MOST_ACTIONS).map(|write| self.request(write, Some(item), Extent::None)).collect()
+        let routes = self.routes.below(item).flat_map(|(_, routes)| routes).chain(self.routes.at(item));
+        let mut writes =
+            Vec::from_iter(routes.take(MOST_PAGES).filter(is_action).map(|route| route.operation));
+        writes.sort_by_key(|write| write.path);
+        writes.dedup_by_key(|write| write.path);
+
+        let item = Concerned { noun: &group.noun, id: IdPlace::Path };
+        writes.into_iter().take(MOST_ACTIONS).map(|write| self.request(write, item, Extent::None)).collect()
     }
 
     /// `request` with the optional parameters of `list` that name one of the `parents`, such as `project_id`. `None` if it has none.
@@ -349,7 +333,7 @@ impl<'a> Pairing<'a, '_> {
         (filtered != request).then_some(filtered)
     }
 
-    fn writes(&self, operation: Operation<'a>, item: Option<&str>) -> Vec<Request> {
+    fn writes(&self, operation: Operation<'a>, item: Concerned<'_>) -> Vec<Request> {
         let usual =
             [Extent::Details, Extent::Texts, Extent::Example, Extent::None, Extent::All, Extent::Markers];
         let mut all = Vec::new();
@@ -365,13 +349,12 @@ impl<'a> Pairing<'a, '_> {
         all
     }
 
-    fn request(&self, operation: Operation<'a>, item: Option<&str>, extent: Extent) -> Request {
+    fn request(&self, operation: Operation<'a>, item: Concerned<'_>, extent: Extent) -> Request {
         // In the body of a note, `note_id` is no parent.
-        let own_noun = noun(last_name(item.unwrap_or(&shape_of(operation.path))));
         let mut targets = self.targets.clone();
-        targets.keys.remove(&own_noun);
-        targets.links.remove(&own_noun);
-        if item == Some(&shape_of(operation.path)) {
+        targets.keys.remove(item.noun);
+        targets.links.remove(item.noun);
+        if matches!(item.id, IdPlace::Path) && shape_of(operation.path).ends_with("{}") {
             targets.keys.insert(String::new(), ID.to_owned());
         }
 
@@ -387,11 +370,14 @@ impl<'a> Pairing<'a, '_> {
             request.body = body;
             request.headers.extend(media_type.map(|name| ("Content-Type".to_owned(), name.to_owned())));
         }
+        if let IdPlace::Slot(slot) = item.id {
+            slot.fill(&mut request);
+        }
         request
     }
 
     /// Its path with [`ID`] and the keys of parents, each in place of a run of parameters. Others get their examples, or stay.
-    fn path(&self, operation: Operation<'a>, item: Option<&str>) -> String {
+    fn path(&self, operation: Operation<'a>, item: Concerned<'_>) -> String {
         let (path, parameters) = (operation.path, self.document.parameters(operation, "path"));
         let (mut filled, mut copied, mut run_start) = (String::new(), 0, None);
         for (start, name) in braced_words(path) {
@@ -402,16 +388,25 @@ impl<'a> Pairing<'a, '_> {
                 break;
             }
             let shape = shape_of(&path[..end]);
-            let own = (Some(shape.as_str()) == item).then_some(ID);
+            let bare_name = name.trim_matches(['{', '}']);
+            let is_id = matches!(item.id, IdPlace::Path) && !path[end..].contains('{');
+            let own = self.own.and_then(|usual| Identity::of_parameter(last_name(&shape), bare_name, usual));
+
             // A list gives only one of the parameters in `/{owner}/{repo}`.
             let is_whole = |key: &&String| !Lists::is_key(key) || !path[end..].starts_with("/{");
-            if let Some(key) = own.or(self.by_shape.get(&shape).filter(is_whole).map(String::as_str)) {
+            let parent = self.by_shape.get(&nouns(&shape)).filter(is_whole).filter(|_| own.is_none());
+            if let Some(key) = is_id.then_some(ID).or(parent.map(String::as_str)) {
                 filled.replace_range(from.., key);
                 run_start = None;
             } else {
-                let parameter = parameters.get(name.trim_matches(['{', '}']));
-                let given = parameter.and_then(|it| self.document.schema(it).given()).and_then(url_part);
-                filled += &given.unwrap_or_else(|| name.replace(ID, "{parent_id}"));
+                let given = || {
+                    parameters
+                        .get(bare_name)
+                        .and_then(|it| self.document.schema(it).given())
+                        .and_then(url_part)
+                };
+                filled +=
+                    &own.map(Identity::key).or_else(given).unwrap_or_else(|| name.replace(ID, "{parent_id}"));
                 run_start = Some(from);
             }
             copied = end;

@@ -339,8 +339,12 @@ fn parents_come_from_lists_where_they_cannot_be_created() {
     let api = read(&with_schema("/items", "application/json", schema).replace("Item:", others)).unwrap();
 
     let items = api.candidates.iter().find(|it| it.name == "POST /items").unwrap();
-    let list_of = |lookup: &crate::plan::Lookup| (lookup.key.clone(), lookup.list.path.as_str().into());
-    let body = items.creates[0].filled(&api.lookups.iter().map(list_of).collect()).body;
+    let list_of = |lookup: &crate::plan::Lookup| {
+        (lookup.key.clone(), lookup.clone().requests_mut()[0].path.as_str().into())
+    };
+    let body = items.creates[0]
+        .filled(&api.lookups.iter().filter(|it| items.parents.contains(&it.key)).map(list_of).collect())
+        .body;
     let expected =
         "{title: '{marker}', author_id: /users, tags: [/tags], shelf: 'http://localhost/shelf/{#0}/'}";
     assert_eq!(body, Body::Json(yaml(expected)));

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::access::Access;
+use super::identity::Identity;
 use super::request::{JsonPath, Request};
 
 /// The requests that an OpenAPI document suggests.
@@ -48,19 +49,46 @@ pub struct Candidate {
     /// Whether the document has the header `If-Match` for its update.
     pub takes_tags: bool,
     pub is_declared: bool,
+    /// Whether it is the main item of its document.
+    pub is_main: bool,
+    /// Its variants for the user who is logged in, as with that name in `/{username}/notes`. They are tried if it does not work.
+    pub as_own: Vec<Candidate>,
+    /// The operations that seem to be its update and its delete. They are reported if it ends up without one.
+    pub apparent_update: Option<Request>,
+    pub apparent_delete: Option<Request>,
 }
 
-/// A list from which the id of a parent can be taken, if the client does not create that parent.
+/// A way to get the id of a parent, if the client does not create that parent.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Lookup {
     /// The placeholder that gets the id.
     pub key: String,
-    pub list: Request,
-    pub id: IdHint,
-    /// The value to try if the list has no item.
+    pub source: Source,
+    /// The value to try if the source has none.
     pub fallback: Option<Value>,
     /// The value in the pilot run.
     pub found: Option<Value>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Source {
+    /// The first item of this list.
+    List(Request, IdHint),
+    /// The login, or one of these pages about the current user.
+    Login(Identity, Vec<Request>),
+}
+
+impl Lookup {
+    pub(crate) fn new(key: String, source: Source) -> Self {
+        Self { key, source, fallback: None, found: None }
+    }
+
+    pub(crate) fn requests_mut(&mut self) -> &mut [Request] {
+        match &mut self.source {
+            Source::List(list, _) => std::slice::from_mut(list),
+            Source::Login(_, pages) => pages,
+        }
+    }
 }
 
 /// Where to look for the id in the answer to a create.
@@ -88,7 +116,8 @@ pub enum Paging {
 impl Candidate {
     pub fn requests_mut(&mut self) -> impl Iterator<Item = &mut Request> {
         let writes = self.creates.iter_mut().chain(&mut self.updates).chain(&mut self.delete);
-        let writes = writes.chain(&mut self.actions);
+        let writes =
+            writes.chain(&mut self.actions).chain(&mut self.apparent_update).chain(&mut self.apparent_delete);
         writes.chain(&mut self.read).chain(&mut self.list).chain(&mut self.filtered_list)
     }
 }

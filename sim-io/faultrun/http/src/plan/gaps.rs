@@ -18,6 +18,8 @@ pub struct Gap {
     pub answer: Option<String>,
     /// The last request before the client gave up. `Gap::after` sets it.
     pub attempt: Option<Box<Attempt>>,
+    /// Whether it leaves so much unchecked that even a passing report shows its attempt.
+    pub is_major: bool,
     pub help: Option<String>,
     /// If a pass needs it: the reason for which its check is undecided.
     pub undecided: Option<Reason>,
@@ -63,6 +65,7 @@ impl Gap {
             cause: cause.to_string(),
             answer: None,
             attempt: None,
+            is_major: false,
             help: None,
             undecided: None,
             error: None,
@@ -75,6 +78,10 @@ impl Gap {
 
     pub fn help(self, help: &str) -> Self {
         Self { help: Some(help.to_owned()), ..self }
+    }
+
+    pub(crate) fn major(self) -> Self {
+        Self { is_major: true, ..self }
     }
 
     pub fn required_if(self, is_required: bool, reason: Reason) -> Self {
@@ -98,9 +105,12 @@ pub(crate) const ADD_A_LOGIN: &str = "add `login` under `http`";
 
 pub(crate) const NO_FRESH_INSTALLATION: &str = "faultrun excuses what the new version also lacks on empty disks, so let that version start and serve there";
 
-/// `gap`, with the missing login as its cause.
-pub(crate) fn needing_login(gap: Gap) -> Gap {
-    Gap { cause: "a login is needed".to_owned(), ..gap }.help(ADD_A_LOGIN)
+/// `gap`, with the missing login as its cause. `obstacle` says why the client has got no account by itself.
+pub(crate) fn needing_login(gap: Gap, obstacle: Option<&Gap>) -> Gap {
+    match obstacle {
+        Some(obstacle) => Gap { topic: gap.topic, name: gap.name, ..obstacle.clone() },
+        None => Gap { cause: "a login is needed".to_owned(), ..gap }.help(ADD_A_LOGIN),
+    }
 }
 
 /// The advice for a server that has only errors.

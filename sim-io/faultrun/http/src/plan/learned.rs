@@ -18,7 +18,9 @@ use super::shape::Shape;
 /// A seed uses at most so many collections, besides their parents.
 pub const COLLECTIONS_PER_RUN: usize = 3;
 /// Of one document.
-pub const MOST_COLLECTIONS: usize = 8;
+pub const MOST_COLLECTIONS: usize = 12;
+/// With more candidates, the first pilot run tries only the main ones.
+const FEW_CANDIDATES: usize = 8;
 
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
 pub struct Plan {
@@ -64,7 +66,7 @@ impl Plan {
 
     /// Whether trying all candidates would delay the first seed by about as much as a further start costs.
     pub fn is_large(&self) -> bool {
-        self.sites.iter().any(|site| site.candidates.len() > MOST_COLLECTIONS)
+        self.sites.iter().any(|site| site.candidates.len() > FEW_CANDIDATES)
     }
 
     pub fn has_requests(&self) -> bool {
@@ -80,6 +82,8 @@ pub struct Site {
     pub is_main: bool,
     /// The account that the client has found for itself.
     pub account: Option<Account>,
+    /// The sign-up or the login that has failed, if it has found none.
+    pub login_obstacle: Option<Gap>,
     pub pages: Vec<Page>,
     /// The pilot run turns them into `collections`.
     pub candidates: Vec<Candidate>,
@@ -96,6 +100,7 @@ impl Site {
             server,
             is_main,
             account: None,
+            login_obstacle: None,
             pages: Vec::new(),
             candidates: Vec::new(),
             collections: Vec::new(),

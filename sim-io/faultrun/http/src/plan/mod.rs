@@ -6,6 +6,7 @@ mod words;
 pub mod request;
 pub mod fields;
 pub mod access;
+pub(crate) mod identity;
 mod candidates;
 mod settings;
 pub mod shape;
@@ -16,6 +17,7 @@ pub mod pairs;
 pub mod gaps;
 
 pub use access::Login;
-pub use candidates::{Api, Candidate, IdHint, Lookup, Paging};
+pub use candidates::{Api, Candidate, IdHint, Lookup, Paging, Source};
 pub use settings::{Document, Http, ProjectDocument, Server};
+pub(crate) use words::noun;
 pub use words::{has_word, is_secret, may_harm, words_of};

@@ -18,6 +18,32 @@ pub fn has_word(text: &str, list: &str) -> bool {
     words_of(text).iter().any(is_listed)
 }
 
+/// What `work_pools` and `workPool`, or `categories` and `category`, have in common.
+pub(crate) fn noun(name: &str) -> String {
+    /// The endings of irregular plurals, each with that of its singular.
+    const IRREGULAR: [(&str, &str); 14] = [
+        ("children", "child"),
+        ("people", "person"),
+        ("men", "man"),
+        ("mice", "mouse"),
+        ("indices", "index"),
+        ("vertices", "vertex"),
+        ("matrices", "matrix"),
+        ("criteria", "criterion"),
+        ("media", "medium"),
+        ("corpora", "corpus"),
+        ("schemata", "schema"),
+        ("elves", "elf"),
+        ("knives", "knife"),
+        ("zzes", "z"),
+    ];
+    let name = words_of(name).concat();
+    let singular = IRREGULAR
+        .iter()
+        .find_map(|(plural, singular)| Some(format!("{}{singular}", name.strip_suffix(plural)?)));
+    singular.unwrap_or(name).trim_end_matches(['s', 'e', 'i', 'y']).to_owned()
+}
+
 /// Whether a request for `path` may stop the server, remove data or end the session, whatever its method.
 pub fn may_harm(path: &str) -> bool {
     const WORDS: &str = "logout logoff signout out delete remove destroy drop purge flush clear reset wipe truncate \

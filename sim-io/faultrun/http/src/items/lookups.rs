@@ -4,9 +4,9 @@ use std::rc::Rc;
 
 use serde_json::Value;
 
-use super::own_user;
 use super::ids::Origin;
 use super::listing::Listing;
+use super::own_user;
 use crate::client::call::Call;
 use crate::client::session::Session;
 use crate::plan::learned::IdSource;

@@ -3,13 +3,14 @@
 //! They have the same subject (`routes`). A read, an update or a delete has the id in its path, or else in its query or body (`slots`).
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::document::{Document, Operation, STEP, shape_of};
 use super::routes::{Route, Routes, Verb, last_name};
 use super::slots::Slot;
-use crate::plan::request::Method;
-use crate::plan::{has_word, may_harm, words_of};
+use crate::plan::identity::{Attribute, Identity};
+use crate::plan::request::{Method, braced_words};
+use crate::plan::{has_word, may_harm, noun, words_of};
 
 /// Such items need not outlast a restart, or they change how the application treats us.
 pub(super) const VOLATILE: &str = "session token login auth oauth oauth2 password totp mfa lock lease cache hook webhook automation \
@@ -86,7 +87,8 @@ pub(super) fn all<'a>(document: &Document<'a>, routes: &Routes<'a>) -> Vec<Group
 
     let mut groups = Vec::new();
     for subject in routes.0.keys() {
-        let collection = subject.strip_suffix("/{}").unwrap_or(subject);
+        let collection =
+            subject.strip_suffix("/{}").filter(|_| !search.ends_with_owner(subject)).unwrap_or(subject);
         let is_named = collection != subject;
         let best = search.best_create(collection);
 
@@ -97,6 +99,12 @@ pub(super) fn all<'a>(document: &Document<'a>, routes: &Routes<'a>) -> Vec<Group
             }
         }
     }
+
+    // `PUT /notes/{id}` is only an update if `POST /projects/{id}/notes` creates its items.
+    let created = BTreeSet::from_iter(
+        groups.iter().filter(|it| !it.is_named_in_path()).filter_map(|it| it.item.clone()),
+    );
+    groups.retain(|it| !it.is_named_in_path() || it.item.as_ref().is_none_or(|item| !created.contains(item)));
     groups
 }
 
@@ -110,6 +118,17 @@ struct Search<'a, 'b> {
 impl<'a> Search<'a, '_> {
     fn at(&self, subject: &str, purpose: Verb) -> Vec<Route<'a>> {
         self.routes.at(subject).iter().copied().take(MOST_ROUTES).filter(|it| it.may(purpose)).collect()
+    }
+
+    /// Whether `subject` is the collection of one user, as in `POST /notes/{username}`.
+    fn ends_with_owner(&self, subject: &str) -> bool {
+        let names_owner = |route: &Route<'_>| {
+            let last = braced_words(route.operation.path).last();
+            let owner = last.and_then(|(_, name)| Identity::of_parameter("", name, Attribute::Name));
+            owner.is_some_and(|owner| owner.words().all(|word| noun(word) != last_name(subject)))
+        };
+        let has_items = !self.routes.at(&format!("{subject}/{{}}")).is_empty();
+        has_items && self.at(subject, Verb::Create).iter().any(names_owner)
     }
 
     /// How doubtful it is that `route` creates an item. `None` if it does not.

@@ -407,7 +407,9 @@ impl<'a> Pairing<'a, '_> {
                 };
                 filled +=
                     &own.map(Identity::key).or_else(given).unwrap_or_else(|| name.replace(ID, "{parent_id}"));
-                run_start = Some(from);
+                // After `POST /notes/{owner}`, the owner is no part of the id.
+                let is_collection = own.is_some() && self.document.operation(Method::Post, &shape).is_some();
+                run_start = (!is_collection).then_some(from);
             }
             copied = end;
         }

@@ -78,6 +78,13 @@ pub(super) fn put_main_first(
             }
         }
     }
+
+    // The weights are only a guess, so the next best collection follows.
+    let others =
+        ranked.iter().filter(|(_, it)| !family.contains(&&it.key) && !main.parents.contains(&it.key));
+    let runner_up = others.min_by_key(|(group, _)| Reverse(weight(group))).map(|&(_, it)| &it.key);
+    family.extend(runner_up);
+
     ranked.sort_by_key(|(_, it)| family.iter().position(|key| **key == it.key).unwrap_or(usize::MAX));
 }
 

@@ -4,5 +4,6 @@
 mod harness;
 
 mod campaigns;
+mod discovery;
 mod layers;
 mod verdicts;

@@ -114,11 +114,6 @@ impl<'a> Session<'a> {
         self.context.is_upgraded()
     }
 
-    /// The beginning of the answer to `call`, unless that is empty.
-    pub(crate) fn quote(&self, call: &Call) -> Option<String> {
-        call.quote()
-    }
-
     /// For a check that cannot judge, since the server keeps refusing `call`.
     pub(crate) fn why_refused(&self, call: &Call) -> Why {
         let fact = format!("{} while no fault occurs", call.sentence());

@@ -271,7 +271,11 @@ impl<'a> Pairing<'a, '_> {
 
         let id_names = group.steps().next().map(|step| match step.id {
             IdPlace::Slot(slot) => vec![slot.name.to_owned()],
-            _ => last_parameters(step.operation.path.trim_end_matches(|letter| letter != '}')),
+            _ => {
+                let names = last_parameters(step.operation.path.trim_end_matches(|letter| letter != '}'));
+                let owners = if group.is_named_in_path() { 0 } else { last_parameters(create.path).len() };
+                names.into_iter().skip(owners).collect()
+            }
         });
         Candidate {
             filtered_list: list.and_then(|list| self.filtered(list, plain(list), &parents)),

@@ -72,10 +72,6 @@ impl Gap {
         }
     }
 
-    pub fn answer(self, answer: Option<String>) -> Self {
-        Self { answer, ..self }
-    }
-
     pub fn help(self, help: &str) -> Self {
         Self { help: Some(help.to_owned()), ..self }
     }

@@ -78,7 +78,11 @@ impl Origin<'_> {
         let members = last.into_iter().take(MOST_MEMBERS).map(|pointer| IdSource::Members(vec![pointer]));
         let others = [IdSource::Location, IdSource::Members(vec![String::new()])];
         let links = OWN_LINKS.map(|pointer| IdSource::Link(pointer.to_owned()));
-        let all = members.chain(others).chain(links).chain([IdSource::Marker]);
+        let of_batch = only_elements(self.json, "")
+            .into_iter()
+            .take(MOST_MEMBERS)
+            .map(|pointer| IdSource::Members(vec![pointer]));
+        let all = members.chain(others).chain(links).chain(of_batch).chain([IdSource::Marker]);
         all.filter(|source| self.id(source).is_some()).collect()
     }
 }
@@ -103,6 +107,20 @@ pub(crate) fn distinct_guesses(origins: &[Origin<'_>], hint: &IdHint) -> Vec<Vec
     groups.into_iter().map(|(_, sources)| sources).collect()
 }
 
+/// Pointers to the elements that are alone in their arrays. A create that takes a list may answer `{"created": [7]}`.
+fn only_elements(json: &Value, pointer: &str) -> Vec<String> {
+    match json {
+        // A text with the marker is one that we have sent, such as a tag.
+        Value::Array(elements) if elements.len() == 1 && !has_marker(&text_of(&elements[0])) => {
+            vec![format!("{pointer}/0")]
+        }
+        Value::Object(members) => {
+            members.iter().flat_map(|(key, it)| only_elements(it, &format!("{pointer}/{key}"))).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
 fn last_segment(address: &str) -> Value {
     let last = without_query(address).trim_end_matches('/').rsplit('/').next().unwrap_or_default();
     percent_decode_str(last).decode_utf8_lossy().into()
@@ -113,10 +131,10 @@ fn may_be_id(value: &Value) -> bool {
         || value.as_str().is_some_and(|text| (1..=MAX_ID_BYTES).contains(&text.len()) && !text.contains('\n'))
 }
 
-/// Pointers to the members of the outer three levels that may be the id with this `name`.
+/// Pointers to the members of the outer four levels that may be the id with this `name`.
 fn members(json: &Value, name: &str) -> Vec<String> {
     let (mut level, mut found) = (vec![(String::new(), json)], Vec::new());
-    for depth in 0..3 {
+    for depth in 0..4 {
         for (pointer, value) in std::mem::take(&mut level) {
             level.extend(value.get(0).map(|first| (format!("{pointer}/0"), first)));
             for (key, member) in value.as_object().into_iter().flatten() {

@@ -7,3 +7,4 @@ mod campaigns;
 mod discovery;
 mod layers;
 mod verdicts;
+mod learning;

@@ -229,7 +229,8 @@ impl<'a> Store<'a> {
         let Some(index) = index.filter(|_| context.is_judged()) else { return };
 
         let known = &mut self.items.borrow_mut()[index];
-        if known.ids.is_empty() {
+        // The answer to the create may have had only the number of a job.
+        if effect == State::Created && !listed_ids.is_empty() {
             known.ids = listed_ids.to_vec();
         }
         if self.can_find(known)

@@ -6,6 +6,7 @@
 //!   seed with faults         begin ──► perform, again and again ──► recover ──► judge_pages ──► judge_data
 //! ```
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use sim_io::Category;
@@ -16,8 +17,9 @@ use sim_runtime::details::Details;
 use sim_runtime::rng::Stream;
 
 use crate::checks::scope;
+use crate::client::call::Call;
 use crate::client::session::Session;
-use crate::client::setup;
+use crate::client::{advice, setup};
 use crate::context::world::{give_up, since};
 use crate::context::{Context, Purpose};
 use crate::discover::exploration;
@@ -86,10 +88,12 @@ impl<'a> Client<'a> {
             None => chosen.truncate(COLLECTIONS_PER_RUN),
         }
         for (site, session) in plan.sites.iter().zip(&self.sessions) {
+            let mut refusals = Refusals::new();
             for lookup in
                 site.lookups.iter().filter(|it| chosen.iter().any(|used| used.parents.contains(&it.key)))
             {
-                lookups::resolve(session, lookup).await;
+                refusals
+                    .extend(lookups::resolve(session, lookup).await.map(|call| (lookup.key.clone(), call)));
             }
             for collection in &site.collections {
                 let is_used = chosen
@@ -98,7 +102,7 @@ impl<'a> Client<'a> {
                 if !is_used {
                     scope::check_of_data(collection)
                         .not_applicable(scope::left_to_others("other seeds use it"));
-                } else if let Some(store) = open(session, collection).await {
+                } else if let Some(store) = open(session, collection, &mut refusals).await {
                     self.stores.push(store);
                 }
             }
@@ -201,12 +205,25 @@ impl<'a> Client<'a> {
     }
 }
 
+/// For the key of each parent that has no id: the request that should have given one.
+type Refusals = BTreeMap<String, Rc<Call>>;
+
 /// Gives `collection` its first item. If that fails, its check says why.
-async fn open<'a>(session: &Rc<Session<'a>>, collection: &Collection) -> Option<Store<'a>> {
+async fn open<'a>(
+    session: &Rc<Session<'a>>,
+    collection: &Collection,
+    refusals: &mut Refusals,
+) -> Option<Store<'a>> {
     let check = scope::check_of_data(collection);
     let has_parents = collection.parents.iter().all(|key| session.values.borrow().contains_key(key));
     if !has_parents && !session.is_gone() {
-        check.undecided(Reason::Incomplete, "its parents could not be created before the faults");
+        let fact = "its parents could not be created before the faults";
+        let why = match collection.parents.iter().find_map(|key| refusals.get(key)) {
+            Some(call) if call.is_accepted() => advice::shown_by(fact, call, "create a parent under `setup`"),
+            Some(call) => advice::shown_by(fact, call, advice::for_call(call, session.has_login())),
+            None => fact.into(),
+        };
+        check.undecided(Reason::Incomplete, why);
         return None;
     }
 
@@ -220,7 +237,8 @@ async fn open<'a>(session: &Rc<Session<'a>>, collection: &Collection) -> Option<
         }
         Err(NoItem::ServerGone) => session.report_absence(&check),
         Err(NoItem::Refused(call)) => {
-            check.undecided(scope::reason_before_faults(&call), session.why_refused(&call))
+            check.undecided(scope::reason_before_faults(&call), session.why_refused(&call));
+            refusals.insert(collection.key.clone(), call);
         }
     }
     None

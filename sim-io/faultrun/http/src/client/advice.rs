@@ -27,10 +27,10 @@ pub(crate) fn for_call(call: &Call, has_login: bool) -> &'static str {
 
 /// Explains a check that has ended at `call`. The command stands last on its line, so that it is easy to copy.
 pub(crate) fn given_up(fact: &str, call: &Call, advice: &str) -> Why {
-    let Attempt { command, excerpt, .. } = call.attempt();
+    let Attempt { command, result, excerpt } = call.attempt();
     let text = if excerpt.is_empty() { fact.to_owned() } else { format!("{fact}: {excerpt}") };
 
-    Why::with_help(text, format!("{advice}. The request was: {command}"))
+    Why::with_help(text, format!("{advice}. This request got {result}: {command}"))
 }
 
 /// The same for a `fact` that does not name the request.

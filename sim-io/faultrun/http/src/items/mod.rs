@@ -11,6 +11,7 @@ pub(crate) mod learning;
 pub(crate) mod tombstones;
 pub(crate) mod ledger;
 pub(crate) mod store;
+pub(crate) mod review;
 pub(crate) mod effects;
 pub(crate) mod evidence;
 mod own_user;

@@ -10,7 +10,7 @@ use std::rc::Rc;
 use sim_io::test_results::TestLog;
 use sim_io::time::sleep;
 use sim_runtime::Handle;
-use sim_runtime::check::Reason;
+use sim_runtime::check::{Reason, Why};
 
 use super::attempt::{Target, has_failed};
 use super::controls::Look;
@@ -20,6 +20,8 @@ use super::race::{Race, Sighted, shape_of_double_effect};
 use super::serial::{BOTH_ORDERS, CONTROLS, Order, Serial, Unusable, receipt};
 use super::snapshot::Snapshot;
 use super::{guarantees, offsets, proof, reports};
+use crate::client::advice;
+use crate::client::call::Call;
 use crate::context::world::note;
 use crate::items::store::Reading;
 use crate::plan::pairs::FailedPair;
@@ -43,6 +45,8 @@ pub(super) struct Contest<'a, 'b> {
     /// The attempts at once that have had a verdict.
     pub(super) judged: u64,
     pub(super) races: Vec<Race>,
+    /// The last request that has failed in series.
+    refusal: Option<Rc<Call>>,
 }
 
 enum Stage {
@@ -67,6 +71,7 @@ impl<'a, 'b> Contest<'a, 'b> {
             suspicion: None,
             judged: 0,
             races: Vec::new(),
+            refusal: None,
         }
     }
 
@@ -95,6 +100,12 @@ impl<'a, 'b> Contest<'a, 'b> {
 
     pub(super) fn may_try(&self, most_tries: u32) -> bool {
         self.tries < most_tries && !matches!(self.stage, Stage::Ended | Stage::Omitted)
+    }
+
+    /// Explains `fact` with the request that has failed in series, if one has.
+    pub(super) fn why_refused(&self, fact: &str) -> Option<Why> {
+        let call = self.refusal.as_ref()?;
+        Some(advice::shown_by(fact, call, advice::for_call(call, self.target.stores[0].session.has_login())))
     }
 
     /// Lists the pair if it was never judged, or if its answers hide a lost write.
@@ -180,7 +191,9 @@ impl<'a, 'b> Contest<'a, 'b> {
                 continue;
             }
             self.serial = Serial::new(self.target);
-            if self.serial.learn(&moves).await.is_ok() {
+            if let Err(Unusable(call)) = self.serial.learn(&moves).await {
+                self.refusal = call;
+            } else {
                 self.judge_guarantees(&moves).await;
                 return Stage::Racing(moves.into());
             }
@@ -236,7 +249,7 @@ impl<'a, 'b> Contest<'a, 'b> {
                 let Ok(control) = self.serial.in_series(sighted.moves, order).await else {
                     // Either these requests also fail in series, or the race has left the server broken.
                     let store = self.target.stores[0];
-                    let view = super::lasting_failure(store).await.ok_or(Unusable)?;
+                    let view = super::lasting_failure(store).await.ok_or(Unusable(None))?;
                     self.confirm(sighted.with_failing_view(store, &view));
                     return Ok(());
                 };
@@ -270,7 +283,7 @@ impl<'a, 'b> Contest<'a, 'b> {
         sleep(self.target.collection().lag).await;
         let state = Snapshot::take(self.target, subject, moves).await;
         if state.as_ref().is_ok_and(|state| state.values.is_empty()) {
-            return Err(Unusable);
+            return Err(Unusable(None));
         }
         let difference = if !state.as_ref().is_ok_and(|state| self.serial.explains(state, &orders, effects)) {
             if let Ok(state) = &state

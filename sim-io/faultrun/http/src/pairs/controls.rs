@@ -44,7 +44,7 @@ impl Serial<'_, '_> {
             if is_over {
                 // A race that has damaged the whole collection also breaks the attempts in series.
                 let is_shown = state.as_ref().map_or_else(|call| has_failed(call), |_| has_states);
-                break if is_shown { Ok(Some(state)) } else { Err(Unusable) };
+                break if is_shown { Ok(Some(state)) } else { Err(Unusable(None)) };
             }
 
             is_over = !waiting.pause().await;

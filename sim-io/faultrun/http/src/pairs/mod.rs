@@ -142,7 +142,11 @@ fn note_gaps(contests: &[Contest<'_, '_>], plan: &Pairs) {
     }
 
     match plan.only {
-        Some(_) => check().undecided(Reason::Incomplete, "the pair of the timeline does not work any more"),
+        Some(_) => {
+            let fact = "the pair of the timeline does not work any more";
+            let why = contests.iter().find_map(|contest| contest.why_refused(fact));
+            check().undecided(Reason::Incomplete, why.unwrap_or_else(|| fact.into()));
+        }
         None => check().not_applicable("no pair of requests has worked one after the other"),
     }
 }

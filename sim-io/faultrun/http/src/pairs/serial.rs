@@ -37,12 +37,12 @@ pub(super) struct Serial<'a, 'b> {
     pub(super) varying: BTreeSet<Key>,
 }
 
-/// The pair cannot be judged any further.
-pub(super) struct Unusable;
+/// The pair cannot be judged any further. This has the request that is the cause, if one is.
+pub(super) struct Unusable(pub(super) Option<Rc<Call>>);
 
 impl From<Rc<Call>> for Unusable {
-    fn from(_: Rc<Call>) -> Self {
-        Self
+    fn from(call: Rc<Call>) -> Self {
+        Self(Some(call))
     }
 }
 
@@ -73,7 +73,7 @@ impl<'a, 'b> Serial<'a, 'b> {
 
         let has_refused_update = self.refuses_second && moves.iter().all(|own| own.role == Role::Update);
         let shows_nothing = self.states.values().any(|state| state.values.is_empty());
-        if has_refused_update || shows_nothing { Err(Unusable) } else { Ok(()) }
+        if has_refused_update || shows_nothing { Err(Unusable(None)) } else { Ok(()) }
     }
 
     async fn state_after(&mut self, moves: &[Move; 2], order: Order) -> Result<Snapshot, Unusable> {
@@ -118,7 +118,7 @@ impl<'a, 'b> Serial<'a, 'b> {
             self.target.refused_actions.borrow_mut().extend(action.map(|own| own.request.clone()));
 
             self.target.clean_up(subject).await;
-            return Err(Unusable);
+            return Err(Unusable(calls.into_iter().find(|call| !call.is_accepted())));
         }
 
         for (&side, call) in order.iter().zip(&calls) {
@@ -141,7 +141,7 @@ impl<'a, 'b> Serial<'a, 'b> {
         for (order, control) in controls {
             let state = Snapshot::take(self.target, control, moves).await?;
             if state.values.is_empty() {
-                return Err(Unusable);
+                return Err(Unusable(None));
             }
             states.entry(order).and_modify(|common| common.intersect(&state)).or_insert(state);
         }

@@ -81,7 +81,7 @@ fn with_list(layout: Layout) -> Campaign {
         let rows = process.stored::<Notes>().borrow().rows.clone();
         Response::json(200, layout(&rows, if process.is_restarted { &rows } else { &[] }))
     };
-    Campaign::new(handler).seeds(1)
+    Campaign::new(handler).seeds(1).http(|http| http.operations = Some(12))
 }
 
 fn each(rows: &[Value], change: fn(&Value) -> Value) -> Vec<Value> {
@@ -129,7 +129,7 @@ fn after_restart(route: &'static [&str], status: u16, body: Value) -> Campaign {
         let is_changed = process.is_restarted && request.route() == route;
         if is_changed { Response::json(status, &body) } else { serve(process, request, None) }
     };
-    Campaign::new(handler).seeds(1)
+    Campaign::new(handler).seeds(1).http(|http| http.operations = Some(12))
 }
 
 #[test]

@@ -439,3 +439,26 @@ for schema, body in json.load(sys.stdin): jsonschema.validate(body, schema, form
         std::process::Command::new("python3").args(["-c", SCRIPT]).stdin(input).status().unwrap().success()
     );
 }
+
+#[test]
+#[ignore = "a measurement: for each NN.json in the folder DOCUMENTS, it writes NN.body.json to the folder BODIES"]
+#[expect(clippy::disallowed_methods, reason = "it is no part of a simulation")]
+fn write_first_bodies() {
+    let [documents, bodies] = ["DOCUMENTS", "BODIES"].map(|name| std::env::var(name).expect(name));
+    std::fs::create_dir_all(&bodies).unwrap();
+
+    for path in std::fs::read_dir(documents).unwrap().map(|entry| entry.unwrap().path()) {
+        let Ok(mut document) = text::parse(&std::fs::read_to_string(&path).unwrap()) else { continue };
+        // A create without a list is no collection.
+        let paths = document.get_mut("paths").and_then(Value::as_object_mut);
+        paths.into_iter().flatten().for_each(|(_, operations)| operations["get"] = json!({}));
+
+        let api = read(&document.to_string()).unwrap_or_default();
+        let create = api.candidates.first().and_then(|candidate| candidate.creates.first());
+
+        if let Some(Body::Json(body)) = create.map(|create| create.filled(&values_of_item()).body) {
+            let name = path.file_stem().unwrap().display();
+            std::fs::write(format!("{bodies}/{name}.body.json"), body.to_string()).unwrap();
+        }
+    }
+}

@@ -10,6 +10,7 @@ use super::fields::Written;
 use super::record::{Leaf, Record, is_empty};
 use crate::plan::fields::{Assignment, ItemField, NewField, Place};
 use crate::plan::learned::View;
+use crate::plan::members::is_unique_code;
 use crate::plan::request::{Body, ID, MARKER, NUMBER, Request, UUID, VALUE, Values};
 use crate::plan::{has_word, is_secret, words_of};
 
@@ -57,6 +58,13 @@ pub(crate) fn inputs(request: &Request) -> Vec<Input> {
     let mut inputs = match &request.body {
         Body::None => Vec::new(),
         Body::Text(text) => vec![input("body", text.as_str().into())],
+        patch if patch.is_json_patch() => {
+            let named = |(path, value): (String, Value)| {
+                let name = path.rsplit(['/', '.']).next().unwrap_or_default();
+                input(name, value)
+            };
+            patch.members().into_iter().map(named).collect()
+        }
         Body::Json(json) => {
             let body = Record::new(json.clone());
             body.leaves().iter().map(|leaf| input(&leaf.name, leaf.value.clone())).collect()
@@ -79,14 +87,16 @@ pub(crate) fn inputs(request: &Request) -> Vec<Input> {
 
 /// The field by which an item of `create` is recognised as long as nothing else is known.
 pub(crate) fn first_key(create: &Request) -> ItemField {
-    let placeholder = match [MARKER, VALUE, UUID].into_iter().find(|placeholder| create.has(placeholder)) {
-        Some(UUID) => UUID,
-        Some(_) => MARKER,
-        None => NUMBER,
+    let template = match [MARKER, VALUE, UUID].into_iter().find(|placeholder| create.has(placeholder)) {
+        Some(UUID) => UUID.into(),
+        Some(_) => MARKER.into(),
+        None => {
+            inputs(create).into_iter().map(|it| it.template).find(is_unique_code).unwrap_or(NUMBER.into())
+        }
     };
-    let mut field = ItemField::new("marker", None, &placeholder.into());
+    let mut field = ItemField::new("marker", None, &template);
     field.forget();
-    ItemField { key: Some(placeholder.into()), ..field }
+    ItemField { key: Some(template), ..field }
 }
 
 /// The `inputs` that all `samples` show, each at one place.
@@ -155,9 +165,8 @@ impl Sample {
 pub(crate) fn learn_create(view: &mut View, create: &Request, samples: &[Sample]) {
     let first_key = first_key(create);
     let identifying = match first_key.key.as_ref().and_then(Value::as_str) {
-        Some(UUID) => &[UUID][..],
-        Some(NUMBER) => &[NUMBER],
-        _ => &[MARKER, VALUE],
+        Some(MARKER) | None => vec![MARKER, VALUE],
+        Some(other) => vec![other],
     };
 
     view.fields = shown_fields(&inputs(create), samples);

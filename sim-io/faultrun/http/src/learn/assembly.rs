@@ -106,7 +106,6 @@ pub(super) fn untried(candidate: &Candidate) -> Collection {
         list: view(&candidate.list),
         paging: candidate.paging.clone(),
         actions: candidate.actions.clone(),
-        takes_tags: candidate.takes_tags,
         is_declared: candidate.is_declared,
         offered: candidate.clone().into(),
         ..Collection::default()

@@ -210,7 +210,9 @@ impl<'a> ChangeSearch<'a> {
 
     /// The gap for the most telling of the `failures`, and whether a pass needs it.
     async fn gap_of_offered(&mut self, failures: &[FailedWrite], effect: State) -> Option<Gap> {
-        let failure = failures.iter().min_by_key(|it| it.obstacle != Obstacle::Ignored)?;
+        let failure = failures
+            .iter()
+            .min_by_key(|it| (it.obstacle != Obstacle::Ignored, it.call.status() == Some(415)))?;
         let gap = self.gap(failure, effect);
         if failure.obstacle == Obstacle::Refused {
             self.refused.get_or_insert(failure.call.clone());
@@ -218,7 +220,8 @@ impl<'a> ChangeSearch<'a> {
 
         // A refusal shows that the server can judge a request, so our guess may be the cause of its errors.
         let Store { session, collection, .. } = &self.draft.store;
-        if failures.iter().all(|it| it.call.is_server_error()) {
+        let mut of_known_media = failures.iter().filter(|it| it.call.status() != Some(415));
+        if failure.call.is_server_error() && of_known_media.all(|it| it.call.is_server_error()) {
             let gap = gap.required_if(true, Reason::Refused);
             return Some(server_errors::or_steady(session, gap, &failure.call).await);
         }

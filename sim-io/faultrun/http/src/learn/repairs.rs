@@ -12,8 +12,10 @@ use serde_json::{Map, Value, json};
 
 use crate::client::call::Call;
 use crate::openapi;
+use crate::plan::members::element_of_batch;
 use crate::plan::request::{
-    Body, LONGEST_CODE, MARKER, MARKER_BYTES, NUMBER, Request, UUID, VALUE, VALUE_BYTES, code_placeholder,
+    Body, Field, JSON, LONGEST_CODE, MARKER, MARKER_BYTES, Method, NUMBER, Request, UUID, VALUE, VALUE_BYTES,
+    code_placeholder, text_of,
 };
 use crate::plan::{has_word, words_of};
 
@@ -25,6 +27,7 @@ const MESSAGES: [&str; 9] =
 const MOST_CHARS: usize = 1_000;
 const MAX_ERROR_BYTES: usize = 64 << 10;
 
+const UNSUPPORTED_MEDIA_TYPE: u16 = 415;
 const PRECONDITION_REQUIRED: u16 = 428;
 
 /// The messages about each field.
@@ -40,23 +43,63 @@ pub(crate) fn corrected(request: &Request, refused: &Call, alternatives: &[Reque
     if refused.status() == Some(PRECONDITION_REQUIRED) {
         return for_any_version(request);
     }
+    if refused.status() == Some(UNSUPPORTED_MEDIA_TYPE) {
+        return as_patch(request);
+    }
 
     let answer = refused
         .answer()
         .filter(|it| matches!(it.status, 400 | 409 | 422) && it.text.len() <= MAX_ERROR_BYTES)?;
-    let Body::Json(Value::Object(members)) = &request.body else { return None };
+    let described = alternatives.iter().rev().filter_map(|it| item_in(&it.body)).flatten().collect();
 
-    let mut described = Map::new();
-    for other in alternatives.iter().rev() {
-        if let Body::Json(Value::Object(members)) = &other.body {
-            described.extend(members.clone());
-        }
-    }
-
-    let body = Body::Json(corrected_members(members.clone(), answer.json(), &described).into());
+    let body =
+        with_item(&request.body, corrected_members(item_in(&request.body)?, answer.json(), &described))?;
     let corrected = Request { body, ..request.clone() };
     let is_marked = |request: &Request| request.has(MARKER) || request.has(VALUE);
     (corrected != *request && is_marked(&corrected) >= is_marked(request)).then_some(corrected)
+}
+
+/// The members of the item in an object, a form, or a list of items.
+fn item_in(body: &Body) -> Option<Map<String, Value>> {
+    match body {
+        Body::Json(json) if !body.is_json_patch() => {
+            json.pointer(&element_of_batch(json).unwrap_or_default())?.as_object().cloned()
+        }
+        Body::Form { fields, .. } => {
+            Some(fields.iter().map(|it| (it.name.clone(), it.value.as_str().into())).collect())
+        }
+        _ => None,
+    }
+}
+
+fn with_item(body: &Body, item: Map<String, Value>) -> Option<Body> {
+    let mut body = body.clone();
+    match &mut body {
+        Body::Json(json) => *json.pointer_mut(&element_of_batch(json).unwrap_or_default())? = item.into(),
+        Body::Form { fields, .. } => {
+            let file_of = |name: &str| fields.iter().find(|it| it.name == name)?.file_name.clone();
+            let field = |(name, value): (String, Value)| Field {
+                file_name: file_of(&name),
+                value: text_of(&value),
+                name,
+            };
+            *fields = item.into_iter().map(field).collect();
+        }
+        Body::None | Body::Text(_) => {}
+    }
+    Some(body)
+}
+
+/// Documents often say `application/json` where the server wants the media type of a patch.
+fn as_patch(request: &Request) -> Option<Request> {
+    let name = if request.body.is_json_patch() {
+        "application/json-patch+json"
+    } else {
+        "application/merge-patch+json"
+    };
+    let is_plain = request.method == Method::Patch && request.media_type() == JSON;
+
+    is_plain.then(|| request.with_body(request.body.clone(), Some(name)))
 }
 
 /// By RFC 9110, the tag `*` matches each version of an item.

@@ -16,6 +16,7 @@ use crate::items::lookups;
 use crate::items::store::Store;
 use crate::plan::gaps::{Gap, Topic, needing_login};
 use crate::plan::learned::{COLLECTIONS_PER_RUN, Collection, MOST_COLLECTIONS, Plan, Site};
+use crate::plan::request::Method;
 use crate::plan::request::Request;
 use crate::plan::{Api, Candidate, Lookup, Source};
 
@@ -219,6 +220,18 @@ fn with_unused_changes(mut gaps: Vec<Gap>, collection: &Collection) -> Vec<Gap> 
         if gaps.iter().all(|other| other.name != gap.name) {
             gaps.push(gap.help(DECLARE_IT));
         }
+    }
+
+    // Two updates of the whole item cannot show that one is lost.
+    let patch = collection.offered.apparent_update.as_ref().filter(|it| it.method == Method::Patch);
+    if let Some((patch, used)) = patch.zip(collection.update.as_ref())
+        && used.request.method != Method::Patch
+    {
+        let cause = format!(
+            "no body was found that works for {patch}, so updates use {}",
+            used.request.method.name()
+        );
+        gaps.push(rule_gap("partial update", collection, cause).help(DECLARE_IT));
     }
     gaps
 }

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::bodies::{Extent, Filler, Targets};
 use super::document::{Document, Operation, STEP, items, members, shape_of};
-use super::scalars::is_password;
+use super::formats::is_password;
 use crate::plan::access::{Access, EMAIL, PASSWORD, TOKEN, USER};
 use crate::plan::request::{Body, Headers, Method, Request};
 use crate::plan::{has_word, may_harm, words_of};

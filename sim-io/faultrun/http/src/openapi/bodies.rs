@@ -5,7 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value, json};
 
 use super::document::{Document, Operation, STEP, Schema, items, members};
-use super::scalars::{self, TEXTS, choices_of, is_file, is_in};
+use super::media::{self, Encoding, Media};
+use super::scalars::{self, TEXTS, TextProperty, choices_of, is_file, is_in, nth_distinct};
+use super::validity::accepts;
+use crate::plan::members::is_marked;
 use crate::plan::request::{Body, Field, ID, MARKER, NUMBER, VALUE, text_of};
 use crate::plan::{has_word, is_secret, noun, words_of};
 
@@ -20,11 +23,15 @@ const DETAIL_NUMBER: f64 = 3.0;
 const ROLES: &str = "author owner creator assignee member reporter reviewer sender recipient";
 /// Optional properties that hold the real ones.
 const WRAPPERS: &str = "data attributes fields metadata";
+/// The lists in which a create may take several items.
+const BATCHES: &str = "data items records entries documents docs rows objects resources inputs batch list";
 
 /// Values in one body. A recursive schema ends at these limits.
 const MOST_VALUES: usize = 200;
-const MOST_LEVELS: usize = 6;
-const MOST_ELEMENTS: u64 = 16;
+const MOST_LEVELS: usize = 10;
+const MOST_ELEMENTS: usize = 32;
+/// So often in one body, a value that its schema refuses is built in another way.
+const MOST_RETRIES: usize = 12;
 
 /// Which optional properties a body has.
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -41,7 +48,9 @@ pub(super) enum Extent {
     All,
     /// As few as possible, and no `id`. Markers also replace examples.
     Markers,
-    /// For an item without text: its numbers are unique where they may be.
+    /// Those of [`Self::Texts`], and one more that has room for a marker, however deep. Lists have an element.
+    Nested,
+    /// For an item without text: its numbers and codes are unique where they may be.
     Numbers,
 }
 
@@ -61,46 +70,38 @@ pub(super) struct Filler<'a, 'b> {
     left: usize,
     /// The index of the element of an array that is being filled. Elements may have to differ.
     element: usize,
+    retries: usize,
+    /// The path of the operation.
+    path: &'a str,
 }
 
 impl<'a, 'b> Filler<'a, 'b> {
     pub(super) fn new(document: &'b Document<'a>, targets: &'b Targets, extent: Extent) -> Self {
-        Self { document, targets, extent, left: MOST_VALUES, element: 0 }
+        Self { document, targets, extent, left: MOST_VALUES, element: 0, retries: 0, path: "" }
     }
 
-    /// With its media type, if that is not the usual one of such a body.
+    /// The body for the first media type, with its name if the body does not imply that.
     pub(super) fn body(&mut self, operation: Operation<'a>) -> (Body, Option<&'a str>) {
-        let document = self.document;
-        if let Some(parameter) = document.parameters(operation, "body").into_values().next() {
-            return (Body::Json(self.whole(operation, parameter)), None);
-        }
-        let fields = document.parameters(operation, "formData");
-        if !fields.is_empty() {
-            return (self.form(&fields, &required_of(&fields), false), None);
-        }
-        let content = &document.resolved(&operation.own["requestBody"])["content"];
-        let preferred = ["application/json", "json", "*/*", "form", ""]
-            .into_iter()
-            .find_map(|part| members(content).take(16).find(|(name, _)| name.contains(part)));
-        match preferred {
+        match media::of(self.document, operation).first() {
+            Some(media) => (self.body_as(operation, *media), media.header()),
             None if self.extent == Extent::None => (Body::None, None),
             None => (Body::Json(self.whole(operation, &Value::Null)), None),
-            Some(("application/json" | "*/*", media)) => (Body::Json(self.whole(operation, media)), None),
-            Some((name, media)) if name.contains("json") => {
-                (Body::Json(self.whole(operation, media)), Some(name))
-            }
-            Some((name, media)) if name.contains("form") => {
-                let schema = document.schema(media);
-                (self.form(&schema.properties(), &schema.required(), name.starts_with("multipart")), None)
-            }
-            Some((name, _)) => (Body::Text(VALUE.to_owned()), Some(name)),
+        }
+    }
+
+    pub(super) fn body_as(&mut self, operation: Operation<'a>, media: Media<'a>) -> Body {
+        self.path = operation.path;
+        match media.encoding {
+            Encoding::Json => Body::Json(self.whole(operation, media.content)),
+            Encoding::Form | Encoding::Multipart => self.form(operation, media),
+            Encoding::Text => Body::Text(self.text("text", &self.document.schema(media.content))),
         }
     }
 
     /// The required parameters in `place`, with values.
     pub(super) fn parameters(&mut self, operation: Operation<'a>, place: &str) -> Vec<(String, String)> {
         let all = self.document.parameters(operation, place);
-        let pair = |name: &str| match self.value(name, all[name], 0) {
+        let pair = |name: &str| match self.value(name, &[all[name]], 0) {
             // Its properties are the parameters, as with `pageable` of Spring.
             Value::Object(_) => None,
             value => Some((name.to_owned(), text_of(value.get(0).unwrap_or(&value)))),
@@ -109,21 +110,25 @@ impl<'a, 'b> Filler<'a, 'b> {
     }
 
     fn whole(&mut self, operation: Operation<'a>, media: &'a Value) -> Value {
-        let (schema, answer) = (self.document.schema(media), self.document.answer(operation));
+        let schema = self.document.schema(media);
+        let answer = self.document.answer(operation);
         let named = members(&media["examples"]).next().map(|(_, it)| &self.document.resolved(it)["value"]);
-        let is_described =
-            !schema.properties().is_empty() || schema.get("type").as_str().is_some_and(|it| it != "object");
+        let is_described = !schema.properties().is_empty()
+            || schema.type_name() == "array"
+            || !accepts(self.document, &schema, &free_object());
+
         match (named.or(schema.given()).filter(|it| it.is_object()), self.extent) {
             (Some(example), extent) if extent == Extent::Example || !is_described => {
-                self.copy("", example, 0)
+                self.copy("", example, &schema, 0)
             }
-            _ if is_described => self.value("", media, 0),
+            _ if is_described => self.value("", &[media], 0),
             // A server without schemas usually ignores the properties that it does not know.
-            (_, Extent::Details | Extent::Texts | Extent::Choice(_)) => {
-                TEXTS.split(' ').map(|name| (name, self.text(name, &schema))).collect()
+            (_, Extent::Details | Extent::Texts | Extent::Nested | Extent::Choice(_)) => {
+                let any = self.document.schema(&Value::Null);
+                TEXTS.split(' ').map(|name| (name, self.text(name, &any))).collect()
             }
             (_, Extent::All) if self.document.schema(answer).type_name() == "object" => {
-                self.value("", answer, 0)
+                self.value("", &[answer], 0)
             }
             _ => free_object(),
         }
@@ -135,73 +140,145 @@ impl<'a, 'b> Filler<'a, 'b> {
         self.document.spend(STEP * (name.len() + 1)) && self.left > 0 && level <= MOST_LEVELS
     }
 
-    fn copy(&mut self, name: &str, example: &Value, level: usize) -> Value {
+    /// `example`, with markers in its free texts.
+    fn copy(&mut self, name: &str, example: &Value, schema: &Schema<'a>, level: usize) -> Value {
+        let document = self.document;
+        let is_replaced = if self.extent == Extent::Markers { !name.is_empty() } else { is_in(TEXTS, name) };
         match example {
             _ if !self.may_add(name, level) => Value::Null,
-            Value::Object(_) => {
-                members(example).map(|(name, it)| (name, self.copy(name, it, level + 1))).collect()
+            Value::Object(_) => members(example)
+                .map(|(name, it)| (name, self.copy(name, it, &document.property(schema, name), level + 1)))
+                .collect(),
+            Value::Array(_) => {
+                let of_element = document.schema(schema.get("items"));
+                items(example).map(|item| self.copy("", item, &of_element, level + 1)).collect()
             }
-            Value::Array(_) => items(example).map(|item| self.copy("", item, level + 1)).collect(),
-            Value::String(_) if is_in(TEXTS, name) || self.extent == Extent::Markers && !name.is_empty() => {
-                self.text(name, &self.document.schema(&Value::Null)).into()
-            }
-            Value::String(text) if !self.document.spend(text.len()) => Value::Null,
+            Value::String(_) if is_replaced && !is_fixed(schema) => self.text(name, schema).into(),
+            Value::String(text) if !document.spend(text.len()) => Value::Null,
             other => other.clone(),
         }
     }
 
-    fn form(
-        &mut self,
-        all: &BTreeMap<&str, &'a Value>,
-        required: &BTreeSet<&str>,
-        is_multipart: bool,
-    ) -> Body {
-        let files = all.keys().copied().filter(|name| is_file(&self.document.schema(all[name])));
-        let files = BTreeSet::from_iter(files);
-        let required = if self.extent == Extent::None { required } else { &(required | &files) };
-        let field = |(name, value): (String, Value)| {
-            let is_file = files.contains(&*name);
-            Field { name, value: text_of(&value), file_name: is_file.then(|| format!("{MARKER}.txt")) }
+    fn form(&mut self, operation: Operation<'a>, media: Media<'a>) -> Body {
+        let parameters = self.document.parameters(operation, "formData");
+        let mut shape = Shape::of(&self.document.schema(media.content));
+        shape.required.extend(required_of(&parameters));
+        shape.properties.extend(parameters.into_iter().map(|(name, it)| (name, vec![it])));
+
+        let has_files = |definitions: &[&'a Value]| {
+            let schema = self.document.combined(definitions.to_vec(), 0);
+            is_file(&schema) || schema.all("items").any(|it| is_file(&self.document.schema(it)))
         };
-        let fields: Vec<_> = self.object(all, required, 0).into_iter().map(field).collect();
-        Body::Form { is_multipart: is_multipart || fields.iter().any(|it| it.file_name.is_some()), fields }
+        let files = BTreeSet::from_iter(shape.properties.iter().filter(|it| has_files(it.1)).map(|it| *it.0));
+        shape.required.extend(files.iter().filter(|_| self.extent != Extent::None));
+
+        let mut fields = Vec::new();
+        for (name, value) in self.members(&shape, 0) {
+            let file_name = files.contains(&*name).then(|| format!("{MARKER}.txt"));
+            let values = match value {
+                _ if file_name.is_some() => vec![VALUE.into()],
+                // A form repeats the name for each element.
+                Value::Array(elements) if !elements.iter().any(Value::is_object) => elements,
+                other => vec![other],
+            };
+            fields.extend(values.iter().map(|it| Field {
+                name: name.clone(),
+                value: text_of(it),
+                file_name: file_name.clone(),
+            }));
+        }
+
+        let has_upload = fields.iter().any(|it| it.file_name.is_some());
+        Body::Form { is_multipart: media.encoding == Encoding::Multipart || has_upload, fields }
     }
 
-    fn object(
-        &mut self,
-        all: &BTreeMap<&str, &'a Value>,
-        required: &BTreeSet<&str>,
-        level: usize,
-    ) -> Map<String, Value> {
-        let (mut object, has_text) = (Map::new(), TEXTS.split(' ').any(|name| all.contains_key(name)));
-        for (&name, &property) in all {
+    fn members(&mut self, shape: &Shape<'a>, level: usize) -> Map<String, Value> {
+        let mut object = Map::new();
+        let mut omitted = Vec::new();
+        for (&name, definitions) in &shape.properties {
             if self.left == 0 || level >= MOST_LEVELS || !self.document.spend(STEP * name.len()) {
                 break;
             }
-            let schema = self.document.schema(property);
-            let is_wanted = match (self.extent, schema.type_name()) {
-                (Extent::Markers, _) if name == "id" && level == 0 => false,
-                _ if required.contains(name) => true,
-                (Extent::Markers, "string") => required.is_empty() && schema.given().is_some(),
-                (Extent::Numbers, "integer" | "number") => self.is_detail(name, &schema),
-                (Extent::None | Extent::Markers | Extent::Numbers, _) | (_, "array") => false,
-                (_, "object") => level < 2 && (all.len() == 1 || !has_text && is_in(WRAPPERS, name)),
-                (Extent::All, _) => match self.key_for(name, &schema) {
-                    Some(key) => key == ID,
-                    None => !has_word(name, "id ttl expire expiry expiration") && !is_file(&schema),
-                },
-                (_, "string") if is_in(TEXTS, name) => true,
-                (Extent::Choice(_), _) => !choices_of(&schema).is_empty(),
-                (Extent::Details, "string" | "integer" | "number") => {
-                    all.len() <= MOST_DETAILS && self.is_detail(name, &schema)
+            let schema = self.document.combined(definitions.clone(), 0);
+            if schema.get("readOnly") == true {
+                continue;
+            }
+
+            if level < 2 && self.is_batch(name, &schema, shape) {
+                object.insert(name.to_owned(), self.array(name, &schema, level + 1, true));
+            } else if self.is_wanted(name, &schema, shape, level) {
+                let value = self.value(name, definitions, level + 1);
+                // The rules of an optional property may contradict each other.
+                if shape.required.contains(name)
+                    || value.is_object()
+                    || accepts(self.document, &schema, &value)
+                {
+                    object.insert(name.to_owned(), value);
                 }
-                _ => false,
-            };
-            if is_wanted && schema.get("readOnly") != true {
-                object.insert(name.to_owned(), self.value(name, property, level + 1));
+            } else {
+                omitted.push((schema.type_name() != "array", has_word(name, NO_DETAILS), name));
+            }
+        }
+
+        omitted.sort_unstable();
+        let mut needs_marker =
+            self.extent == Extent::Nested && (level == 0 || !object.values().any(is_marked));
+        for (.., name) in omitted {
+            let is_needed = object.len() < shape.least;
+            if !is_needed && !needs_marker {
+                break;
+            }
+
+            let value = self.value(name, &shape.properties[name], level + 1);
+            let is_complete = self.left > 0;
+            if is_complete && (is_needed || is_marked(&value)) {
+                needs_marker &= !is_marked(&value);
+                object.insert(name.to_owned(), value);
             }
         }
         object
+    }
+
+    /// Whether the property `name` is the list of a create that takes several items. The object around it is then no item itself.
+    fn is_batch(&self, name: &str, schema: &Schema<'a>, outer: &Shape<'a>) -> bool {
+        let is_named = ["name", "title"].iter().any(|it| outer.properties.contains_key(it));
+        if schema.type_name() != "array"
+            || is_named
+            || self.extent == Extent::None
+            || self.path.ends_with('}')
+        {
+            return false;
+        }
+
+        let own = self.path.rsplit('/').find(|it| !it.is_empty() && !has_word(it, "batch bulk create add"));
+        let is_alone = outer.required.iter().all(|other| *other == name);
+        own.is_some_and(|own| noun(own) == noun(name)) || (is_alone && is_in(BATCHES, name))
+    }
+
+    fn is_wanted(&self, name: &str, schema: &Schema<'a>, outer: &Shape<'a>, level: usize) -> bool {
+        let count = outer.properties.len();
+        match (self.extent, schema.type_name()) {
+            (Extent::Markers, _) if name == "id" && level == 0 => false,
+            _ if outer.required.contains(name) => true,
+            (Extent::Markers, "string") => outer.required.is_empty() && schema.given().is_some(),
+            (Extent::Numbers, "integer" | "number" | "string") => self.is_detail(name, schema),
+            (Extent::None | Extent::Markers | Extent::Numbers, _) | (_, "array") => false,
+            (_, "object") => {
+                let has_text = TEXTS.split(' ').any(|name| outer.properties.contains_key(name));
+                let is_wrapper = !has_text && is_in(WRAPPERS, name);
+                level < 2 && (count == 1 || is_wrapper)
+            }
+            (Extent::All, _) => match self.key_for(name, schema) {
+                Some(key) => key == ID,
+                None => !has_word(name, "id ttl expire expiry expiration") && !is_file(schema),
+            },
+            (_, "string") if is_in(TEXTS, name) => true,
+            (Extent::Choice(_), _) => !choices_of(schema).is_empty(),
+            (Extent::Details, "string" | "integer" | "number") => {
+                count <= MOST_DETAILS && self.is_detail(name, schema)
+            }
+            _ => false,
+        }
     }
 
     /// Whether an optional property seems to be plain data.
@@ -231,47 +308,128 @@ impl<'a, 'b> Filler<'a, 'b> {
         target(&self.targets.links, &words_of(name), false).filter(|_| schema.get("format") == "uri")
     }
 
-    fn value(&mut self, name: &str, property: &'a Value, level: usize) -> Value {
+    /// A value that satisfies all `definitions`, or else the first attempt at one.
+    fn value(&mut self, name: &str, definitions: &[&'a Value], level: usize) -> Value {
         if !self.may_add(name, level) {
             return Value::Null;
         }
-        let schema = self.document.schema(property);
-        if let Extent::Choice(index) = self.extent
-            && let choices @ [_, ..] = &choices_of(&schema)[..]
-        {
-            return self.copy("", choices.get(index).unwrap_or(&choices[0]), level);
+        let document = self.document;
+        let left = self.left;
+        let schema = document.combined(definitions.to_vec(), 0);
+        let first = self.proposal(name, &schema, level);
+
+        // Only these rules can refuse a value whose parts are valid.
+        let is_doubtful =
+            schema.branches() > 1 || ["not", "maxProperties"].iter().any(|key| !schema.get(key).is_null());
+        if !is_doubtful || accepts(document, &schema, &first) {
+            return first;
         }
 
-        let is_fixed = schema.get("enum").is_array() || !schema.get("const").is_null();
-        match (schema.type_name(), schema.given(), self.key_for(name, &schema)) {
-            (_, Some(given), _) if is_fixed => {
-                let other = schema.get("enum").get(self.element).filter(|_| self.element > 0);
-                self.copy("", other.unwrap_or(given), level)
+        let own_extent = self.extent;
+        let branches = 0..schema.branches().clamp(1, 3);
+        let extents = [own_extent, Extent::None, Extent::All, Extent::Nested].into_iter();
+        for (extent, branch) in
+            extents.flat_map(|it| branches.clone().map(move |branch| (it, branch))).skip(1)
+        {
+            if self.retries >= MOST_RETRIES {
+                break;
             }
-            ("array", ..) => self.array(name, &schema, level),
-            (.., Some(key)) if key != ID || level == 1 => key.as_str().into(),
-            ("object", ..) => {
-                let (all, further) = (schema.properties(), schema.get("additionalProperties"));
-                let object = self.object(&all, &schema.required(), level);
-                let is_open = all.is_empty() || further.is_object() || further == true;
-                let holds_item = level == 0 || is_in(WRAPPERS, name);
-                if object.is_empty() && is_open && holds_item { free_object() } else { object.into() }
+            let schema = document.combined(definitions.to_vec(), branch);
+            let mut filler = Self { extent, left, retries: self.retries + 1, ..*self };
+            let other = filler.proposal(name, &schema, level);
+            self.retries = filler.retries;
+
+            let loses_marker = level == 0 && is_marked(&first) && !is_marked(&other);
+            if !loses_marker && accepts(document, &schema, &other) {
+                self.left = filler.left;
+                return other;
             }
-            ("string" | "file", ..) => self.text(name, &schema).into(),
-            ("integer", ..)
-                if is_in("id number", name) && level == 1 && scalars::takes_unique_number(&schema) =>
-            {
-                NUMBER.into()
+        }
+        first
+    }
+
+    fn proposal(&mut self, name: &str, schema: &Schema<'a>, level: usize) -> Value {
+        let document = self.document;
+        let is_valid = |value: &&Value| accepts(document, schema, value);
+        if let Extent::Choice(index) = self.extent
+            && let Some(choice) =
+                nth_distinct(choices_of(schema).iter().filter(is_valid), index + self.element)
+        {
+            return self.copy("", choice, schema, level);
+        }
+
+        // Some documents put the `enum` of the elements on their array.
+        if is_fixed(schema)
+            && let Some(given) = nth_distinct(schema.all_given().filter(is_valid), self.element)
+                .or(schema.given().filter(|_| schema.type_name() != "array"))
+        {
+            return self.copy("", given, schema, level);
+        }
+
+        let is_unique = self.extent == Extent::Numbers || (is_in("id number", name) && level == 1);
+        match (schema.type_name(), self.key_for(name, schema)) {
+            ("array", _) => self.array(name, schema, level, level == 0),
+            ("boolean", _) => {
+                let usual = schema.all_given().find_map(Value::as_bool).unwrap_or(false);
+                (usual != (self.element % 2 == 1)).into()
             }
-            ("integer" | "number", ..)
-                if self.extent == Extent::Numbers && scalars::takes_unique_number(&schema) =>
-            {
-                NUMBER.into()
+            (_, Some(key)) if key != ID || level == 1 => key.as_str().into(),
+            ("object", _) => self.object(name, schema, level),
+            ("string" | "file", _) => self.text(name, schema).into(),
+            ("null", _) => Value::Null,
+            _ if is_unique && self.element == 0 && is_valid(&&NUMBER.into()) => NUMBER.into(),
+            _ => scalars::number(document, schema, self.usual_number(name), self.element),
+        }
+    }
+
+    fn object(&mut self, name: &str, schema: &Schema<'a>, level: usize) -> Value {
+        let document = self.document;
+        let shape = Shape::of(schema);
+        let mut object = self.members(&shape, level);
+
+        if let Some((member, kind)) = schema.discriminator()
+            && accepts(document, &document.property(schema, member), &kind.into())
+        {
+            object.insert(member.to_owned(), kind.into());
+        }
+        self.add_dependent_members(&mut object, schema, level);
+
+        let further = schema.get("additionalProperties");
+        let is_open = shape.properties.is_empty() || further.is_object() || further == true;
+        let holds_item = level == 0 || name.is_empty() || is_in(WRAPPERS, name) || is_in(BATCHES, name);
+        let needs_marker = object.is_empty() && is_open && (holds_item || self.extent == Extent::Nested);
+        if needs_marker && accepts(document, schema, &free_object()) {
+            return free_object();
+        }
+
+        let of_keys = document.combined(schema.all("propertyNames").collect(), 0);
+        let least = if further == false { 0 } else { shape.least.max(needs_marker.into()) };
+        for index in 0..least.saturating_sub(object.len()) {
+            let key = TextProperty { document, name: "key", schema: &of_keys, is_key: false }.text(index);
+            object.insert(key, self.value("value", &[further], level + 1));
+        }
+        object.into()
+    }
+
+    /// Applies the rules that depend on the members which `object` has so far.
+    fn add_dependent_members(&mut self, object: &mut Map<String, Value>, schema: &Schema<'a>, level: usize) {
+        let document = self.document;
+        let dependent = object.keys().flat_map(|name| items(&schema.get("dependentRequired")[name]));
+        let missing = dependent.filter_map(Value::as_str).filter(|name| !object.contains_key(*name));
+        for name in Vec::from_iter(missing) {
+            object.insert(name.to_owned(), self.value(name, &schema.definitions_of(name), level + 1));
+        }
+
+        for part in schema.parts().filter(|part| part["if"].is_object()) {
+            let applies = accepts(document, &document.schema(&part["if"]), &object.clone().into());
+            let shape = Shape::of(&document.schema(&part[if applies { "then" } else { "else" }]));
+
+            for (name, mut definitions) in shape.properties {
+                if shape.required.contains(name) || object.contains_key(name) {
+                    definitions.extend(schema.definitions_of(name));
+                    object.insert(name.to_owned(), self.value(name, &definitions, level + 1));
+                }
             }
-            (_, Some(given), _) if self.element == 0 => self.copy("", given, level),
-            ("boolean", ..) => (self.element % 2 == 1).into(),
-            ("null", ..) => Value::Null,
-            _ => scalars::number(&schema, self.usual_number(name) + self.element as f64),
         }
     }
 
@@ -287,34 +445,62 @@ impl<'a, 'b> Filler<'a, 'b> {
         }
     }
 
-    fn array(&mut self, name: &str, schema: &Schema<'a>, level: usize) -> Value {
+    fn array(&mut self, name: &str, schema: &Schema<'a>, level: usize, holds_item: bool) -> Value {
         let of_element = self.document.schema(schema.get("items"));
         let has_references = self.key_for(name, &of_element).or(self.link_for(name, &of_element)).is_some();
-        let is_needed = level == 0 || has_references || self.extent == Extent::All;
+        let is_full = matches!(self.extent, Extent::All | Extent::Nested) && level < MOST_LEVELS / 2;
+        let is_needed = holds_item || has_references || is_full || schema.get("contains").is_object();
 
-        let least = schema.get("minItems").as_u64().unwrap_or(0).max(is_needed.into());
-        let count = least.min(schema.get("maxItems").as_u64().unwrap_or(MOST_ELEMENTS)).min(MOST_ELEMENTS);
+        let [least, most] = schema.limits("minItems", "maxItems").map(|limit| limit as usize);
+        let count = least.max(is_needed.into()).min(most).min(MOST_ELEMENTS);
         let outer_element = self.element;
+        // An element of `usernames` is a name, which an update must keep.
+        let is_text = of_element.type_name() == "string" && !has_references;
+        let name = name.strip_suffix('s').filter(|_| is_text).unwrap_or(name);
 
         let mut elements = Vec::new();
-        for index in (0..count as usize).filter(|_| level < MOST_LEVELS) {
+        for index in (0..count).filter(|_| level < MOST_LEVELS) {
+            let placed = schema.get("prefixItems").get(index).or(schema.get("items").get(index));
+            let mut definitions = placed.map_or_else(|| schema.all("items").collect(), |it| vec![it]);
+            definitions.extend(schema.all("contains").filter(|_| index == 0));
+
             self.element = outer_element + index;
-            let property = schema.get("prefixItems").get(index).unwrap_or(schema.get("items"));
-            elements.push(self.value(name, property, level + 1));
+            elements.push(self.value(name, &definitions, level + 1));
         }
         self.element = outer_element;
         elements.into()
     }
 
-    fn text(&self, name: &str, schema: &Schema<'_>) -> String {
-        if let Some(link) = self.link_for(name, schema) {
-            return link.clone();
-        }
+    fn text(&self, name: &str, schema: &Schema<'a>) -> String {
+        let is_key = matches!(self.extent, Extent::Markers | Extent::Nested | Extent::Numbers);
+        let property = TextProperty { document: self.document, name, schema, is_key };
 
-        let text = scalars::text(self.document, name, schema, self.extent == Extent::Markers);
-        let is_free = ["format", "pattern", "maxLength"].iter().all(|key| schema.get(key).is_null());
-        if self.element > 0 && is_free { format!("{text}x{}", self.element) } else { text }
+        self.link_for(name, schema).cloned().unwrap_or_else(|| property.text(self.element))
     }
+}
+
+/// The members that an object or a form may have.
+struct Shape<'a> {
+    /// The schemas of each, as they are written.
+    properties: BTreeMap<&'a str, Vec<&'a Value>>,
+    required: BTreeSet<&'a str>,
+    /// The least number of members.
+    least: usize,
+}
+
+impl<'a> Shape<'a> {
+    fn of(schema: &Schema<'a>) -> Self {
+        let required = schema.required();
+        let names = schema.properties().into_keys().chain(required.clone());
+        let properties = names.map(|name| (name, schema.definitions_of(name))).collect();
+        let [least, _] = schema.limits("minProperties", "maxProperties");
+
+        Self { properties, required, least: MOST_ELEMENTS.min(least as usize) }
+    }
+}
+
+fn is_fixed(schema: &Schema<'_>) -> bool {
+    schema.get("enum").is_array() || !schema.get("const").is_null()
 }
 
 /// The target for a name with these `words`. If it `may_have_prefix`, its last words suffice.

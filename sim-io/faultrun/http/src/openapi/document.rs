@@ -1,11 +1,13 @@
 //! The operations and schemas of a document, with references resolved. A reference that leads nowhere is an empty schema.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use percent_encoding::percent_decode_str;
 use serde_json::{Map, Value};
 
+use super::regex::Regex;
 use crate::plan::request::{Method, braced_words, text_of};
 
 /// Of a chain of references, and of the parts of one schema. More are a cycle, or of no use.
@@ -31,6 +33,8 @@ pub(super) struct Document<'a> {
     /// By [`shape_of`] their path.
     pub(super) operations: BTreeMap<String, Vec<Operation<'a>>>,
     work: Cell<usize>,
+    work_on_checks: Cell<usize>,
+    regexes: RefCell<BTreeMap<String, Option<Rc<Regex>>>>,
 }
 
 #[derive(Copy, Clone)]
@@ -42,7 +46,7 @@ pub(super) struct Operation<'a> {
     shared: &'a Value,
 }
 
-/// A schema with those that it includes. Of alternatives, it has the first.
+/// A schema with those that it includes. Of alternatives, it has one.
 pub(super) struct Schema<'a>(Vec<&'a Value>);
 
 impl<'a> Document<'a> {
@@ -54,7 +58,13 @@ impl<'a> Document<'a> {
         if paths.len() > MOST_PATHS {
             return Err(format!("it has more than {MOST_PATHS} paths"));
         }
-        let mut document = Self { root, operations: BTreeMap::new(), work: Cell::new(0) };
+        let mut document = Self {
+            root,
+            operations: BTreeMap::new(),
+            work: Cell::new(0),
+            work_on_checks: Cell::new(0),
+            regexes: RefCell::default(),
+        };
         for (path, shared) in paths.iter().filter(|(path, _)| path.starts_with('/') && fits_url(path)) {
             document.check_work()?;
             let shared = document.resolved(shared);
@@ -81,6 +91,21 @@ impl<'a> Document<'a> {
     pub(super) fn spend(&self, work: usize) -> bool {
         self.work.set(self.work.get() + work);
         self.work.get() <= MAX_WORK
+    }
+
+    /// The same for checks of values. They have their own limit, so that they cost a large document none of its collections.
+    pub(super) fn spend_on_checks(&self, work: usize) -> bool {
+        self.work_on_checks.set(self.work_on_checks.get() + work);
+        self.work_on_checks.get() <= MAX_WORK
+    }
+
+    /// `None` if `pattern` is unreadable, or beyond the limit of work.
+    pub(super) fn regex(&self, pattern: &str) -> Option<Rc<Regex>> {
+        let parse =
+            || self.spend_on_checks(4 * STEP * pattern.len()).then(|| Regex::parse(pattern))?.map(Rc::new);
+
+        self.spend_on_checks(1 + pattern.len() / STEP).then_some(())?;
+        self.regexes.borrow_mut().entry(pattern.to_owned()).or_insert_with(parse).clone()
     }
 
     pub(super) fn check_work(&self) -> Result<(), String> {
@@ -126,18 +151,25 @@ impl<'a> Document<'a> {
     }
 
     pub(super) fn schema(&self, value: &'a Value) -> Schema<'a> {
-        let (mut parts, mut next) = (vec![value], 0);
+        self.combined(vec![value], 0)
+    }
+
+    /// The schema of the member `name`. Several parts of `object` may have rules for it.
+    pub(super) fn property(&self, object: &Schema<'a>, name: &str) -> Schema<'a> {
+        self.combined(object.definitions_of(name), 0)
+    }
+
+    /// The schema of a value that satisfies all `parts`. Of alternatives, it has the one at the index `branch`, or the last.
+    pub(super) fn combined(&self, mut parts: Vec<&'a Value>, branch: usize) -> Schema<'a> {
+        let mut next = 0;
         while let Some(&part) = parts.get(next) {
             let size = part["properties"].as_object().map_or(0, Map::len) + items(&part["required"]).count();
             if !self.spend(2 * STEP + size) {
                 return Schema(Vec::new());
             }
-            let alternatives = items(&part["oneOf"]).chain(items(&part["anyOf"])).take(2);
             parts.extend(part.get("$ref").map(|_| self.resolved(part)));
             parts.extend(
-                items(&part["allOf"])
-                    .take(MOST_LINKS)
-                    .chain(alternatives.filter(|it| it["type"] != "null").take(1)),
+                items(&part["allOf"]).take(MOST_LINKS).chain(alternatives_of(part).take(branch + 1).last()),
             );
             // A parameter of version 3.
             parts.extend(part.get("schema"));
@@ -170,6 +202,45 @@ impl<'a> Schema<'a> {
         self.0.iter().find_map(|part| part.get(key)).unwrap_or(&Value::Null)
     }
 
+    pub(super) fn parts(&self) -> impl Iterator<Item = &'a Value> {
+        self.0.iter().copied()
+    }
+
+    /// The value of `key` in each part that has it.
+    pub(super) fn all(&self, key: &str) -> impl Iterator<Item = &'a Value> {
+        self.parts().filter_map(move |part| part.get(key))
+    }
+
+    /// The tightest of the lower and of the upper limits with these keys.
+    pub(super) fn limits(&self, lower: &str, upper: &str) -> [f64; 2] {
+        let all = |key| self.all(key).filter_map(Value::as_f64);
+        [all(lower).fold(f64::NEG_INFINITY, f64::max), all(upper).fold(f64::INFINITY, f64::min)]
+    }
+
+    /// The schemas of the member `name`, as they are written.
+    pub(super) fn definitions_of(&self, name: &str) -> Vec<&'a Value> {
+        let named = Vec::from_iter(self.all("properties").filter_map(|all| all.get(name)));
+        if named.is_empty() { self.all("additionalProperties").collect() } else { named }
+    }
+
+    /// The number of its alternatives.
+    pub(super) fn branches(&self) -> usize {
+        self.parts().map(|part| alternatives_of(part).count()).max().unwrap_or(0)
+    }
+
+    /// The name and the value of the member that tells a server which alternative this is.
+    pub(super) fn discriminator(&self) -> Option<(&'a str, &'a str)> {
+        let rule = self.get("discriminator");
+        let mut references = self.all("$ref").filter_map(Value::as_str);
+        let is_alternative =
+            |it: &&str| self.parts().flat_map(alternatives_of).any(|other| other["$ref"] == *it);
+        let own = references.find(is_alternative).or(self.get("$ref").as_str())?;
+
+        let mapped = members(&rule["mapping"]).find(|(_, target)| *target == own).map(|(value, _)| value);
+        let implied = own.rsplit('/').next().filter(|_| self.branches() > 0);
+        Some((rule["propertyName"].as_str()?, mapped.or(implied)?))
+    }
+
     pub(super) fn properties(&self) -> BTreeMap<&'a str, &'a Value> {
         self.0.iter().rev().flat_map(|part| members(&part["properties"])).take(MOST_MEMBERS).collect()
     }
@@ -185,6 +256,7 @@ impl<'a> Schema<'a> {
         let guess = match (self.get("properties"), self.get("items")) {
             (Value::Object(_), _) => "object",
             (_, Value::Object(_)) => "array",
+            _ if self.get("additionalProperties").is_object() => "object",
             _ => "string",
         };
         self.get("type").as_str().or_else(of_list).unwrap_or(guess)
@@ -192,6 +264,10 @@ impl<'a> Schema<'a> {
 
     /// A value that the document gives for it.
     pub(super) fn given(&self) -> Option<&'a Value> {
+        self.all_given().next()
+    }
+
+    pub(super) fn all_given(&self) -> impl Iterator<Item = &'a Value> + use<'a> {
         let all = [
             self.get("const"),
             self.get("default"),
@@ -199,8 +275,12 @@ impl<'a> Schema<'a> {
             self.get("example"),
             &self.get("examples")[0],
         ];
-        all.into_iter().find(|value| !value.is_null())
+        all.into_iter().chain(items(self.get("enum")).skip(1)).filter(|value| !value.is_null())
     }
+}
+
+fn alternatives_of(schema: &Value) -> impl Iterator<Item = &Value> {
+    items(&schema["oneOf"]).chain(items(&schema["anyOf"])).take(MOST_LINKS).filter(|it| it["type"] != "null")
 }
 
 pub(super) fn items(value: &Value) -> impl Iterator<Item = &Value> {

@@ -4,12 +4,16 @@
 //! |---|---|
 //! | `files` | the documents in the folder of a project |
 //! | `text` | JSON or YAML as a value |
+//! | `regex` | reads and matches patterns |
 //! | `document` | its operations and schemas, alike for versions 2 and 3 |
-//! | `patterns`, `scalars`, `bodies` | bodies from schemas and examples |
+//! | `formats`, `validity` | whether a value satisfies its schema |
+//! | `patterns`, `scalars` | proposals for texts and numbers |
+//! | `media`, `bodies`, `patches` | bodies for each media type of an operation |
 //! | `access` | its sign-ups and logins |
 //! | `routes`, `slots`, `groups` | which operations belong to one collection |
 //! | `ranking` | which collections matter most |
 //! | `lists` | the lists and pages that may name parents |
+//! | `requests` | the alternatives for one operation |
 //! | `pairing` | the requests of each collection |
 //! | `login` | a draft of the login |
 //!
@@ -18,16 +22,22 @@
 
 mod files;
 mod text;
+mod regex;
 mod document;
+mod formats;
+mod validity;
 mod patterns;
 mod scalars;
+mod media;
 mod bodies;
+mod patches;
 mod access;
 mod routes;
 mod slots;
 mod groups;
 mod ranking;
 mod lists;
+mod requests;
 mod pairing;
 mod login;
 #[cfg(test)]

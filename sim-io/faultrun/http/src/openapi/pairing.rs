@@ -8,15 +8,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::json;
 
 use super::access::access;
-use super::bodies::{Extent, Filler, Targets, free_object};
+use super::bodies::{Extent, Targets, free_object};
 use super::document::{Document, Operation, shape_of, url_part};
 use super::groups::{self, Group, IdPlace, Step, VOLATILE};
 use super::lists::{self, Lists};
 use super::ranking;
+use super::requests::{Requests, identifies_item};
 use super::routes::{Route, Routes, Verb, last_name, nouns};
-use super::scalars::MOST_CHOICES;
 use crate::plan::identity::{Attribute, Identity};
-use crate::plan::request::{Body, ID, MARKER, Method, NUMBER, Request, UUID, VALUE, braced_words};
+use crate::plan::request::{Body, ID, MARKER, Method, Request, VALUE, braced_words};
 use crate::plan::{Api, Candidate, IdHint, Lookup, Paging, Source, has_word, may_harm, noun, words_of};
 
 /// The pilot run tries fewer.
@@ -230,23 +230,19 @@ impl<'a> Pairing<'a, '_> {
             Request { path: request.path.replace(ID, MARKER), ..request }
                 .filled(&[(ID.to_owned(), MARKER.into())].into())
         };
-        let mut creates = self.writes(*create, item);
+        let mut creates = self.requests(*create, item).creates();
         if create.method == Method::Post && ends_with_path(create.path) {
             let in_root = |it: &Request| Request { path: it.path.replace(ID, ""), ..it.clone() };
             creates.extend(Vec::from_iter(creates.iter().map(in_root)));
         }
         let mut creates = Vec::from_iter(creates.into_iter().map(named_by_us));
-        creates.retain(|create| create.has(MARKER) || create.has(VALUE));
-        if creates.is_empty() {
-            let of_numbers = self.request(*create, item, Extent::Numbers);
-            let is_unique = of_numbers.has(NUMBER) || of_numbers.has(UUID);
-            creates.extend((is_unique && !of_numbers.has(ID)).then_some(of_numbers));
-        }
+        creates.retain(identifies_item);
+
         let updates = group.updates.iter();
         let fullest_update =
             updates.clone().next().map(|it| self.request(it.operation, at(it.id), Extent::All));
         let mut updates = Vec::from_iter(
-            updates.flat_map(|it| self.writes(it.operation, at(it.id))).filter_map(changing_something),
+            updates.flat_map(|it| self.requests(it.operation, at(it.id)).updates(creates.first())),
         );
         // Without the id, a write may change all items.
         updates.retain(|update| update.has(ID));
@@ -267,7 +263,8 @@ impl<'a> Pairing<'a, '_> {
                 .keys()
                 .any(|name| name.eq_ignore_ascii_case("if-match"))
         };
-        let takes_tags = group.updates.iter().map(|step| step.operation).any(has_tag);
+        let changes = group.updates.iter().chain(&group.delete).map(|step| step.operation);
+        let tagged_methods = changes.filter(|it| has_tag(*it)).map(|it| it.method).collect();
 
         let id_names = group.steps().next().map(|step| match step.id {
             IdPlace::Slot(slot) => vec![slot.name.to_owned()],
@@ -290,7 +287,7 @@ impl<'a> Pairing<'a, '_> {
             updates,
             delete: group.delete.map(of_item).filter(|delete| delete.has(ID)),
             actions,
-            takes_tags,
+            tagged_methods,
             apparent_update: group.apparent_update.map(bare),
             apparent_delete: group.apparent_delete.map(bare),
             ..Candidate::default()
@@ -337,23 +334,11 @@ impl<'a> Pairing<'a, '_> {
         (filtered != request).then_some(filtered)
     }
 
-    fn writes(&self, operation: Operation<'a>, item: Concerned<'_>) -> Vec<Request> {
-        let usual =
-            [Extent::Details, Extent::Texts, Extent::Example, Extent::None, Extent::All, Extent::Markers];
-        let mut all = Vec::new();
-        for extent in usual.into_iter().chain((0..MOST_CHOICES).map(Extent::Choice)) {
-            let request = self.request(operation, item, extent);
-            if !all.contains(&request) {
-                all.push(request);
-            } else if matches!(extent, Extent::Choice(1..)) {
-                // No property has a further choice.
-                break;
-            }
-        }
-        all
+    fn request(&self, operation: Operation<'a>, item: Concerned<'_>, extent: Extent) -> Request {
+        self.requests(operation, item).one(extent)
     }
 
-    fn request(&self, operation: Operation<'a>, item: Concerned<'_>, extent: Extent) -> Request {
+    fn requests<'c>(&'c self, operation: Operation<'a>, item: Concerned<'c>) -> Requests<'a, 'c> {
         // In the body of a note, `note_id` is no parent.
         let mut targets = self.targets.clone();
         targets.keys.remove(item.noun);
@@ -362,22 +347,8 @@ impl<'a> Pairing<'a, '_> {
             targets.keys.insert(String::new(), ID.to_owned());
         }
 
-        let mut filler = Filler::new(self.document, &targets, extent);
-        let mut request = Request::new(operation.method, &self.path(operation, item), Body::None);
-        for (name, value) in filler.parameters(operation, "query") {
-            request.add_to_query(&name, &value);
-        }
-        request.headers = filler.parameters(operation, "header");
-        request.headers.retain(|(name, _)| has_word(name, "idempotency version request"));
-        if !matches!(operation.method, Method::Get | Method::Delete) {
-            let (body, media_type) = filler.body(operation);
-            request.body = body;
-            request.headers.extend(media_type.map(|name| ("Content-Type".to_owned(), name.to_owned())));
-        }
-        if let IdPlace::Slot(slot) = item.id {
-            slot.fill(&mut request);
-        }
-        request
+        let id_slot = if let IdPlace::Slot(slot) = item.id { Some(slot) } else { None };
+        Requests { document: self.document, operation, path: self.path(operation, item), targets, id_slot }
     }
 
     /// Its path with [`ID`] and the keys of parents, each in place of a run of parameters. Others get their examples, or stay.
@@ -456,11 +427,4 @@ fn unfiltered(list: Request) -> Request {
     } else {
         list
     }
-}
-
-/// An update that has no other text changes the name.
-fn changing_something(update: Request) -> Option<Request> {
-    let renaming =
-        Request { body: update.filled(&[(MARKER.to_owned(), VALUE.into())].into()).body, ..update.clone() };
-    [update, renaming].into_iter().find(|update| update.has(VALUE))
 }

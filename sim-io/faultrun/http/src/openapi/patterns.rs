@@ -1,13 +1,19 @@
-//! A text that matches the `pattern` of a schema, and that differs from item to item as far as the pattern allows.
+//! Proposes texts for the `pattern` of a schema, which differ from item to item as far as the pattern allows.
+//!
+//! Look-arounds are ignored here. The proposals vary instead, so that the check finds one that suits them.
 
-use regex_syntax::ParserBuilder;
 use regex_syntax::hir::{Class, Hir, HirKind, Repetition};
+use sim_runtime::rng::Stream;
 
+use super::regex::{Regex, has, is_look_around};
 use crate::plan::request::{CODE_ALPHABETS, LONGEST_CODE, code_placeholder};
 
 /// Nested repetitions multiply. A longer text, or more steps, are of no use in a request.
 pub(super) const MOST_CHARS: usize = 1_000;
-pub(super) const MOST_STEPS: usize = 2_000;
+const MOST_STEPS: usize = 4_000;
+pub(super) const VARIANTS: u64 = 32;
+/// Rules for passwords ask for one of each.
+const KINDS_OF_CHARS: [&str; 4] = ["abcdefxyz", "ABCDEFXYZ", "123456789", "!@#$%&*?-_."];
 /// A code of so many letters tells the items of a run apart.
 const USUAL_CODE: usize = 3;
 
@@ -18,25 +24,43 @@ pub(super) struct Word {
     pub(super) chars: usize,
 }
 
-/// The text has the first of the `words` that fits, if any. `None` for a pattern with a look-ahead, a reference or classes of Unicode.
+/// A text with the first of the `words` that fits, if any, and the steps that it has taken. Variant 0 is the plainest.
 pub(super) fn example(
-    pattern: &str,
+    regex: &Regex,
     words: &[Word],
-    least_chars: usize,
-    most_chars: usize,
-) -> Option<String> {
-    let hir = ParserBuilder::new().unicode(false).utf8(false).build().parse(pattern).ok()?;
-    let shortest = hir.properties().minimum_len()?;
+    [least, most]: [usize; 2],
+    variant: u64,
+) -> (Option<String>, usize) {
+    let mut steps = 0;
+    let shortest = shortest(&regex.0, &mut steps);
+    let Some(room) = most.min(MOST_CHARS).checked_sub(shortest) else { return (None, steps) };
 
     let mut writer = Writer {
         text: String::new(),
         words,
-        missing: least_chars.saturating_sub(shortest),
-        room: most_chars.min(MOST_CHARS).checked_sub(shortest)?,
-        steps: 0,
+        missing: least.saturating_sub(shortest),
+        room,
+        steps,
+        random: (variant > 0).then(|| Stream::derive(variant, "pattern")),
+        // A look-around may forbid some values of a placeholder.
+        has_placeholders: variant < VARIANTS / 2,
     };
-    writer.write(&hir)?;
-    Some(writer.text)
+    (writer.write(&regex.0).map(|()| writer.text), writer.steps)
+}
+
+/// The characters of the shortest match.
+fn shortest(hir: &Hir, steps: &mut usize) -> usize {
+    *steps += 1;
+    match hir.kind() {
+        HirKind::Empty | HirKind::Look(_) => 0,
+        HirKind::Literal(literal) => String::from_utf8_lossy(&literal.0).chars().count(),
+        HirKind::Class(_) => 1,
+        HirKind::Capture(group) if is_look_around(group) => 0,
+        HirKind::Capture(group) => shortest(&group.sub, steps),
+        HirKind::Concat(parts) => parts.iter().map(|it| shortest(it, steps)).fold(0, usize::saturating_add),
+        HirKind::Alternation(branches) => branches.iter().map(|it| shortest(it, steps)).min().unwrap_or(0),
+        HirKind::Repetition(it) => shortest(&it.sub, steps).saturating_mul(it.min as usize),
+    }
 }
 
 struct Writer<'a> {
@@ -47,6 +71,8 @@ struct Writer<'a> {
     missing: usize,
     room: usize,
     steps: usize,
+    random: Option<Stream>,
+    has_placeholders: bool,
 }
 
 impl Writer<'_> {
@@ -59,21 +85,40 @@ impl Writer<'_> {
         match hir.kind() {
             HirKind::Empty | HirKind::Look(_) => {}
             HirKind::Literal(literal) => self.text += str::from_utf8(&literal.0).ok()?,
-            HirKind::Class(class) => self.text.push(usual_member(class)?),
+            HirKind::Class(class) => self.write_member(class)?,
+            HirKind::Capture(group) if is_look_around(group) => {}
             HirKind::Capture(capture) => self.write(&capture.sub)?,
             HirKind::Concat(parts) => parts.iter().try_for_each(|part| self.write(part))?,
             HirKind::Alternation(branches) => {
-                let shortest = hir.properties().minimum_len()?;
-                let growth = |branch: &Hir| Some(branch.properties().minimum_len()? - shortest);
-                let fits = |branch: &&Hir| growth(branch).is_some_and(|growth| growth <= self.room);
-                let is_empty = |branch: &&Hir| branch.properties().maximum_len() == Some(0);
+                let least = shortest(hir, &mut self.steps);
+                let mut all =
+                    Vec::from_iter(branches.iter().map(|it| (it, shortest(it, &mut self.steps) - least)));
+                all.retain(|(_, growth)| *growth <= self.room);
+                all.sort_by_key(|(branch, _)| branch.properties().maximum_len() == Some(0));
 
-                let branch = branches.iter().filter(fits).min_by_key(is_empty)?;
-                self.grow(growth(branch)?);
+                let (branch, growth) = all[self.choose(all.len())];
+                self.grow(growth);
                 self.write(branch)?;
             }
             HirKind::Repetition(repetition) => self.repeat(repetition)?,
         }
+        Some(())
+    }
+
+    fn choose(&mut self, count: usize) -> usize {
+        self.random.as_mut().map_or(0, |random| random.below(count as u64) as usize)
+    }
+
+    fn write_member(&mut self, class: &Class) -> Option<()> {
+        let kinds = KINDS_OF_CHARS.iter().cycle().skip(self.text.len() % KINDS_OF_CHARS.len());
+        let mut members = kinds
+            .take(KINDS_OF_CHARS.len())
+            .map(|kind| Vec::from_iter(kind.chars().filter(|it| has(class, *it))));
+        let varied =
+            self.random.as_mut().and_then(|random| Some(*random.pick(&members.find(|it| !it.is_empty())?)));
+
+        self.text.push(varied.or_else(|| usual_member(class))?);
+        self.steps += 2;
         Some(())
     }
 
@@ -84,21 +129,22 @@ impl Writer<'_> {
 
     fn repeat(&mut self, Repetition { min, max, sub, .. }: &Repetition) -> Option<()> {
         let least = *min as usize;
-        let each = sub.properties().minimum_len()?.max(1);
+        let each = shortest(sub, &mut self.steps).max(1);
         let most = max.map_or(usize::MAX, |max| max as usize).min(least + self.room / each);
-        let needed = most.min(least + self.missing.div_ceil(each));
+        let further = [0, 1, 4, 8, 24][self.choose(5)];
+        let needed = most.min(least + self.missing.div_ceil(each).max(further));
 
         let HirKind::Class(class) = sub.kind() else {
             self.grow((needed - least) * each);
             return (0..needed).try_for_each(|_| self.write(sub));
         };
 
-        let (unique, unique_chars) = self.unique_part(class, needed, most);
-        let count = needed.max(unique_chars);
+        let (unique, unique_chars) =
+            if self.has_placeholders { self.unique_part(class, needed, most) } else { Default::default() };
+        let count = needed.max(unique_chars + further).min(most);
         self.grow(count - least);
         self.text += &unique;
-        self.text.extend(std::iter::repeat_n(usual_member(class)?, count - unique_chars));
-        Some(())
+        (unique_chars..count).try_for_each(|_| self.write_member(class))
     }
 
     /// A placeholder for up to `most` members of `class`, with their number.
@@ -118,20 +164,16 @@ impl Writer<'_> {
     }
 }
 
-fn has(class: &Class, letter: char) -> bool {
-    match class {
-        Class::Unicode(class) => class.iter().any(|range| (range.start()..=range.end()).contains(&letter)),
-        Class::Bytes(class) => {
-            class.iter().any(|range| (range.start()..=range.end()).contains(&(letter as u8)))
-        }
-    }
-}
-
 fn usual_member(class: &Class) -> Option<char> {
+    let first = match class {
+        Class::Unicode(class) => class.iter().next().map(|range| range.start()),
+        Class::Bytes(_) => None,
+    };
     ('a'..='z')
         .chain('1'..='9')
         .chain('A'..='Z')
         .chain('!'..='~')
         .chain([' '])
+        .chain(first)
         .find(|letter| has(class, *letter))
 }

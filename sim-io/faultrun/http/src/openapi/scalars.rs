@@ -1,9 +1,16 @@
-//! Texts and numbers that satisfy their schemas.
+//! Proposes texts and numbers, and takes the first that the schema accepts.
+
+use std::cell::LazyCell;
+use std::iter::once_with;
 
 use serde_json::Value;
 
 use super::document::{Document, Schema};
-use super::patterns::{self, MOST_CHARS, MOST_STEPS, Word};
+use super::formats;
+use super::patterns::{self, MOST_CHARS, VARIANTS, Word};
+use super::regex::Regex;
+use super::validity::{Strictness, accepts, accepts_as, sample_of};
+use crate::plan::members::SHORTEST_KEY;
 use crate::plan::request::{LONGEST_CODE, MARKER, MARKER_BYTES, UUID, VALUE, VALUE_BYTES, code_placeholder};
 use crate::plan::{has_word, words_of};
 
@@ -15,10 +22,6 @@ pub(super) const TEXTS: &str = "name title label description text body content m
 
 /// So many values of a property with choices are tried.
 pub(super) const MOST_CHOICES: usize = 5;
-
-/// `{number}` is below this in any run.
-const MAX_NUMBER: f64 = 99_999.0;
-const MIN_NUMBER: f64 = 10_000.0;
 
 const MARKER_WORD: Word = Word { placeholder: MARKER, chars: MARKER_BYTES as usize };
 const VALUE_WORD: Word = Word { placeholder: VALUE, chars: VALUE_BYTES as usize };
@@ -33,51 +36,168 @@ pub(super) fn is_file(schema: &Schema<'_>) -> bool {
         || schema.get("contentMediaType").is_string()
 }
 
-pub(super) fn is_password(name: &str) -> bool {
-    name.to_lowercase().contains("passw")
+/// A property that takes a text.
+pub(super) struct TextProperty<'a, 'b> {
+    pub(super) document: &'b Document<'a>,
+    pub(super) name: &'b str,
+    pub(super) schema: &'b Schema<'a>,
+    /// Whether the text should identify its item. Otherwise an example stays, unless the name suggests free text.
+    pub(super) is_key: bool,
 }
 
-/// The text for the property `name`. An example of the document stays, unless the name suggests free text or `replaces_examples`.
-pub(super) fn text(
-    document: &Document<'_>,
-    name: &str,
-    schema: &Schema<'_>,
-    replaces_examples: bool,
-) -> String {
-    let given = schema.given().and_then(Value::as_str).filter(|given| !given.is_empty());
-    let length = |key| schema.get(key).as_u64().map(|length| length.min(MOST_CHARS as u64) as usize);
-    let least = length("minLength").unwrap_or(0);
-    let most = length("maxLength").unwrap_or(MOST_CHARS);
-    document.spend(least + given.map_or(0, str::len));
-
-    if let Some(text) = of_format(name, schema, given) {
-        return text;
-    }
-
-    if let Some(host) = host_like_example(name, schema, given) {
-        return host;
-    }
-
-    let is_identifying = words_of(name).last().is_some_and(|last| is_in(NAMES, last));
-    let words = if is_identifying { &[MARKER_WORD][..] } else { &[VALUE_WORD, MARKER_WORD] };
-    let pattern = schema.get("pattern").as_str();
-    let own = match pattern {
-        Some(pattern) if document.spend(MOST_STEPS / 10 + pattern.len()) => {
-            patterns::example(pattern, words, least, most)
+impl TextProperty<'_, '_> {
+    /// The text for the `element` of an array with this index. Those of other elements differ, if the schema allows that.
+    pub(super) fn text(&self, element: usize) -> String {
+        if is_file(self.schema) {
+            return VALUE.to_owned();
         }
-        _ => None,
-    };
-    let is_unreadable = pattern.is_some() && own.is_none();
-    let own = own.unwrap_or_else(|| free_text(words, least, most));
 
-    let is_marked = own.contains(MARKER) || own.contains(VALUE);
-    let is_free = is_in(TEXTS, name) || has_word(name, NAMES) && !is_unreadable;
-    let prefers_own = is_marked && is_free;
-    match given {
-        Some(given) if !prefers_own && !replaces_examples => given.to_owned(),
-        _ if pattern.is_none() && has_word(name, "color colour") => "#336699".to_owned(),
-        _ => own,
+        let of_patterns = LazyCell::new(|| self.of_patterns());
+        let of_patterns = || of_patterns.clone();
+        let best = |strictness| {
+            let is_valid =
+                |text: &String| accepts_as(strictness, self.document, self.schema, &text.as_str().into());
+            let mut valid = self.proposals(&of_patterns).filter(is_valid);
+            let first = valid.next()?;
+            if element == 0 {
+                return Some(first);
+            }
+
+            let numbered = Some(numbered(&first, element)).filter(|it| *it != first && is_valid(it));
+            numbered.or_else(|| nth_distinct([first].into_iter().chain(valid), element))
+        };
+
+        let text = [Strictness::WholePatterns, Strictness::Standard, Strictness::NoFormats]
+            .into_iter()
+            .find_map(best);
+        let text = text.or_else(|| self.proposals(&of_patterns).next()).unwrap_or_default();
+        self.document.spend(text.len());
+        text
     }
+
+    /// All proposals, the best first. Those `of_patterns` are dear, and seldom needed.
+    fn proposals(&self, of_patterns: &impl Fn() -> Vec<String>) -> impl Iterator<Item = String> {
+        let Self { name, schema, .. } = *self;
+        let given =
+            schema.all_given().filter_map(Value::as_str).filter(|it| (1..=MOST_CHARS).contains(&it.len()));
+        let given = Vec::from_iter(given.map(str::to_owned));
+        let pattern = schema.get("pattern").as_str();
+        let format = schema.get("format").as_str().unwrap_or_default();
+
+        let is_unreadable = pattern.is_some_and(|it| self.document.regex(it).is_none());
+        let mut implied =
+            if is_unreadable || formats::prefers_example(format) { given.clone() } else { Vec::new() };
+        let of_formats =
+            [format, formats::of_name(name, pattern.is_some())].map(|it| formats::proposals(it, name));
+        implied.extend(of_formats.concat().iter().map(|it| self.padded(it)));
+        implied.extend(host_like_example(name, schema, given.first().map(String::as_str)));
+
+        let is_free = is_in(TEXTS, name) || has_word(name, NAMES);
+        if !is_free && !self.is_key {
+            implied.extend(given.clone());
+        }
+        if has_word(name, "color colour") {
+            implied.extend(["#336699", "336699"].map(str::to_owned));
+        }
+
+        let words = self.words().iter().map(|word| self.padded(word.placeholder));
+        let is_marked = |text: &String| [MARKER, VALUE, UUID].iter().any(|word| text.contains(word));
+        let marked = words.chain(once_with(of_patterns).flatten().filter(is_marked));
+
+        let code = pattern
+            .is_none()
+            .then(|| self.padded(&code_placeholder(b'a', self.lengths()[1].clamp(1, LONGEST_CODE))));
+        let unmarked = code.into_iter().chain(once_with(of_patterns).flatten());
+        let examples = if self.is_key { Vec::new() } else { given.clone() };
+        implied.into_iter().chain(marked).chain(examples).chain(unmarked).chain(given)
+    }
+
+    fn of_patterns(&self) -> Vec<String> {
+        let mut patterns = Vec::from_iter(self.schema.all("pattern").filter_map(Value::as_str));
+        patterns.extend(patterns.is_empty().then_some("[a-zA-Z0-9]*"));
+        let word = self.words()[0].placeholder;
+
+        let mut texts = Vec::new();
+        for regex in patterns.into_iter().filter_map(|it| self.document.regex(it)) {
+            let example = |variant| {
+                let (text, steps) = patterns::example(&regex, self.words(), self.lengths(), variant);
+                self.document.spend_on_checks(steps);
+                text
+            };
+            texts.extend((0..VARIANTS).filter_map(example));
+        }
+
+        let part = texts.first().cloned().unwrap_or_default();
+        // The pattern of a date seldom knows the calendar.
+        let without_digits = |text: &str| sample_of(text).replace(|it: char| it.is_ascii_digit(), "0");
+        let form = without_digits(&part);
+        let dates = ["date", "date-time"].into_iter().flat_map(|it| formats::proposals(it, self.name));
+        texts.splice(..0, dates.filter(|it| it.contains(['-', '/']) && without_digits(it) == form));
+
+        // A pattern may describe only the beginning or the end of a text, or only look ahead.
+        let extended = [
+            format!("{part}{word}"),
+            format!("{word}{part}"),
+            format!("{part}{MARKER}@example.com"),
+            format!("{part}://example.com/{MARKER}"),
+            format!("https://example.com/{MARKER}{part}"),
+            format!("{word}Aa1!"),
+            part,
+        ];
+        texts.extend(extended.iter().map(|it| self.padded(it)));
+        texts.dedup();
+        // Random variants have odd signs, which a server may refuse although its pattern does not.
+        texts.sort_by_key(|text| text.contains(['!', '$', '%', '&', '*', '?']));
+        texts.push(UUID.to_owned());
+        texts
+    }
+
+    fn words(&self) -> &'static [Word] {
+        let is_identifying = words_of(self.name).last().is_some_and(|last| is_in(NAMES, last));
+        if is_identifying { &[MARKER_WORD] } else { &[VALUE_WORD, MARKER_WORD] }
+    }
+
+    /// The least and the most characters.
+    fn lengths(&self) -> [usize; 2] {
+        let [least, most] =
+            self.schema.limits("minLength", "maxLength").map(|it| MOST_CHARS.min(it as usize));
+        [if self.is_key { least.max(SHORTEST_KEY.min(most)) } else { least }, most]
+    }
+
+    fn padded(&self, text: &str) -> String {
+        let least = self.schema.limits("minLength", "maxLength")[0] as usize;
+        let unit = if self.schema.get("format") == "byte" { 4 } else { 1 };
+        let padding = "x".repeat(
+            least.min(MOST_CHARS).next_multiple_of(unit).saturating_sub(sample_of(text).chars().count()),
+        );
+        match text.split_once(MARKER) {
+            Some((before, after)) => format!("{before}{MARKER}{padding}{after}"),
+            None => format!("{text}{padding}"),
+        }
+    }
+}
+
+/// A text of the same format for a further `element` of an array.
+fn numbered(text: &str, element: usize) -> String {
+    text.replace(MARKER, &format!("{MARKER}x{element}"))
+        .replace(VALUE, &format!("{VALUE}x{element}"))
+        .replace(UUID, &format!("{element:08}-0000-4000-8000-0000000{{number}}"))
+        .replace("-01-01", &format!("-01-{:02}", element + 1))
+        .replace("1{~02}", &element.to_string())
+}
+
+/// The value at `index` when repeats are left out, or else the last.
+pub(super) fn nth_distinct<T: PartialEq>(values: impl Iterator<Item = T>, index: usize) -> Option<T> {
+    let mut distinct = Vec::new();
+    for value in values {
+        if !distinct.contains(&value) {
+            distinct.push(value);
+        }
+        if distinct.len() > index {
+            break;
+        }
+    }
+    distinct.pop()
 }
 
 /// The first values of an `enum`, or else the quoted words that a description lists, as in "one of 'file', 'folder'".
@@ -102,12 +222,15 @@ pub(super) fn choices_of(schema: &Schema<'_>) -> Vec<Value> {
 
 /// A text that matches `pattern`, and differs from item to item as far as that allows.
 pub(crate) fn text_for_pattern(pattern: &str) -> Option<String> {
-    patterns::example(pattern, &[VALUE_WORD, MARKER_WORD], 0, MOST_CHARS)
+    let regex = Regex::parse(pattern)?;
+    let example = |variant| patterns::example(&regex, &[VALUE_WORD, MARKER_WORD], [0, MOST_CHARS], variant).0;
+
+    (0..VARIANTS).filter_map(example).find(|text| regex.matches(&sample_of(text), false).0)
 }
 
 /// A name in the form of the host that the example or the description of its property shows, such as `example.com.` with its last dot.
 fn host_like_example(name: &str, schema: &Schema<'_>, given: Option<&str>) -> Option<String> {
-    if !has_word(name, "name domain host hostname fqdn zone") || schema.get("pattern").is_string() {
+    if !has_word(name, "name domain host hostname fqdn zone") {
         return None;
     }
     let text = given.or(schema.get("description").as_str())?;
@@ -123,96 +246,32 @@ fn host_like_example(name: &str, schema: &Schema<'_>, given: Option<&str>) -> Op
     host.contains('.').then(|| format!("{MARKER}.{host}"))
 }
 
-/// The text for a `format`, or for a name that implies one.
-fn of_format(name: &str, schema: &Schema<'_>, given: Option<&str>) -> Option<String> {
-    let format = schema.get("format").as_str().unwrap_or_default();
-    let has_pattern = schema.get("pattern").is_string();
-    // An item must not expire in a run.
-    let year =
-        if has_word(name, "birth birthday dob") { 1990 } else { 2036 + u32::from(has_word(name, "end")) };
-    let digits = code_placeholder(b'0', 2);
-
-    Some(match format {
-        _ if is_file(schema) => VALUE.to_owned(),
-        "uuid" | "uuid4" => UUID.to_owned(),
-        "date" => format!("{year}-01-01"),
-        _ if format == "date-time" || format.starts_with("timestamp") => format!("{year}-01-01T00:00:00Z"),
-        "time" => given.unwrap_or("12:00:00Z").to_owned(),
-        "duration" => given.unwrap_or("P1D").to_owned(),
-        "decimal" | "int64" => given.unwrap_or("1").to_owned(),
-        // These addresses are reserved for examples.
-        "ipv4" | "ip" | "ipvanyaddress" => format!("192.0.2.1{digits}"),
-        "ipv6" => format!("2001:db8::1{digits}"),
-        "hostname" | "idn-hostname" => format!("{MARKER}.example.com"),
-        "json-pointer" => format!("/{MARKER}"),
-        "email" | "idn-email" => format!("{MARKER}@example.com"),
-        "uri" | "url" | "iri" => format!("http://example.com/{MARKER}"),
-        _ if has_word(name, "email mail") => format!("{MARKER}@example.com"),
-        _ if has_word(name, "uri url website homepage") && !has_pattern => {
-            format!("http://example.com/{MARKER}")
-        }
-        _ if is_password(name) => "Only-for-7-tests".to_owned(),
-        _ => return None,
-    })
-}
-
-/// The first of the `words` that fits, or else a code.
-fn free_text(words: &[Word], least: usize, most: usize) -> String {
-    let (unique, chars) = match words.iter().find(|word| word.chars <= most) {
-        Some(word) => (word.placeholder.to_owned(), word.chars),
-        None if most == 0 => return String::new(),
-        None => (code_placeholder(b'a', most.min(LONGEST_CODE)), most.min(LONGEST_CODE)),
-    };
-    unique + &"x".repeat(least.saturating_sub(chars))
-}
-
-/// One end of the range of a number.
-#[derive(Copy, Clone)]
-struct Bound {
-    value: f64,
-    is_exclusive: bool,
-}
-
-/// Before OpenAPI 3.1, the exclusive key is a flag for the other.
-fn bound(schema: &Schema<'_>, inclusive: &str, exclusive: &str, otherwise: f64) -> Bound {
-    match schema.get(exclusive).as_f64() {
-        Some(value) => Bound { value, is_exclusive: true },
-        None => Bound {
-            value: schema.get(inclusive).as_f64().unwrap_or(otherwise),
-            is_exclusive: schema.get(exclusive) == true,
-        },
-    }
-}
-
-fn bounds(schema: &Schema<'_>) -> [Bound; 2] {
-    [
-        bound(schema, "minimum", "exclusiveMinimum", f64::NEG_INFINITY),
-        bound(schema, "maximum", "exclusiveMaximum", f64::INFINITY),
-    ]
-}
-
-/// Whether any `{number}` satisfies `schema`.
-pub(super) fn takes_unique_number(schema: &Schema<'_>) -> bool {
-    let [lower, upper] = bounds(schema);
-    lower.value <= MIN_NUMBER && upper.value >= MAX_NUMBER && schema.get("multipleOf").is_null()
-}
-
-/// The number nearest to `usual` that `schema` allows. It is whole if that is possible.
-pub(super) fn number(schema: &Schema<'_>, usual: f64) -> Value {
+/// An example, or else a valid number near `usual`, which is whole if that is possible. Each `element` of an array gets another.
+pub(super) fn number<'a>(document: &Document<'a>, schema: &Schema<'a>, usual: f64, element: usize) -> Value {
     /// Products such as 3 × 0.1 are rounded to so many parts of one.
     const PARTS: f64 = 1e9;
+    const MOST_STEPS: i32 = 32;
 
-    let [lower, upper] = bounds(schema);
-    let step = schema.get("multipleOf").as_f64().filter(|step| *step > 0.0).unwrap_or(1.0);
-    let first =
-        if lower.is_exclusive { (lower.value / step).floor() + 1.0 } else { (lower.value / step).ceil() };
-    let last =
-        if upper.is_exclusive { (upper.value / step).ceil() - 1.0 } else { (upper.value / step).floor() };
+    let inclusive = schema.limits("minimum", "maximum");
+    let exclusive = schema.limits("exclusiveMinimum", "exclusiveMaximum");
+    let lower = inclusive[0].max(exclusive[0]);
+    let upper = inclusive[1].min(exclusive[1]);
+    let start = usual.max(lower).min(upper);
 
-    let number = if first <= last {
-        (usual / step).ceil().clamp(first, last) * step
-    } else {
-        f64::midpoint(lower.value, upper.value)
+    let multiples = |step: f64| {
+        let offsets = (0..MOST_STEPS).chain((-MOST_STEPS..0).rev());
+        offsets.map(move |offset| ((start / step).ceil() + f64::from(offset)) * step)
     };
-    if number.fract() == 0.0 { (number as i64).into() } else { ((number * PARTS).round() / PARTS).into() }
+    let step = schema.get("multipleOf").as_f64().filter(|step| *step > 0.0).unwrap_or(1.0);
+    let between = (2..MOST_STEPS).map(|part| lower + (upper - lower) / f64::from(part));
+    let as_json =
+        |number: f64| match if number.fract() == 0.0 { number } else { (number * PARTS).round() / PARTS } {
+            whole if whole.fract() == 0.0 => Value::from(whole as i64),
+            other => other.into(),
+        };
+
+    let own = multiples(step).chain(between).filter(|it| it.is_finite()).map(as_json);
+    let proposals = schema.all_given().filter(|it| it.is_number()).cloned().chain(own);
+    nth_distinct(proposals.filter(|it| accepts(document, schema, it)), element)
+        .unwrap_or_else(|| as_json(start))
 }

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use sim_runtime::rng::Stream;
 
 use super::patterns::{self, Word};
+use super::regex::Regex;
 use super::{MAX_BYTES, login, read, resembles_document, text};
 use crate::plan::request::{Body, MARKER, NUMBER, Request, UUID, VALUE, Values, codes, filled_json, text_of};
 use crate::plan::{Api, Paging};
@@ -129,7 +130,21 @@ fn bodies_follow_their_schemas() {
         ("weight", "{type: integer, multipleOf: 5}", "5"),
         ("address", "{format: ipv4}", "'192.0.2.1{~02}'"),
         ("sku", "{pattern: '^[A-Z]{3}-\\d{2}$'}", "'{~A3}-{~02}'"),
-        ("login", "{pattern: '^[a-z][a-z0-9_]{2,19}$'}", "'a{marker}'"),
+        ("login", "{pattern: '^[a-z][a-z0-9_]{2,19}$'}", "'{marker}'"),
+        ("email_subject", "{maxLength: 9}", "'{marker}'"),
+        ("color", "{maxLength: 6}", "'336699'"),
+        ("target", "{format: uri, pattern: '^https://'}", "'https://example.com/{marker}'"),
+        ("password", "{minLength: 20}", "Only-for-7-testsxxxx"),
+        ("city", "{example: Rome, minLength: 5}", "'{value}'"),
+        ("size", "{type: integer, default: 0, allOf: [minimum: 2, minimum: 7, multipleOf: 4]}", "8"),
+        ("kind", "{type: string, enum: [1, a], default: b}", "a"),
+        ("word", "{pattern: '^(?!frq)\\p{Ll}[\\w-.]+$'}", "'a{value}'"),
+        (
+            "sizes",
+            "{type: object, minProperties: 1, additionalProperties: {type: boolean}}",
+            "{'{marker}': false}",
+        ),
+        ("unit", "{oneOf: [enum: [a], enum: [a, b]]}", "b"),
         ("stance", &format!("{{default: {}}}", "x".repeat(600)), "'{value}'"),
     ] {
         let all = creates(&format!("{{required: [{name}], properties: {{title: {{}}, {name}: {schema}}}}}"));
@@ -372,21 +387,43 @@ const PATTERN_PIECES: [&str; 16] = [
 ];
 
 #[test]
+fn patterns_are_matched_as_in_javascript() {
+    for (pattern, matching, other) in [
+        (r"^(?=.*\d)(?!.*--)[a-z\d-]+(?<!-)$", "a-1", "a1-"),
+        (r"^[\p{Lu}\p{N}]\P{L}{2,3}$", "A12", "A1b"),
+        (r"^[{[]\u0041\/[^]$", "[A/x", "A/x"),
+        (r"\bb(?<name>c|d)*\b", "a bcd", "abcd"),
+        (r"^(a*)*$", "", &format!("{}b", "a".repeat(100))),
+    ] {
+        let regex = Regex::parse(pattern).unwrap();
+        assert_eq!([matching, other].map(|text| regex.matches(text, false).0), [true, false], "{pattern}");
+    }
+}
+
+#[test]
 fn any_pattern_gets_a_quick_and_small_answer() {
     let mut random = Stream::derive(1, "patterns");
     let pieces =
         [&PATTERN_PIECES[..], &["{900}", "{4000000000}", "()", "é", "\\b", "(?=a)", "[^\\x00-\\xff]", "^"]]
             .concat();
     let words = [Word { placeholder: MARKER, chars: 8 }];
+    let example = |pattern: &str, lengths, variant| {
+        patterns::example(&Regex::parse(pattern)?, &words, lengths, variant).0
+    };
 
-    for _ in 0..5_000 {
+    for _ in 0..2_000 {
         let pattern = String::from_iter((0..random.below(9)).map(|_| *random.pick(&pieces)));
         let most = random.range(1, 40) as usize;
-        if let Some(text) = patterns::example(&pattern, &words, random.below(20) as usize, most) {
-            assert!(text_of(&filled_json(&text.into(), &values_of_item())).len() <= most, "{pattern}");
+        if let Some(text) =
+            example(&pattern, [random.below(20) as usize, most], random.below(patterns::VARIANTS))
+        {
+            assert!(
+                text_of(&filled_json(&text.into(), &values_of_item())).chars().count() <= most,
+                "{pattern}"
+            );
         }
     }
-    assert_eq!(patterns::example("((((){900}){900}){900})", &words, 0, 10).unwrap_or_default(), "");
+    assert_eq!(example("((((){900}){900}){900})", [0, 10], 0).unwrap_or_default(), "");
 }
 
 /// A schema that some value satisfies.

@@ -10,7 +10,7 @@ use sim_io::time::sleep;
 use super::moves::{Move, Role};
 use crate::client::call::Call;
 use crate::items::item::{Item, State};
-use crate::items::store::{Reading, Store, origin};
+use crate::items::store::{Reading, Store, origin, settling};
 use crate::plan::learned::Collection;
 use crate::plan::request::Request;
 
@@ -49,7 +49,9 @@ impl<'a, 'b> Target<'a, 'b> {
     pub(super) async fn learn_tags(&self) {
         let uses_tags = match &self.stores[0].witness {
             _ if self.uses_tags.get().is_some() => return,
-            Some(item) if self.collection().takes_tags || self.needs_tags() => self.tag(item).await.is_some(),
+            Some(item) if !self.collection().offered.tagged_methods.is_empty() || self.needs_tags() => {
+                self.tag(item).await.is_some()
+            }
             _ => false,
         };
         self.uses_tags.set(Some(uses_tags));
@@ -60,8 +62,7 @@ impl<'a, 'b> Target<'a, 'b> {
     }
 
     fn needs_tags(&self) -> bool {
-        let mut headers = self.collection().update.iter().flat_map(|update| &update.request.headers);
-        headers.any(|(name, _)| name.eq_ignore_ascii_case(IF_MATCH))
+        self.collection().update.as_ref().is_some_and(|update| has_tag(&update.request))
     }
 
     /// Whether the server wants a version that the client cannot name. A lost update is then the fault of the client.
@@ -144,11 +145,8 @@ impl<'a, 'b> Target<'a, 'b> {
 
     async fn send(&self, subject: &Subject, moves: &[Move; 2], side: usize, tag: Option<&str>) -> Rc<Call> {
         let Move { role, request } = &moves[side];
-        let mut request: Request = request.clone();
-        if let Some(tag) = tag.filter(|_| matches!(role, Role::Update | Role::Delete)) {
-            request.headers.retain(|(name, _)| !name.eq_ignore_ascii_case(IF_MATCH));
-            request.headers.push((IF_MATCH.to_owned(), tag.to_owned()));
-        }
+        let tag = tag.filter(|_| matches!(role, Role::Update | Role::Delete));
+        let request = tag.map_or_else(|| request.clone(), |tag| with_tag(request, tag));
 
         let state = if matches!(role, Role::Update | Role::Action) { State::Updated } else { State::Created };
         let values = subject.item_of(*role).values(state);
@@ -188,4 +186,32 @@ impl Subject {
 /// Status 503 is also the answer of a proxy that limits the number of requests, and 507 that of a quota.
 pub(super) fn has_failed(call: &Call) -> bool {
     call.is_outage() && !call.has_no_effect() && !matches!(call.status(), Some(503 | 507))
+}
+
+pub(super) fn has_tag(request: &Request) -> bool {
+    request.headers.iter().any(|(name, _)| name.eq_ignore_ascii_case(IF_MATCH))
+}
+
+pub(super) fn with_tag(request: &Request, tag: &str) -> Request {
+    let mut request = request.clone();
+    request.headers.retain(|(name, _)| !name.eq_ignore_ascii_case(IF_MATCH));
+    request.headers.push((IF_MATCH.to_owned(), tag.to_owned()));
+    request
+}
+
+/// The read of the first item of `store`, if the server keeps failing it.
+pub(super) async fn lasting_failure(store: &Store<'_>) -> Option<Rc<Call>> {
+    let waiting = settling(store);
+    loop {
+        let call = match store.look_at(store.witness.as_ref()?).await {
+            Ok(sighting) => sighting?.call,
+            Err(call) => call,
+        };
+        if !call.is_outage() {
+            return None;
+        }
+        if !waiting.pause().await {
+            return Some(call);
+        }
+    }
 }

@@ -12,7 +12,7 @@ use sim_io::time::sleep;
 use sim_runtime::Handle;
 use sim_runtime::check::{Reason, Why};
 
-use super::attempt::{Target, has_failed};
+use super::attempt::{Target, has_failed, lasting_failure};
 use super::controls::Look;
 use super::expectation::{Effects, possible_orders};
 use super::moves::{Move, Pair, Role};
@@ -124,7 +124,7 @@ impl<'a, 'b> Contest<'a, 'b> {
             _ if self.judged == 0 => "sent at once, but its outcome could not be judged",
             _ if self.doubts > MOST_DOUBTS => {
                 let why = format!("the item often seemed wrong, but not after a wait: {}", self.name());
-                return super::check().undecided(Reason::Incomplete, why);
+                return reports::check().undecided(Reason::Incomplete, why);
             }
             Stage::Racing(moves) if !has_receipts && !moves[0].role.is_view() => {
                 "a lost write would not be seen, since its answers do not say whether it has succeeded"
@@ -177,7 +177,7 @@ impl<'a, 'b> Contest<'a, 'b> {
 
     fn count_verdict(&mut self) {
         self.judged += 1;
-        super::check().held(1, "pair");
+        reports::check().held(1, "pair");
     }
 
     async fn choose_variant(&mut self) -> Stage {
@@ -206,7 +206,8 @@ impl<'a, 'b> Contest<'a, 'b> {
         let plan = self.target.stores[0].session.context.pairs.as_ref();
         let needed = plan.and_then(proof::failed_pair).map(|pair| pair.guarantees).unwrap_or_default();
         if let Some(lost) = self.serial.lost_guarantees(&needed, moves).await.first() {
-            return super::check().undecided(Reason::Inconclusive, guarantees::why_lost(self.name(), *lost));
+            return reports::check()
+                .undecided(Reason::Inconclusive, guarantees::why_lost(self.name(), *lost));
         }
 
         let log = TestLog::of(&Handle::current());
@@ -249,7 +250,7 @@ impl<'a, 'b> Contest<'a, 'b> {
                 let Ok(control) = self.serial.in_series(sighted.moves, order).await else {
                     // Either these requests also fail in series, or the race has left the server broken.
                     let store = self.target.stores[0];
-                    let view = super::lasting_failure(store).await.ok_or(Unusable(None))?;
+                    let view = lasting_failure(store).await.ok_or(Unusable(None))?;
                     self.confirm(sighted.with_failing_view(store, &view));
                     return Ok(());
                 };
@@ -317,7 +318,7 @@ impl<'a, 'b> Contest<'a, 'b> {
                     self.suspicion = sighted.lost_count(&state, &expected[0]);
                 }
                 if let Some(why) = &self.suspicion {
-                    super::check().undecided(Reason::Inconclusive, why.clone());
+                    reports::check().undecided(Reason::Inconclusive, why.clone());
                 } else {
                     let is_twice = matches!(effects, Effects::Once | Effects::NotDoubled);
                     self.confirm(sighted.with_state(store, &state, &expected, is_twice));
@@ -349,7 +350,7 @@ impl<'a, 'b> Contest<'a, 'b> {
                     "{}: both still succeed at once, and the reads may only hide the effect",
                     self.name()
                 );
-                super::check().undecided(Reason::Inconclusive, why);
+                reports::check().undecided(Reason::Inconclusive, why);
             }
             note(&format!(
                 "succeeds once in series, and twice at once with no visible harm ({})",

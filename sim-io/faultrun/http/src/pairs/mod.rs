@@ -20,6 +20,7 @@
 //! | `proof` | the number of attempts that a fix must pass |
 //! | `reports` | the failures of the run, and their order |
 //! | `schedule` | the order of the attempts |
+//! | `stale_tags` | whether `If-Match` is obeyed in series |
 //!
 //! Invariant: nothing is expected of two requests that the application has not done in series, in the same run.
 
@@ -37,31 +38,23 @@ mod frozen;
 pub mod proof;
 mod reports;
 mod schedule;
+mod stale_tags;
 
 use std::rc::Rc;
 
-use sim_runtime::Handle;
-use sim_runtime::check::{CheckHandle, Need, Reason};
+use sim_runtime::check::{Need, Reason};
 
-use crate::checks::scope;
-use crate::client::call::Call;
 use crate::client::session::Session;
 use crate::context::Context;
-use crate::items::store::{Store, settling};
+use crate::items::store::Store;
 use crate::judge::progress;
 use crate::learn::replicas;
 use crate::plan::learned::Collection;
 use crate::plan::pairs::{FailedPair, Pairs};
-use attempt::Target;
+use attempt::{Target, lasting_failure};
 use contest::Contest;
-pub use reports::conclude;
-
-/// The name of the check, and the property of its failures.
-pub const PROPERTY: &str = scope::PAIRS;
-
-pub(super) fn check() -> CheckHandle {
-    Handle::current().check(PROPERTY)
-}
+pub(crate) use reports::check;
+pub use reports::{PROPERTY, conclude};
 
 /// Whether `plan` sends a pair of `collection`.
 pub fn uses(plan: &Pairs, collection: &Collection) -> bool {
@@ -107,6 +100,10 @@ pub(super) async fn run<'a>(
     let has_races = contests.iter().any(|contest| !contest.races.is_empty());
     note_gaps(&contests, plan);
 
+    for target in targets.iter().filter(|_| plan.only.is_none()) {
+        stale_tags::try_writes(target).await;
+    }
+
     for store in stores.iter().filter(|_| plan.only.is_none()) {
         if !begins_with_jobs(store) {
             progress::try_creates(store).await;
@@ -114,23 +111,6 @@ pub(super) async fn run<'a>(
         if !has_races && let Some(call) = lasting_failure(store).await {
             check().undecided(Reason::Refused, store.session.why_refused(&call));
             return;
-        }
-    }
-}
-
-/// The read of the first item of `store`, if the server keeps failing it.
-async fn lasting_failure(store: &Store<'_>) -> Option<Rc<Call>> {
-    let waiting = settling(store);
-    loop {
-        let call = match store.look_at(store.witness.as_ref()?).await {
-            Ok(sighting) => sighting?.call,
-            Err(call) => call,
-        };
-        if !call.is_outage() {
-            return None;
-        }
-        if !waiting.pause().await {
-            return Some(call);
         }
     }
 }

@@ -1,11 +1,10 @@
 //! The pairs of requests that are tried for one collection.
 
-use serde_json::Value;
-
 use crate::checks::scope::with_plain_keys;
 use crate::client::call::without_secrets;
 use crate::plan::learned::Collection;
-use crate::plan::request::{Body, MARKER, Request, VALUE, filled_json};
+use crate::plan::members::is_marked;
+use crate::plan::request::{Body, MARKER, Method, Request, VALUE, filled_json, text_of};
 
 /// What the two updates of a pair write. These are as long as any other value.
 pub(super) const TEXTS: [&str; 2] = ["{marker}west", "{marker}east"];
@@ -85,11 +84,13 @@ pub(super) fn pairs_of(collection: &Collection) -> Vec<Pair> {
 /// Updates of two different fields. A server may need further fields in each, or the whole item.
 fn two_updates(update: &Request) -> Vec<[Move; 2]> {
     let with_body = |body| Move { role: Role::Update, request: Request { body, ..update.clone() } };
+    let body = &update.body;
+    let texts = &text_members(body)[..];
     let mut variants = Vec::new();
 
-    if let Body::Json(body) = &update.body
-        && let texts @ [first, second, ..] = &text_members(body)[..]
-    {
+    // Other forms stand for the whole item.
+    let may_be_partial = matches!(body, Body::Json(_)) || update.method == Method::Patch;
+    if may_be_partial && let [first, second, ..] = texts {
         let own = [first, second];
         let alone = [0, 1].map(|side| changing(body, own[side], TEXTS[side], texts));
         let with_others = [0, 1].map(|side| changing(body, own[side], TEXTS[side], &texts[..2]));
@@ -98,55 +99,43 @@ fn two_updates(update: &Request) -> Vec<[Move; 2]> {
         variants.extend((with_others != alone).then_some(with_others));
     }
 
+    // If only one text can change, the steps that leave it alone can still undo that.
+    if body.is_json_patch()
+        && body.members().len() > 1
+        && let Some(first) = texts.first()
+    {
+        variants
+            .push([changing(body, first, TEXTS[0], texts), body.edited(&mut |pointer, _| pointer != first)]);
+    }
+
     let whole = TEXTS.map(|text| with_body(update.filled(&[(VALUE.to_owned(), text.into())].into()).body));
-    let partial = variants.into_iter().map(|bodies| bodies.map(Body::Json).map(with_body));
+    let partial = variants.into_iter().map(|bodies| bodies.map(with_body));
     partial.chain([whole]).collect()
 }
 
 /// The JSON pointers of the members whose texts differ from item to item. Those that an update changes come first.
-fn text_members(body: &Value) -> Vec<String> {
-    fn collect(json: &Value, pointer: String, placeholder: &str, found: &mut Vec<String>) {
-        match json {
-            Value::String(text) if text.contains(placeholder) && !found.contains(&pointer) => {
-                found.push(pointer)
-            }
-            Value::Object(members) => {
-                for (key, member) in members.iter().filter(|(key, _)| !key.contains(['/', '~'])) {
-                    collect(member, format!("{pointer}/{key}"), placeholder, found);
-                }
-            }
-            _ => {}
-        }
-    }
-
-    let mut found = Vec::new();
-    for placeholder in [VALUE, MARKER] {
-        collect(body, String::new(), placeholder, &mut found);
-    }
-    found
+fn text_members(body: &Body) -> Vec<String> {
+    let mut members = body.members();
+    members.retain(|(_, value)| value.is_string() && is_marked(value));
+    members.sort_by_key(|(_, value)| !text_of(value).contains(VALUE));
+    members.into_iter().map(|(pointer, _)| pointer).collect()
 }
 
 /// `body` with `text` in the member `own`, and without the other `removed` members.
-fn changing(body: &Value, own: &str, text: &str, removed: &[String]) -> Value {
-    let mut body = body.clone();
-    if let Some(member) = body.pointer_mut(own) {
-        *member = filled_json(member, &[VALUE, MARKER].map(|name| (name.to_owned(), text.into())).into());
-    }
-
-    for (outer, key) in removed.iter().filter(|other| *other != own).filter_map(|it| it.rsplit_once('/')) {
-        if let Some(Value::Object(members)) = body.pointer_mut(outer) {
-            members.remove(key);
+fn changing(body: &Body, own: &str, text: &str, removed: &[String]) -> Body {
+    body.edited(&mut |pointer, value| {
+        if pointer == own {
+            *value = filled_json(value, &[VALUE, MARKER].map(|name| (name.to_owned(), text.into())).into());
         }
-    }
-    body
+        pointer == own || removed.iter().all(|other| other != pointer)
+    })
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
-    use crate::plan::request::Method;
 
     #[test]
     fn two_updates_have_one_text_each_then_further_ones_and_at_last_all() {

@@ -6,14 +6,23 @@ use std::rc::Rc;
 use sim_io::test_results::TestLog;
 use sim_io::{Category, Findings};
 use sim_runtime::Handle;
+use sim_runtime::check::CheckHandle;
 use sim_runtime::verdict::Failure;
 
 use super::guarantees::name_of_part;
+use super::proof;
 use super::race::Race;
-use super::{PROPERTY, proof};
+use crate::checks::scope;
 use crate::client::call::Call;
 use crate::context::Context;
 use crate::plan::pairs::{FailedPair, Pairs};
+
+/// The name of the check, and the property of its failures.
+pub const PROPERTY: &str = scope::PAIRS;
+
+pub(crate) fn check() -> CheckHandle {
+    Handle::current().check(PROPERTY)
+}
 
 /// The shapes of the races in which a request has only failed.
 #[derive(Default)]

@@ -152,5 +152,9 @@ impl<'a, 'b> Serial<'a, 'b> {
 
 pub(super) fn receipt(call: &Call, subject: &Subject, own: &Move) -> Option<String> {
     let item = &subject.items[usize::from(own.role == Role::CreateOther)];
-    call.success()?.receipt(&item.marker)
+    let answer = call.success()?;
+
+    // A job may refuse another write for a conflict, but a delete that works in series leaves nothing to conflict with.
+    let is_promised_delete = own.role == Role::Delete && answer.status == 202;
+    answer.receipt(&item.marker).or_else(|| is_promised_delete.then(|| answer.status.to_string()))
 }

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::access::Access;
 use super::identity::Identity;
-use super::request::{JsonPath, Request};
+use super::request::{JsonPath, Method, Request};
 
 /// The requests that an OpenAPI document suggests.
 #[derive(Clone, Default, Debug)]
@@ -46,8 +46,8 @@ pub struct Candidate {
     pub delete: Option<Request>,
     /// Further writes to one item, such as `POST /orders/{id}/pay`.
     pub actions: Vec<Request>,
-    /// Whether the document has the header `If-Match` for its update.
-    pub takes_tags: bool,
+    /// The methods of the updates and the delete for which the document has the header `If-Match`.
+    pub tagged_methods: Vec<Method>,
     pub is_declared: bool,
     /// Whether it is the main item of its document.
     pub is_main: bool,

@@ -207,9 +207,8 @@ pub struct Collection {
     pub delete: Option<Change>,
     /// Whether the delete also works for an item that was updated. An update can change the name that the delete uses.
     pub deletes_updated: bool,
-    /// These two are those of the [`Candidate`]. Only seeds with pairs use them.
+    /// Those of the [`Candidate`]. Only seeds with pairs use them.
     pub actions: Vec<Request>,
-    pub takes_tags: bool,
     pub progress: Option<Progress>,
     /// The age at which its items were seen to have made that progress.
     pub progress_within: Duration,

@@ -4,6 +4,7 @@
 
 mod words;
 pub mod request;
+pub(crate) mod members;
 pub mod fields;
 pub mod access;
 pub(crate) mod identity;

@@ -16,6 +16,9 @@ pub const NUMBER: &str = "{number}";
 pub const UUID: &str = "{uuid}";
 pub const ID: &str = "{id}";
 
+pub(crate) const JSON: &str = "application/json";
+const CONTENT_TYPE: &str = "Content-Type";
+
 /// The alphabets of [codes](code_placeholder), each with its number of letters.
 pub const CODE_ALPHABETS: [(u8, u8); 3] = [(b'a', 26), (b'A', 26), (b'0', 10)];
 pub const LONGEST_CODE: usize = 4;
@@ -117,6 +120,27 @@ impl Request {
 
     pub fn get(path: &str) -> Self {
         Self::new(Method::Get, path, Body::None)
+    }
+
+    /// The media type of its body.
+    pub(crate) fn media_type(&self) -> &str {
+        let own = self.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case(CONTENT_TYPE));
+        match (own, &self.body) {
+            (Some((_, name)), _) => name,
+            (_, Body::None) => "",
+            (_, Body::Text(_)) => "text/plain",
+            (_, Body::Json(_)) => JSON,
+            (_, Body::Form { is_multipart: true, .. }) => "multipart/form-data",
+            (_, Body::Form { .. }) => "application/x-www-form-urlencoded",
+        }
+    }
+
+    /// A copy with `body`, and with a `media_type` if the body does not imply it.
+    pub(crate) fn with_body(&self, body: Body, media_type: Option<&str>) -> Self {
+        let mut request = Self { body, ..self.clone() };
+        request.headers.retain(|(name, _)| !name.eq_ignore_ascii_case(CONTENT_TYPE));
+        request.headers.extend(media_type.map(|name| (CONTENT_TYPE.to_owned(), name.to_owned())));
+        request
     }
 
     /// Placeholders in `value` remain.

@@ -3,6 +3,7 @@
 #[allow(dead_code)]
 mod harness;
 
+mod bodies;
 mod campaigns;
 mod discovery;
 mod layers;

@@ -83,7 +83,8 @@ pub(crate) async fn find(
         return Err(None);
     }
     let search = Search { visitor, http, site, api, locked: locked_pages(visitor, api).await };
-    if search.locked.is_empty() && !access.is_required {
+    let needs_user = api.candidates.iter().any(|it| it.is_main && !it.as_own.is_empty());
+    if search.locked.is_empty() && !access.is_required && !needs_user {
         return Err(None);
     }
 

@@ -44,7 +44,8 @@ pub(super) fn access(document: &Document<'_>) -> Access {
         has_basic: schemes
             .iter()
             .any(|scheme| is(&scheme["type"], "basic") || is(&scheme["scheme"], "basic")),
-        is_required: is_locked(document.root) || posts.iter().any(|post| is_locked(post.own)),
+        is_required: is_locked(document.root)
+            || document.all().any(|it| it.method != Method::Get && is_locked(it.own)),
     }
 }
 

@@ -194,6 +194,16 @@ fn parameters_get_their_values_from_the_login() {
 }
 
 #[test]
+fn a_locked_write_needs_a_login_whatever_its_path() {
+    let mut document = document("put /notes/{name} title, get /notes/{name}");
+    let security = document["security"].take();
+    assert!(!api(&document).access.is_required);
+
+    document["paths"]["/notes/{name}"]["put"]["security"] = security;
+    assert!(api(&document).access.is_required);
+}
+
+#[test]
 fn a_sign_up_or_a_login_that_fails_is_shown() {
     for (status, shown) in [
         (500, "the sign-up POST /signup gets status 500: no mail server"),

@@ -14,7 +14,7 @@ use std::rc::Rc;
 
 use serde_json::Value;
 
-use super::record::{Record, may_be_id};
+use super::record::{Record, is_id_of};
 use crate::plan::fields::Place;
 use crate::plan::has_word;
 use crate::plan::markers::{has_marker, markers_in};
@@ -64,7 +64,7 @@ impl<'a> Entry<'a> {
             found.extend(entry.descend(item, steps, is_key));
         }
         for (key, member) in json.as_object().into_iter().flatten() {
-            let is_id = *step == "*" && may_be_id(key);
+            let is_id = *step == "*" && is_id_of(key, member);
             if is_id || key == step {
                 let mut entry = self.clone();
                 entry.ids.extend(is_id.then(|| key.clone()).into_iter().chain(ids_in(member)));

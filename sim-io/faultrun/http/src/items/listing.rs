@@ -9,7 +9,7 @@ use super::fields::Matcher;
 use super::identity::{self, Element, Entry};
 use super::ids::Origin;
 use super::item::{Item, Sighting};
-use super::record::{Record, may_be_id};
+use super::record::{Record, is_id_of};
 use crate::client::answer::Answer;
 use crate::client::call::Call;
 use crate::client::html::resolve;
@@ -205,7 +205,7 @@ fn is_same(one: &Record, other: &Record) -> bool {
 /// The elements of the outermost arrays, and of the objects that have items by their ids. Each comes with its section.
 fn elements(section: &str, json: &Value) -> Vec<(String, Value)> {
     let of_member = |(key, member): (&String, &Value)| match member {
-        Value::Object(_) if may_be_id(key) => vec![(section.to_owned(), json!({ key: member }))],
+        Value::Object(_) if is_id_of(key, member) => vec![(section.to_owned(), json!({ key: member }))],
         _ => elements(&format!("{section}/{key}"), member),
     };
     match json {

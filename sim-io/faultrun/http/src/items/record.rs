@@ -62,7 +62,7 @@ fn flatten(json: &Value, position: &Leaf, leaves: &mut Vec<Leaf>) {
                     leaves.push(Leaf { value: key.as_str().into(), ..position.clone() });
                 }
 
-                let step = if may_be_id(key) { "*" } else { key };
+                let step = if is_id_of(key, member) { "*" } else { key };
                 let inner = Leaf {
                     place: Place(format!("{}/{step}", position.place.0)),
                     name: key.clone(),
@@ -81,6 +81,16 @@ fn flatten(json: &Value, position: &Leaf, leaves: &mut Vec<Leaf>) {
 pub(crate) fn may_be_id(key: &str) -> bool {
     let is_digit = |letter: char| letter.is_ascii_digit();
     key.starts_with(is_digit) || key.matches(is_digit).count() > 1
+}
+
+/// Whether `key` may be the id of its `member`. One digit is enough if it stands apart, or if the member repeats the key.
+pub(crate) fn is_id_of(key: &str, member: &Value) -> bool {
+    let Some(members) = member.as_object() else { return may_be_id(key) };
+    let has_digit = key.contains(|letter: char| letter.is_ascii_digit());
+    let is_repeated = members.iter().any(|(name, value)| value == key && (has_digit || name == "id"));
+    let is_numbered = has_digit && !key.chars().all(char::is_alphanumeric);
+
+    may_be_id(key) || is_repeated || is_numbered
 }
 
 pub(crate) fn is_empty(value: &Value) -> bool {
@@ -127,6 +137,17 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn an_id_may_have_few_digits() {
+        assert!(is_id_of("a/1", &json!({ "title": "x" })));
+        assert!(is_id_of("n1", &json!({ "key": "n1" })));
+        assert!(is_id_of("abc", &json!({ "id": "abc" })));
+
+        assert!(!is_id_of("v1", &json!({ "notes": [] })));
+        assert!(!is_id_of("note", &json!({ "type": "note" })));
+        assert!(!is_id_of("line_2", &json!("x")));
+    }
 
     #[test]
     fn places_do_not_depend_on_order_or_ids() {

@@ -4,9 +4,8 @@
 //!
 //! | the child of a shell | its output | counts |
 //! |---|---|---|
-//! | crashes | is only passed on, as by `tee` | always |
-//! | crashes | goes into any pipe | unless a runner has printed totals |
-//! | fails in another way | is only passed on | unless a runner has printed totals |
+//! | crashes | goes into any pipe | always |
+//! | fails in another way | is only passed on, as by `tee` | unless a runner has printed totals |
 //!
 //! Not here: what the output shows about an early end (`early_end`).
 
@@ -49,12 +48,9 @@ impl Pipelines {
         let ends = self.0.borrow();
         ends.failed_writers.iter().find_map(|end| {
             let ChildEnd { program, status, .. } = end;
-            let is_passed_on = ends.is_passed_on(end);
-
             match crash_signal(Some(*status)) {
-                Some(signal) => (is_passed_on || !has_totals)
-                    .then(|| format!("`{program}` dies of SIG{signal} behind a pipe")),
-                None => (is_passed_on && !has_totals)
+                Some(signal) => Some(format!("`{program}` dies of SIG{signal} behind a pipe")),
+                None => (ends.is_passed_on(end) && !has_totals)
                     .then(|| format!("`{program}` ends with status {status} behind a pipe")),
             }
         })

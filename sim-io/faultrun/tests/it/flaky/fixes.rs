@@ -331,7 +331,7 @@ fn a_silent_runner_that_sometimes_dies_in_the_pipeline_of_a_script_is_no_pass() 
     let runner =
         "[ $(od -An -N1 -tu1 /dev/urandom) -ge 60 ] || case $1 in crash) kill -SEGV $$;; *) exit $1; esac";
     for (script, status) in [
-        ("sh runner crash | grep -v noise; true", 3),
+        ("echo 3 passed in 0.01s; sh runner crash | grep -v noise; true", 3),
         ("echo 3 passed in 0.01s; (sh runner crash; exit $?) 2>&1 | tee log", 3),
         ("sh runner 2 | tee log | tail -1", 3),
         ("sh runner crash; last=$(sh runner 2 | tail -1); grep absent runner | cat; yes | head -1", 0),

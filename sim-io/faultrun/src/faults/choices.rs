@@ -1,12 +1,13 @@
 //! What the seed of a cluster contains: one [strategy](STRATEGIES) and some [parts](Part). No other file calculates with the
 //! number of a seed.
 //!
-//! 1. Seeds 1 to 8 are listed in [`FIRST_LAP`], or in [`FIRST_LAP_OF_UPGRADE`] if the cluster has a new version.
+//! 1. Each strategy has a [`Schedule`]. Seeds 1 to 8 have the drawn strategy and the parts of [`FIRST_LAP`], or of
+//!    [`FIRST_LAP_OF_UPGRADE`] if the cluster has a new version.
 //! 2. Later seeds draw their strategy from [`STRATEGIES`], and their parts from [`PARTS`]. The draws are independent.
 //! 3. Seeds 41 to 64 [prefer](CATCHING_UP) pairs of choices that no earlier seed had.
-//! 4. If the HTTP client has collections, every third mixed seed has [pairs of requests](Wish::with_pairs) instead, first seed 3.
-//! 5. If hosts replace or remove files, some further mixed seeds [interrupt each step](Wish::with_steps) of that, first seed 11.
-//! 6. A choice that the cluster cannot have is [left out or replaced](Wish::fit).
+//! 4. A strategy that only some clusters have takes the seeds that its row reserves: `pairs` has 3, 8, 14 and so on, and `steps`
+//!    begins with 11.
+//! 5. A choice that the cluster cannot have is [left out or replaced](Wish::fit).
 //!
 //! A cluster without a new version that can have everything but pairs and steps draws this second lap:
 //!
@@ -29,6 +30,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::OnceLock;
 
+use self::Schedule::{Drawn, Reserved};
 use super::deck::Deck;
 use super::planner::Planner;
 use super::{deploy, mixed, pairs, rounds, steps};
@@ -40,11 +42,18 @@ pub(super) struct Strategy {
     pub(super) name: &'static str,
     /// A cluster with a new version has only the strategies that are for upgrades, since its campaign is to test that version.
     is_for_upgrades: bool,
-    /// The number of its seeds, in proportion to those of the cluster's other strategies.
-    weight: u64,
-    /// The share of its seeds that also have [`MixedFaults`].
-    mixed_faults: Odds,
+    schedule: Schedule,
     pub(super) planner: &'static dyn Planner,
+}
+
+/// The seeds of a strategy.
+#[derive(Copy, Clone)]
+enum Schedule {
+    /// Seeds draw it, in proportion to its `weight`. Some of them also have [`MixedFaults`].
+    Drawn { weight: u64, mixed_faults: Odds },
+    /// It takes one of `every` seeds that have drawn the strategy `among`, after `after` of them, as long as its planner has
+    /// [turns](Planner::turns). Its seeds have these `parts` in rotation. No other seed depends on whether a cluster has it.
+    Reserved { among: &'static str, after: u64, every: u64, parts: &'static [&'static [Part]] },
 }
 
 /// So many seeds have a part, of so many: `Odds(1, 8)` is one in eight.
@@ -58,15 +67,20 @@ const NEVER: Odds = Odds(0, 1);
 #[rustfmt::skip]
 pub(super) const STRATEGIES: &[Strategy] = &[
     // Overlapping faults find the bugs of replication.
-    Strategy { name: MIXED, is_for_upgrades: false, weight: 2, mixed_faults: ALWAYS, planner: &mixed::Mixed },
+    Strategy { name: MIXED, is_for_upgrades: false, planner: &mixed::Mixed,
+        schedule: Drawn { weight: 2, mixed_faults: ALWAYS } },
     // Single faults during requests find the bugs of clients and applications.
-    Strategy { name: ROUNDS, is_for_upgrades: false, weight: 2, mixed_faults: NEVER, planner: &rounds::Rounds },
+    Strategy { name: ROUNDS, is_for_upgrades: false, planner: &rounds::Rounds,
+        schedule: Drawn { weight: 2, mixed_faults: NEVER } },
     // Mixed faults delay a deploy, so that most of them miss its migration.
-    Strategy { name: DEPLOY, is_for_upgrades: true, weight: 1, mixed_faults: Odds(1, 4), planner: &deploy::Deploy },
-    // Two requests at once find the races of applications. No seed draws it, so that other clusters keep their shares.
-    Strategy { name: PAIRS, is_for_upgrades: false, weight: 0, mixed_faults: NEVER, planner: &pairs::Pairs },
-    // A fault right after each change of a file finds writes that are not atomic. No seed draws it either.
-    Strategy { name: STEPS, is_for_upgrades: false, weight: 0, mixed_faults: NEVER, planner: &steps::Steps },
+    Strategy { name: DEPLOY, is_for_upgrades: true, planner: &deploy::Deploy,
+        schedule: Drawn { weight: 1, mixed_faults: Odds(1, 4) } },
+    // Two requests at once find the races of applications. A race must need no fault.
+    Strategy { name: PAIRS, is_for_upgrades: false, planner: &pairs::Pairs,
+        schedule: Reserved { among: MIXED, after: 0, every: 3, parts: &[&[], &[Holds]] } },
+    // A fault right after each change of a file finds writes that are not atomic. It begins after the first lap.
+    Strategy { name: STEPS, is_for_upgrades: false, planner: &steps::Steps,
+        schedule: Reserved { among: MIXED, after: 5, every: 3, parts: &[&[]] } },
 ];
 
 const MIXED: &str = "mixed";
@@ -74,11 +88,6 @@ pub(super) const ROUNDS: &str = "rounds";
 const DEPLOY: &str = "deploy";
 pub(super) const PAIRS: &str = "pairs";
 const STEPS: &str = "steps";
-
-/// One of so many mixed seeds has pairs instead.
-const MIXED_PER_PAIRS: u64 = 3;
-/// From the mixed seed with this turn on, as many have steps instead. It is the first after the first lap that pairs leave free.
-const FIRST_TURN_FOR_STEPS: u64 = 5;
 
 /// The seeds that can have a part.
 #[derive(Copy, Clone)]
@@ -112,7 +121,7 @@ const PARTS: &[(Part, Among, Odds)] = &[
     (LongWatch, Among::All, Odds(1, 7)),
 ];
 
-/// The strategy and the parts of seeds 1 to 8.
+/// What seeds 1 to 8 have in place of their draws.
 type Lap = [(&'static str, &'static [Part]); 8];
 
 /// Most campaigns are short, so they begin with the rounds that find most.
@@ -120,12 +129,12 @@ type Lap = [(&'static str, &'static [Part]); 8];
 const FIRST_LAP: Lap = [
     /* 1 */ (ROUNDS, &[LongWatch]),
     /* 2 */ (ROUNDS, &[TestsDuringFaults]),
-    /* 3 */ (MIXED, &[MixedFaults, LongOutage, TestsDuringFaults]),
+    /* 3 */ (MIXED, &[MixedFaults, LongOutage, TestsDuringFaults]), // reserved for pairs
     /* 4 */ (MIXED, &[MixedFaults, RareMoments, FirstStart]),
     /* 5 */ (ROUNDS, &[TestsDuringFaults]),
     /* 6 */ (ROUNDS, &[TestsDuringFaults]),
     /* 7 */ (MIXED, &[MixedFaults, LongOutage, Holds]),
-    /* 8 */ (MIXED, &[MixedFaults, RareMoments, TestsDuringFaults]),
+    /* 8 */ (MIXED, &[MixedFaults, RareMoments, TestsDuringFaults]), // reserved for pairs
 ];
 
 /// The first two seeds show whether the upgrade and the rollback work without any fault.
@@ -149,11 +158,9 @@ const VARIANTS: u64 = 64;
 /// What the services, the load and the enabled faults of a cluster allow.
 pub(super) struct Possible {
     pub(super) has_new_version: bool,
-    /// The names of the strategies whose planners can work.
-    pub(super) strategies: Vec<&'static str>,
+    /// The strategies whose planners can work, each with its [turns](Planner::turns).
+    pub(super) strategies: BTreeMap<&'static str, u64>,
     pub(super) parts: BTreeSet<Part>,
-    /// So many seeds interrupt the steps of a write.
-    pub(super) turns_of_steps: u64,
     /// Holds are the only fault, so every seed has them.
     pub(super) has_only_holds: bool,
 }
@@ -171,10 +178,6 @@ impl Chooser {
     }
 
     pub(super) fn of_seed(&self, seed: u64) -> SeedChoices {
-        let wish = Wish::of_seed(seed, 0, self.possible.has_new_version).with_steps(&self.possible);
-        if wish.strategy == STEPS {
-            return wish.into_choices(seed);
-        }
         if CATCHING_UP.contains(&seed) {
             return self.catching_up.get_or_init(|| self.catch_up())[&seed].clone();
         }
@@ -183,7 +186,7 @@ impl Chooser {
 
     fn variant(&self, seed: u64, variant: u64) -> SeedChoices {
         let wish = Wish::of_seed(seed, variant, self.possible.has_new_version);
-        wish.with_pairs(&self.possible).fit(&self.possible).into_choices(seed)
+        wish.or_reserved(&self.possible).fit(&self.possible).into_choices(seed)
     }
 
     fn catch_up(&self) -> BTreeMap<u64, SeedChoices> {
@@ -216,13 +219,26 @@ pub(super) fn seeds_with_rounds(turns: u64) -> u64 {
 /// Returns the seed with pairs that comes after `turn` others. Seeds 1 and 2 keep their faults, since a campaign of one or two seeds is
 /// meant to test those.
 pub(super) fn seed_with_pairs(turn: u64) -> u64 {
-    let is_due = |wish: Wish| wish.strategy == MIXED && wish.turn == turn * MIXED_PER_PAIRS;
+    let is_due = |wish: Wish| Strategy::named(PAIRS).taking(&wish).is_some_and(|taken| taken.turn == turn);
     (1..).find(|seed| is_due(Wish::of_seed(*seed, 0, false))).expect("each turn comes")
 }
 
 impl Strategy {
     pub(super) fn named(name: &str) -> &'static Self {
         STRATEGIES.iter().find(|strategy| strategy.name == name).expect("each strategy has a row")
+    }
+
+    /// The seed that has `drawn` these choices, if this strategy reserves it.
+    fn taking(&self, drawn: &Wish) -> Option<Wish> {
+        let Reserved { among, after, every, parts } = self.schedule else { return None };
+        let passed = drawn.turn.checked_sub(after)?;
+        if drawn.strategy != among || !passed.is_multiple_of(every) {
+            return None;
+        }
+
+        let turn = passed / every;
+        let parts = parts[(turn % parts.len() as u64) as usize].iter().copied().collect();
+        Some(Wish { strategy: self.name, turn, parts })
     }
 }
 
@@ -257,8 +273,12 @@ impl Wish {
     /// Draws the seed that comes `position` seeds after the first lap. Its variants have the same strategy.
     fn draw(position: u64, variant: u64, has_new_version: bool) -> Self {
         let strategies = STRATEGIES.iter().filter(|strategy| strategy.is_for_upgrades == has_new_version);
-        let cards = Vec::from_iter(strategies.map(|strategy| (strategy, strategy.weight)));
+        let cards = Vec::from_iter(strategies.filter_map(|strategy| match strategy.schedule {
+            Drawn { weight, mixed_faults } => Some(((strategy.name, mixed_faults), weight)),
+            Reserved { .. } => None,
+        }));
         let chosen = Deck { name: "strategy", cards: &cards }.deal(position, 0);
+        let (strategy, mixed_faults) = chosen.card;
 
         // A part that depends on another is dealt only to the seeds with that one, so each part keeps its own count of seeds.
         let deal = |part: Part, Odds(some, all), position| {
@@ -266,7 +286,7 @@ impl Wish {
             let dealt = deck.deal(position, variant);
             dealt.card.then_some((part, dealt.turn))
         };
-        let mut turns = BTreeMap::from_iter(deal(MixedFaults, chosen.card.mixed_faults, chosen.turn));
+        let mut turns = BTreeMap::from_iter(deal(MixedFaults, mixed_faults, chosen.turn));
         for &(part, among, odds) in PARTS {
             let position = match among {
                 Among::All => Some(position),
@@ -279,32 +299,14 @@ impl Wish {
             };
             turns.extend(position.and_then(|position| deal(part, odds, position)));
         }
-        Self { strategy: chosen.card.name, turn: chosen.turn, parts: turns.into_keys().collect() }
+        Self { strategy, turn: chosen.turn, parts: turns.into_keys().collect() }
     }
 
-    /// Gives the seed to pairs of requests if it is their turn. Every other such seed has holds, and none has any other part.
-    fn with_pairs(self, possible: &Possible) -> Self {
-        let is_due = self.strategy == MIXED && self.turn.is_multiple_of(MIXED_PER_PAIRS);
-        if !is_due || !possible.strategies.contains(&PAIRS) {
-            return self;
-        }
-
-        let turn = self.turn / MIXED_PER_PAIRS;
-        Self { strategy: PAIRS, turn, parts: (turn % 2 == 1).then_some(Holds).into_iter().collect() }
-    }
-
-    /// Gives the seed to the steps of a write, until each has had its faults. Such a seed has no part.
-    fn with_steps(self, possible: &Possible) -> Self {
-        let since_first = self.turn.checked_sub(FIRST_TURN_FOR_STEPS).filter(|_| self.strategy == MIXED);
-        let turn = since_first
-            .filter(|since| since.is_multiple_of(MIXED_PER_PAIRS))
-            .map(|since| since / MIXED_PER_PAIRS);
-        match turn {
-            Some(turn) if turn < possible.turns_of_steps => {
-                Self { strategy: STEPS, turn, parts: BTreeSet::new() }
-            }
-            _ => self,
-        }
+    /// Gives the seed to the strategy that reserves it, if the cluster has that.
+    fn or_reserved(self, possible: &Possible) -> Self {
+        let has_turn =
+            |wish: &Self| possible.strategies.get(wish.strategy).is_some_and(|turns| wish.turn < *turns);
+        STRATEGIES.iter().filter_map(|strategy| strategy.taking(&self)).find(has_turn).unwrap_or(self)
     }
 
     fn into_choices(self, seed: u64) -> SeedChoices {
@@ -329,7 +331,7 @@ impl Wish {
             }
         }
 
-        if !possible.strategies.contains(&self.strategy) {
+        if !possible.strategies.contains_key(self.strategy) {
             self.strategy = if possible.has_new_version { DEPLOY } else { MIXED };
             self.parts.insert(MixedFaults);
         }
@@ -368,20 +370,14 @@ mod tests {
     }
 
     fn everything(has_new_version: bool) -> Chooser {
-        let drawn = STRATEGIES.iter().filter(|strategy| strategy.weight > 0);
-        let strategies = drawn.map(|strategy| strategy.name).collect();
-        Chooser::new(Possible {
-            has_new_version,
-            strategies,
-            parts: all_parts(),
-            turns_of_steps: 0,
-            has_only_holds: false,
-        })
+        let drawn = STRATEGIES.iter().filter(|strategy| matches!(strategy.schedule, Drawn { .. }));
+        let strategies = drawn.map(|strategy| (strategy.name, u64::MAX)).collect();
+        Chooser::new(Possible { has_new_version, strategies, parts: all_parts(), has_only_holds: false })
     }
 
     fn with_collections() -> Chooser {
         let mut possible = everything(false).possible;
-        possible.strategies.push(PAIRS);
+        possible.strategies.insert(PAIRS, u64::MAX);
         Chooser::new(possible)
     }
 
@@ -394,7 +390,11 @@ mod tests {
         let (has_deploy, lacks_deploy, lacks_mixed_faults) = match first {
             Choice::Strategy(name) => {
                 let strategy = Strategy::named(name);
-                (strategy.is_for_upgrades, !strategy.is_for_upgrades, strategy.mixed_faults.0 == 0)
+                (
+                    strategy.is_for_upgrades,
+                    !strategy.is_for_upgrades,
+                    !matches!(strategy.schedule, Drawn { mixed_faults: Odds(1.., _), .. }),
+                )
             }
             Choice::Part(part) => (is_of_deploy(part), is_of_start(part), false),
         };
@@ -464,15 +464,27 @@ mod tests {
     #[test]
     fn steps_take_as_many_seeds_as_they_need_and_two_of_the_first_twenty() {
         let mut possible = with_collections().possible;
-        possible.strategies.push(STEPS);
-        possible.turns_of_steps = 3;
+        possible.strategies.insert(STEPS, 3);
         let chooser = Chooser::new(possible);
 
         let seeds = Vec::from_iter((1..=600).filter(|seed| chooser.of_seed(*seed).strategy == STEPS));
         assert!(matches!(seeds[..], [11, ..=20, _]), "{seeds:?}");
 
         let usual = with_collections();
-        assert!((1..=100).all(|seed| seeds.contains(&seed) || chooser.of_seed(seed) == usual.of_seed(seed)));
+        assert!(
+            (1..=100)
+                .filter(|seed| !CATCHING_UP.contains(seed))
+                .all(|seed| seeds.contains(&seed) || chooser.of_seed(seed) == usual.of_seed(seed))
+        );
+    }
+
+    #[test]
+    fn no_seed_is_reserved_twice() {
+        for seed in 1..=600 {
+            let drawn = Wish::of_seed(seed, 0, false);
+            assert!(STRATEGIES.iter().filter_map(|strategy| strategy.taking(&drawn)).count() <= 1, "{seed}");
+        }
+        assert_eq!([0, 1, 2].map(seed_with_pairs), [3, 8, 14]);
     }
 
     #[test]
@@ -489,9 +501,8 @@ mod tests {
         for (has_new_version, strategy) in [(false, MIXED), (true, DEPLOY)] {
             let chooser = Chooser::new(Possible {
                 has_new_version,
-                strategies: vec![MIXED, DEPLOY],
+                strategies: [(MIXED, u64::MAX), (DEPLOY, u64::MAX)].into(),
                 parts: [MixedFaults].into(),
-                turns_of_steps: 0,
                 has_only_holds: false,
             });
             for seed in (2..=64).chain([0, u64::MAX]) {

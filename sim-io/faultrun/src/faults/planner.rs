@@ -24,6 +24,11 @@ pub(super) trait Planner: Sync {
         true
     }
 
+    /// The number of seeds that it needs, if its row reserves them. Later ones keep what they have drawn.
+    fn turns(&self, _cluster: &Prepared, _pace: &Pace) -> u64 {
+        u64::MAX
+    }
+
     /// Returns the custom faults that the simulator draws for it even in a seed without mixed faults.
     fn drawn_faults(&self, _cluster: &Prepared) -> Vec<FaultName> {
         Vec::new()

@@ -11,7 +11,7 @@ use sim_io::simulation::{Draws, Stages};
 
 use super::choices::{Chooser, Possible, STRATEGIES, Strategy};
 use super::planner::{Seed, Timeline};
-use super::{deploy, first_start, holds, mixed, pairs, steps, upgrade};
+use super::{deploy, first_start, holds, mixed, pairs, upgrade};
 use crate::model::choices::{Part, SeedChoices};
 use crate::model::needs::{Calls, Needs};
 use crate::model::pace::Pace;
@@ -114,9 +114,10 @@ fn possible(cluster: &Prepared, pace: &Pace) -> Possible {
     let strategies = STRATEGIES.iter().filter(|strategy| strategy.planner.is_possible(cluster, pace));
     Possible {
         has_new_version: cluster.has_deploys(),
-        strategies: strategies.map(|strategy| strategy.name).collect(),
+        strategies: strategies
+            .map(|strategy| (strategy.name, strategy.planner.turns(cluster, pace)))
+            .collect(),
         parts: parts.into_iter().filter(|(_, is_possible)| *is_possible).map(|(part, _)| part).collect(),
-        turns_of_steps: steps::turns(cluster, pace),
         has_only_holds: cluster.test.faults.enabled.len() == 1,
     }
 }

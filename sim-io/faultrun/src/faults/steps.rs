@@ -29,7 +29,16 @@ pub(super) struct Steps;
 
 impl Planner for Steps {
     fn is_possible(&self, cluster: &Prepared, pace: &Pace) -> bool {
-        turns(cluster, pace) > 0
+        self.turns(cluster, pace) > 0
+    }
+
+    /// A cluster that only appends to its files has none.
+    fn turns(&self, cluster: &Prepared, pace: &Pace) -> u64 {
+        let steps = steps(cluster, pace);
+        if steps.iter().all(|(change, _)| change.kind == MomentKind::Write) {
+            return 0;
+        }
+        (LAPS * steps.len() as u64).div_ceil(per_seed(pace, &steps))
     }
 
     fn plan(&self, seed: &Seed<'_>, drawn: &Timeline) -> Plan {
@@ -52,15 +61,6 @@ impl Planner for Steps {
         }
         plan
     }
-}
-
-/// The number of seeds with this strategy. A cluster that only appends to its files has none.
-pub(super) fn turns(cluster: &Prepared, pace: &Pace) -> u64 {
-    let steps = steps(cluster, pace);
-    if steps.iter().all(|(change, _)| change.kind == MomentKind::Write) {
-        return 0;
-    }
-    (LAPS * steps.len() as u64).div_ceil(per_seed(pace, &steps))
 }
 
 /// Each change with each of its faults that the user allows.

@@ -1,5 +1,6 @@
 //! Checks that the top-level modules of a crate import only those below them.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
@@ -69,4 +70,56 @@ fn files(path: PathBuf) -> Vec<PathBuf> {
 
 fn words(code: &str) -> impl Iterator<Item = &str> {
     code.split(|letter: char| !letter.is_alphanumeric() && letter != '_')
+}
+
+/// Panics if some [`sources`] import each other in a circle.
+#[track_caller]
+pub fn assert_no_circle(compiled_in: &str) {
+    let sources = sources(compiled_in);
+    let modules = BTreeSet::from_iter(sources.iter().map(Source::module));
+    let mut imports = BTreeMap::from_iter(sources.iter().map(|it| (it.module(), it.imports(&modules))));
+
+    // A module that imports none of the remaining ones is in no circle, nor is one that none of them imports.
+    while let Some(free) = imports.iter().find_map(|(module, own)| {
+        let is_imported = imports.values().any(|others| others.contains(module));
+        (!is_imported || !own.iter().any(|other| imports.contains_key(other))).then(|| module.clone())
+    }) {
+        imports.remove(&free);
+    }
+    assert!(imports.is_empty(), "these modules are in a circle, or between two: {:?}", imports.keys());
+}
+
+impl Source {
+    fn module(&self) -> PathBuf {
+        self.path.with_extension("").iter().filter(|name| *name != "mod").collect()
+    }
+
+    /// Those of the `modules` that its paths lead to, without its unit tests.
+    fn imports(&self, modules: &BTreeSet<PathBuf>) -> BTreeSet<PathBuf> {
+        let own = self.module();
+        let code = self.code.split("mod tests {").next().unwrap();
+        let is_of_path = |letter: char| letter.is_alphanumeric() || "_:".contains(letter);
+
+        let mut paths = Vec::from_iter(code.split(|letter| !is_of_path(letter)).map(str::to_owned));
+        paths.retain(|path| path.contains("::") && !path.ends_with("::"));
+        for (at, _) in code.match_indices("::{") {
+            let stem = code[..at].rsplit(|letter| !is_of_path(letter)).next().unwrap();
+            let names = words(code[at..].split('}').next().unwrap()).filter(|name| !name.is_empty());
+            paths.extend(names.map(|name| format!("{stem}::{name}")));
+        }
+
+        let module_of = |path: &String| {
+            let mut place = own.clone();
+            for name in path.split("::") {
+                match name {
+                    "crate" => place.clear(),
+                    "super" => _ = place.pop(),
+                    "self" => {}
+                    _ => place.push(name),
+                }
+            }
+            place.ancestors().find(|module| modules.contains(*module)).map(Path::to_owned)
+        };
+        paths.iter().filter_map(module_of).filter(|module| *module != own).collect()
+    }
 }

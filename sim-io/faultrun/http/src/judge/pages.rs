@@ -17,6 +17,7 @@ use sim_runtime::rng::Stream;
 use crate::checks::awaiting::{await_as, end_as_awaited};
 use crate::checks::scope;
 use crate::client::advice;
+use crate::client::answer::Answer;
 use crate::client::call::{Call, difference};
 use crate::client::session::Session;
 use crate::context::waiting::Waiting;
@@ -53,6 +54,8 @@ pub(crate) enum Reply {
     Dropped(String, Rc<Call>),
     /// The page differs since the upgrade, and no fresh installation shows whether it should.
     Changed(String, Rc<Call>),
+    /// The page has none of its usual data, and no sign of an error.
+    Replaced(Rc<Call>),
 }
 
 /// `page` keeps the server from recovering, so removing it is no fix.
@@ -139,6 +142,10 @@ impl<'a> Pages<'a> {
                     (right, wrong) = (0, wrong + 1);
                     sleep(waiting.short_pause()).await;
                 }
+                // It may be an error that ends by itself.
+                Ok(Reply::Replaced(_)) if waiting.elapsed() < self.session.context.patience() / 4 => {
+                    sleep(waiting.short_pause()).await;
+                }
                 Ok(reply) => {
                     (right, wrong) = (right + 1, 0);
                     replies.insert(page.path.as_str(), reply);
@@ -211,6 +218,11 @@ impl<'a> Pages<'a> {
             let is_declared = self.session.declares(path);
             match reply {
                 Reply::Works => {}
+                Reply::Replaced(call) => {
+                    let text = format!("after the faults, {} has none of its usual data", call.request());
+                    let help = "if this answer is no error, add the path to `skip` under `http`";
+                    check.undecided(Reason::Inconclusive, advice::given_up(&text, call, help));
+                }
                 Reply::Dropped(sentence, call) | Reply::Changed(sentence, call) if working == 0 => {
                     return self.report_outage(sentence, call);
                 }
@@ -275,7 +287,11 @@ impl<'a> Pages<'a> {
     async fn request(&self, page: &Page) -> Result<Reply, Rc<Call>> {
         let session = &self.session;
         let call = Rc::new(session.get(&page.path).await);
-        let Some(difference) = difference(page, &call) else { return Ok(Reply::Works) };
+        let Some(difference) = difference(page, &call) else {
+            let is_replaced = |answer: &Answer| page.usual.shape.is_replaced_by(&answer.appearance().shape);
+            let is_doubtful = page.usual.is_success() && call.answer().is_some_and(is_replaced);
+            return Ok(if is_doubtful { Reply::Replaced(call) } else { Reply::Works });
+        };
         if let Some(reply) = self.excuse(page, &call, &difference) {
             return Ok(reply);
         }

@@ -57,12 +57,19 @@ impl Shape {
                 }
                 // One part of a large report may have failed for good reasons.
                 Content::Complaint | Content::Down => lost > 0 && lost * 2 >= usual.len(),
-                // This needs no known name, so it holds in any language.
-                Content::Sentence => {
-                    is_outermost && lost > 0 && lost == usual.len() && !self.has(Content::Sentence)
-                }
-                Content::Null | Content::Empty | Content::Data => false,
+                Content::Null | Content::Empty | Content::Data | Content::Sentence => false,
             }
         })
+    }
+
+    /// Whether `now` has none of the usual members, but only a sentence, or no member at all. That can be an error in any
+    /// language, or a correct way to say that there is nothing.
+    pub(crate) fn is_replaced_by(&self, now: &Self) -> bool {
+        let is_unnamed = |path: &String| matches!(&**path, "/" | "[]/") || path.starts_with("*/");
+        let has_lost_all = self.0.keys().all(|path| now.under(path).next().is_none());
+
+        let has_new_sentence = now.has(Content::Sentence) && !self.has(Content::Sentence);
+        let is_bare = !self.0.keys().any(is_unnamed) && now.0.keys().all(is_unnamed);
+        !self.0.is_empty() && has_lost_all && (has_new_sentence || is_bare)
     }
 }

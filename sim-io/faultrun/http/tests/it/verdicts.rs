@@ -141,6 +141,13 @@ fn a_page_with_errors_in_place_of_its_data_has_not_recovered() {
 }
 
 #[test]
+fn a_page_without_its_data_and_without_a_known_complaint_is_undecided() {
+    for answer in [json!({"fehler": "keine Verbindung"}), json!({}), json!([{"error": "x"}])] {
+        after_restart(&["GET"], 200, answer).run().expect(3, &["GET / has none of its usual data"]);
+    }
+}
+
+#[test]
 fn an_undecided_check_shows_its_last_request() {
     let ended =
         after_restart(&["PUT", "notes", "1"], 423, json!({"why": "locked", "token": "hunter22"})).run();

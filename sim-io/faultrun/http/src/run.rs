@@ -232,7 +232,7 @@ async fn open<'a>(
         Ok(item) => {
             check.covers(&[scope::ACKNOWLEDGED_WRITES]);
             store.set_witness(item);
-            operations::before_upgrade(&store).await;
+            operations::before_faults(&store).await;
             return Some(store);
         }
         Err(NoItem::ServerGone) => session.report_absence(&check),

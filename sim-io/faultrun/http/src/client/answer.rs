@@ -90,10 +90,18 @@ impl Answer {
         self.text.trim_start_matches('\u{feff}').trim_start().starts_with('<')
     }
 
-    /// A body that is not JSON is one string.
+    /// A body that is not JSON is one string. JSON Lines are an array.
     pub(crate) fn json(&self) -> &Value {
         let text = self.text.trim_start_matches('\u{feff}');
-        self.json.get_or_init(|| serde_json::from_str(text).unwrap_or_else(|_| text.trim().into()))
+        self.json.get_or_init(|| {
+            let has_lines =
+                self.header("content-type").is_some_and(|it| it.contains("ndjson") || it.contains("jsonl"));
+            let json = match has_lines {
+                true => serde_json::Deserializer::from_str(text).into_iter::<Value>().collect(),
+                false => serde_json::from_str(text),
+            };
+            json.unwrap_or_else(|_| text.trim().into())
+        })
     }
 
     pub(crate) fn html(&self) -> &Html {

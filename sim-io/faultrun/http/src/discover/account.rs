@@ -17,7 +17,7 @@ use crate::plan::access::{Account, BASIC, Credentials, OWN_USER, TOKEN};
 use crate::plan::gaps::{Gap, Topic};
 use crate::plan::hosts::Environment;
 use crate::plan::learned::Site;
-use crate::plan::request::{JsonPath, MARKER, Request, VALUE, Values};
+use crate::plan::request::{JsonPath, MARKER, Request, VALUE, Values, braced_words};
 use crate::plan::{Api, Http, Login, has_word, may_harm, words_of};
 
 /// So many pages are requested to see whether a login is needed, and whether it works.
@@ -118,10 +118,23 @@ pub(crate) async fn find(
 }
 
 /// Some pages that a visitor may not see.
-async fn locked_pages<'a>(visitor: &Session<'_>, api: &'a Api) -> Vec<&'a String> {
+async fn locked_pages(visitor: &Session<'_>, api: &Api) -> Vec<String> {
+    let locked = locked_among(visitor, api.pages.iter().cloned()).await;
+    if !locked.is_empty() {
+        return locked;
+    }
+
+    // Most servers check the login before they look for an item or its parent, so any id will do.
+    let with_ids =
+        |path: &String| braced_words(path).fold(path.clone(), |path, (_, name)| path.replace(name, "1"));
+    let views = api.candidates.iter().filter_map(|it| it.list.as_ref().or(it.read.as_ref()));
+    locked_among(visitor, views.filter(|view| view.path.contains('{')).map(|view| with_ids(&view.path))).await
+}
+
+async fn locked_among(visitor: &Session<'_>, paths: impl Iterator<Item = String>) -> Vec<String> {
     let mut locked = Vec::new();
-    for path in api.pages.iter().filter(|path| !may_harm(path) && !visitor.skips(path)).take(MOST_PROBES) {
-        if matches!(visitor.get(path).await.status(), Some(401 | 403)) {
+    for path in paths.filter(|path| !may_harm(path) && !visitor.skips(path)).take(MOST_PROBES) {
+        if matches!(visitor.get(&path).await.status(), Some(401 | 403)) {
             locked.push(path);
         }
     }
@@ -133,7 +146,7 @@ struct Search<'a, 'b> {
     http: &'b Http,
     site: &'b Site,
     api: &'b Api,
-    locked: Vec<&'b String>,
+    locked: Vec<String>,
 }
 
 impl Search<'_, '_> {
@@ -212,7 +225,7 @@ impl Search<'_, '_> {
         for path in &self.locked {
             let call = session.get(path).await;
             match call.status() {
-                Some(200..300) => return Ok(()),
+                Some(200..300 | 404) => return Ok(()),
                 Some(401) => return Err(vec![call]),
                 _ => refused.push(call),
             }

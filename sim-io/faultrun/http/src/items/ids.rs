@@ -77,7 +77,8 @@ impl Origin<'_> {
         }
         let members = last.into_iter().take(MOST_MEMBERS).map(|pointer| IdSource::Members(vec![pointer]));
         let others = [IdSource::Location, IdSource::Members(vec![String::new()])];
-        let links = OWN_LINKS.map(|pointer| IdSource::Link(pointer.to_owned()));
+        let item = if self.json.is_array() { "/0" } else { "" };
+        let links = OWN_LINKS.map(|pointer| IdSource::Link(format!("{item}{pointer}")));
         let of_batch = only_elements(self.json, "")
             .into_iter()
             .take(MOST_MEMBERS)

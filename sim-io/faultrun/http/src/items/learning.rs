@@ -243,21 +243,60 @@ pub(crate) fn discarded_input(create: &Request, answers: &[Sample], views: &[Vec
         let Some(place) = of_answer.and_then(|field| field.place.as_ref()) else { return false };
 
         let is_own_member = |leaf: &Leaf| leaf.name == input.name && depth(&leaf.place) <= depth(place);
-        let is_shown = shown.iter().any(|field| field.name == input.name);
+        // An id that the client has chosen has the marker too, and does not stand for the member.
+        let is_named = |place: &Place| place.0.rsplit('/').next() == Some(&input.name);
+        let may_be_id = create.path.contains(MARKER) && input.template == MARKER && is_named(place);
+        let is_shown = shown.iter().any(|field| {
+            field.name == input.name && (!may_be_id || field.place.as_ref().is_none_or(is_named))
+        });
         !is_secret(&input.name) && !is_shown && leaves().any(is_own_member)
     };
     inputs.iter().find(is_discarded).map(|input| input.name.clone())
 }
 
-/// Whether two of the `records` of one item differ in their ids, and in nothing else.
-pub(crate) fn has_copy(records: &[Rc<Record>]) -> bool {
-    fn contents(record: &Record) -> Vec<(&Place, &Value)> {
-        let others = record
-            .leaves()
-            .iter()
-            .filter(|leaf| !has_word(&leaf.name, "id uuid pk") || depth(&leaf.place) > 1);
-        others.map(|leaf| (&leaf.place, &leaf.value)).collect()
-    }
+/// The name of an input that a view has with its value in some of its `samples`, and with another value in the rest.
+pub(crate) fn uneven_input(create: &Request, samples: &[Sample]) -> Option<String> {
+    let is_uneven = |input: &Input| {
+        // A position or an id can equal a constant of ours in one item.
+        let least = if input.is_marked() { 1 } else { 2 };
+        let is_in_some = |field: &ItemField| {
+            let count = samples.iter().filter(|sample| sample.shows(field, &input.template, false)).count();
+            (least..samples.len()).contains(&count)
+        };
+
+        samples.iter().any(|sample| {
+            let mut leaves = sample.records.iter().take(1).flat_map(|record| record.leaves());
+            leaves.any(|leaf| {
+                let Some(field) = field_at(leaf, input, std::slice::from_ref(sample)) else { return false };
+                // Only some items have a reference, such as `previous.title`.
+                let is_member_of_all =
+                    samples.iter().all(|it| it.records.iter().any(|it| it.at(&leaf.place).next().is_some()));
+                let is_renamed = input.has(MARKER) && field.is_exact;
+                (input.is_name_of(leaf) || is_renamed) && is_member_of_all && is_in_some(&field)
+            })
+        })
+    };
+
+    // Only one item at a time may have a flag such as `is_default`.
+    inputs(create)
+        .into_iter()
+        .filter(|input| !input.template.is_boolean())
+        .find(is_uneven)
+        .map(|input| input.name)
+}
+
+/// Whether two of the `records` of one item differ in their ids, and in nothing else. `id_names` are those of its path.
+pub(crate) fn has_copy(records: &[Rc<Record>], id_names: &[String]) -> bool {
+    let is_own_id = |leaf: &Leaf| {
+        let is_outermost = leaf.place.0.trim_start_matches("/*").matches('/').count() <= 1;
+        let is_id =
+            has_word(&leaf.name, "id uuid pk") || id_names.contains(&leaf.name) || leaf.name.is_empty();
+        leaf.outer_name == "self" || (is_outermost && is_id)
+    };
+    let contents = |record: &Record| {
+        let others = record.leaves().iter().filter(|leaf| !is_own_id(leaf));
+        Vec::from_iter(others.map(|leaf| (leaf.place.clone(), leaf.value.clone())))
+    };
 
     matches!(records, [one, other, ..] if one.json != other.json && contents(one) == contents(other))
 }

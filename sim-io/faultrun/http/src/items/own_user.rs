@@ -9,6 +9,7 @@ use sim_runtime::secrets;
 
 use super::record::{Leaf, Record};
 use crate::client::session::Session;
+use crate::plan::access::OWN_USER;
 use crate::plan::identity::{Attribute, Identity};
 use crate::plan::request::{Body, Request, Values, text_of};
 use crate::plan::{has_word, noun, words_of};
@@ -29,6 +30,16 @@ pub(super) async fn find(session: &Session<'_>, identity: Identity, pages: &[Req
     }
     sources.extend(session.login_answers.borrow().iter().cloned());
     sources.extend(session.login_headers().iter().filter_map(|(_, text)| claims(text)));
+
+    // The client may log in with the address of its own account, which also has a name.
+    let own_address = format!("{OWN_USER}@");
+    let has_own_address = |step: &Request| {
+        step.body.members().into_iter().any(|(_, it)| text_of(&it).starts_with(&own_address))
+    };
+    if matches!(identity.attribute, Attribute::Name) && session.login_steps().iter().any(has_own_address) {
+        sources.push(json!({ "username": OWN_USER }));
+    }
+
     sources.extend(session.login_steps().iter().map(|step| match &step.body {
         Body::Json(json) => json.clone(),
         Body::Form { fields, .. } => fields.iter().map(|it| (it.name.clone(), it.value.clone())).collect(),

@@ -157,12 +157,27 @@ impl<'a> Store<'a> {
             sleep(self.collection.lag).await;
             item.ids = self.ids_in_list(item).await;
         } else if effect == State::Created {
-            item.ids = origin(&call, &item.marker).map(|it| it.ids(&self.collection.ids)).unwrap_or_default();
+            item.ids = origin(&call, &item.marker).map(|it| self.ids_in_answer(it)).unwrap_or_default();
         }
 
         let receipt = call.answer().and_then(|answer| answer.receipt(&item.marker));
         let is_promised = call.is_accepted() && receipt.is_some() && receipt == change.receipt;
         Write { effect, is_acknowledged: is_promised && self.can_find(item), call }
+    }
+
+    fn ids_in_answer(&self, answer: Origin<'_>) -> Vec<Value> {
+        // A new version may put the item into an envelope.
+        let envelope = answer.json.as_object().filter(|_| self.session.is_upgraded());
+        let contents = envelope
+            .into_iter()
+            .flat_map(|members| members.values())
+            .filter(|it| it.is_object() || it.is_array());
+
+        let mut ids = [answer.json]
+            .into_iter()
+            .chain(contents)
+            .map(|json| Origin { json, ..answer }.ids(&self.collection.ids));
+        ids.find(|ids| !ids.is_empty()).unwrap_or_default()
     }
 
     pub(crate) async fn ids_in_list(&self, item: &Item) -> Vec<Value> {
@@ -315,7 +330,10 @@ impl<'a> Store<'a> {
                 records,
                 call,
             };
-            best = best.into_iter().chain([tombstones::applied(view, sighting)]).max_by_key(|it| it.state);
+            best = best
+                .into_iter()
+                .chain([tombstones::applied(view, sighting, self.session.is_upgraded())])
+                .max_by_key(|it| it.state);
         }
         self.notice(item, best.as_ref());
         Ok(best)
@@ -348,7 +366,8 @@ impl<'a> Store<'a> {
 
     pub(crate) fn sighting_in(&self, listing: &Listing, item: &Item) -> Option<Sighting> {
         let view = self.collection.list.as_ref()?;
-        Some(tombstones::applied(view, listing.sighting(item, &self.matcher(item, view), &self.collection)))
+        let sighting = listing.sighting(item, &self.matcher(item, view), &self.collection);
+        Some(tombstones::applied(view, sighting, self.session.is_upgraded()))
     }
 
     /// Whether no limit can keep an item out of `listing`.

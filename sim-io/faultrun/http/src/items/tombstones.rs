@@ -34,14 +34,14 @@ pub(crate) fn find(deleted: &[Rc<Record>], live: &[Rc<Record>]) -> Option<Tombst
         status: (!says_deleted(leaf)).then(|| leaf.value.clone()),
     };
     leaves.into_iter().map(tombstone).find(|tombstone| {
-        deleted.iter().all(|record| has(record, tombstone))
-            && !live.iter().any(|record| has(record, tombstone))
+        deleted.iter().all(|record| has(record, tombstone, false))
+            && !live.iter().any(|record| has(record, tombstone, false))
     })
 }
 
 /// `sighting`, or that of an absent item if `view` marks it as deleted.
-pub(crate) fn applied(view: &View, sighting: Sighting) -> Sighting {
-    let is_marked = |tombstone| sighting.records.iter().all(|record| has(record, tombstone));
+pub(crate) fn applied(view: &View, sighting: Sighting, is_upgraded: bool) -> Sighting {
+    let is_marked = |tombstone| sighting.records.iter().all(|record| has(record, tombstone, is_upgraded));
     if !sighting.is_present() || !view.tombstone.as_ref().is_some_and(is_marked) {
         return sighting;
     }
@@ -54,8 +54,10 @@ pub(crate) fn applied(view: &View, sighting: Sighting) -> Sighting {
     }
 }
 
-fn has(record: &Record, Tombstone { place, status }: &Tombstone) -> bool {
-    let mut leaves = record.leaves().iter().filter(|leaf| leaf.place == *place);
+fn has(record: &Record, Tombstone { place, status }: &Tombstone, is_upgraded: bool) -> bool {
+    // A new version may add or remove an envelope.
+    let has_moved = |leaf: &Leaf| is_upgraded && place.0.rsplit('/').next() == Some(&leaf.name);
+    let mut leaves = record.leaves().iter().filter(|leaf| leaf.place == *place || has_moved(leaf));
     leaves.any(|leaf| says_deleted(leaf) || Some(&leaf.value) == status.as_ref())
 }
 

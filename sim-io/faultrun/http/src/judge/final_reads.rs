@@ -344,10 +344,24 @@ async fn steady_review(store: &Store<'_>, items: &[Item], wavering: &mut Vec<Ite
         wavering.extend(wrong.take(MOST_WAVERING).map(|suspect| suspect.item.clone()));
     }
 
+    // A cache repeats one answer, so the reads of changed items wait for it while that is cheap.
+    let lag = store.collection.lag;
+    let waits = !lag.is_zero() && wavering.iter().any(|item| item.writes.len() > 1);
+    let budget = Waiting::endless(store.session.context);
+
     for _ in 0..STEADY_READS {
-        if suspects.is_empty() && !wavering.is_empty() && !store.session.was_throttled.get() {
-            suspects = store.review(wavering).await?;
-            suspects.retain(is_telling);
+        if suspects.is_empty() && !wavering.is_empty() {
+            if waits && budget.is_cheap() {
+                sleep(lag).await;
+            }
+            suspects = match store.review(wavering).await {
+                // All items have been right once, so a rate limit that persists only ends these further reads.
+                Err(call) if call.is_throttled() => break,
+                result => result?,
+            };
+            // In that time an item may expire, or a field may change by itself.
+            let is_stale = |it: &Suspect| matches!(it.anomaly, Anomaly::Undone | Anomaly::Returned);
+            suspects.retain(|it| if waits { is_stale(it) } else { is_telling(it) });
         }
     }
     Ok(suspects)

@@ -1,12 +1,14 @@
 //! The requests of a run during its faults.
 
+use std::time::Duration;
+
 use sim_io::probe::point;
 use sim_runtime::rng::Stream;
 use sim_runtime::{Handle, Owner};
 
 use super::pages::Pages;
 use crate::client::call::difference;
-use crate::context::world::{ACKNOWLEDGED, CALLED};
+use crate::context::world::{ACKNOWLEDGED, CALLED, since};
 use crate::items::item::{Item, State};
 use crate::items::ledger::Ledger;
 use crate::items::store::Store;
@@ -39,15 +41,28 @@ impl Operation {
     }
 }
 
-/// Gives an upgrade an updated and a deleted item to migrate. It comes early in a run, when few other writes have been made.
-pub(crate) async fn before_upgrade(store: &Store<'_>) {
+/// Updates an item and deletes another, if the faults could otherwise find none: an upgrade comes early in a run, and a worker that
+/// waits for the effect of each create makes few writes.
+pub(crate) async fn before_faults(store: &Store<'_>) {
     let Store { session, collection, .. } = store;
-    if session.context.upgrade.is_none() || collection.has_quota {
+    let context = session.context;
+    let has_slow_creates = collection.create.receipt.is_none()
+        && collection.lag >= Duration::from_secs(1)
+        && context.pairs.is_none()
+        && context.is_judged();
+    let is_needed = has_slow_creates || context.upgrade.is_some();
+    if !is_needed || collection.has_quota {
         return;
     }
 
     for (change, effect) in [(&collection.update, State::Updated), (&collection.delete, State::Absent)] {
         let Some(change) = change.as_ref().filter(|_| !session.was_throttled.get()) else { continue };
+
+        // The other collections still need their first items.
+        let ready_at = since(0) + collection.lag * 2 + context.plan().warm_up;
+        if has_slow_creates && ready_at > context.limits.start_timeout {
+            return;
+        }
         let item = store.create(0).await;
 
         let has_id = !item.ids.is_empty() || !change.request.has(ID);

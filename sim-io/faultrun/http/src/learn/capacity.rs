@@ -140,8 +140,23 @@ pub(crate) async fn confirm(store: &Store<'_>) -> Result<Learned, Flaw> {
 
     store.items.borrow_mut().retain(|item| !is_missing(item, &suspects));
     let mut learned = Learned { facts, gaps };
-    learned.extend(stability::unstable_rules(store, &suspects));
+    learned.extend(stability::unstable_rules(store, &with_unlisted(store, suspects).await));
     Ok(learned)
+}
+
+/// An item is a suspect for only one rule, so a field that changes by itself would hide that the list lacks the item.
+async fn with_unlisted(store: &Store<'_>, mut suspects: Vec<Suspect>) -> Vec<Suspect> {
+    let altered = suspects.iter().filter(|suspect| suspect.anomaly == Anomaly::Altered);
+    let items = Vec::from_iter(altered.map(|suspect| suspect.item.clone()));
+    if items.is_empty() {
+        return suspects;
+    }
+
+    for (item, sighting) in items.iter().zip(store.listed(&items).await.unwrap_or_default()) {
+        let absence = sighting.filter(|it| !it.is_present());
+        suspects.extend(absence.map(|it| Suspect::new(item, Anomaly::Unlisted, &it.call)));
+    }
+    suspects
 }
 
 /// Tells the user that seeds stay within the capacity of the collection.

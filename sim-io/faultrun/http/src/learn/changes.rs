@@ -23,7 +23,7 @@ use crate::items::learning::{self, Sample};
 use crate::items::store::Store;
 use crate::plan::gaps::Gap;
 use crate::plan::learned::IdSource;
-use crate::plan::request::{ID, Request, VALUE, text_of};
+use crate::plan::request::{ID, Method, Request, VALUE, text_of};
 
 pub(super) struct ChangesFound {
     pub(super) learned: Learned,
@@ -133,6 +133,12 @@ impl<'a> ChangeSearch<'a> {
         let like_item = examples::updates(&operations, &collection.create.request, samples);
         guesses.extend(like_item.into_iter().map(|request| Guess { request, is_offered: false }));
 
+        // A `PUT` that also creates brings a deleted item back in series too, so it would show fewer races.
+        let creates_with_put = collection.create.request.method == Method::Put;
+        guesses.sort_by_key(|guess| {
+            (!guess.is_offered, creates_with_put && guess.request.method == Method::Put)
+        });
+
         // Two renames of one item cannot both succeed, so they would show fewer races.
         let leaves = samples[1].records.iter().flat_map(|record| record.leaves());
         let names = Vec::from_iter(leaves.filter(|leaf| item.has_id(&leaf.value)).map(|leaf| &leaf.name));
@@ -157,6 +163,9 @@ impl<'a> ChangeSearch<'a> {
         let mut failures: Vec<FailedWrite> = Vec::new();
         let mut last_of_own = None;
 
+        let is_delete = effect == State::Absent && !guesses.is_empty();
+        let before = &if is_delete { effects::look(&self.draft.store, &item).await } else { [None, None] };
+
         for Guess { mut request, is_offered } in self.spellings(&item, guesses) {
             // A body of our own that works must not hide an update that the server has lost.
             if !is_offered && failures.iter().any(|it| it.obstacle == Obstacle::Ignored) {
@@ -165,15 +174,17 @@ impl<'a> ChangeSearch<'a> {
 
             for _ in 0..=MOST_REPAIRS {
                 let store = &self.draft.store;
-                let failure =
-                    match (Experiment { store, item: &item, effect, budget: &budget }).run(&request).await {
-                        Ok((Learned { facts, gaps }, changed)) => {
-                            facts.into_iter().for_each(|fact| self.draft.note(fact));
-                            self.draft.learned.gaps.extend(gaps);
-                            return Ok(changed);
-                        }
-                        Err(failure) => failure,
-                    };
+                let failure = match (Experiment { store, item: &item, effect, before, budget: &budget })
+                    .run(&request)
+                    .await
+                {
+                    Ok((Learned { facts, gaps }, changed)) => {
+                        facts.into_iter().for_each(|fact| self.draft.note(fact));
+                        self.draft.learned.gaps.extend(gaps);
+                        return Ok(changed);
+                    }
+                    Err(failure) => failure,
+                };
 
                 if failure.obstacle == Obstacle::HidesItem {
                     item = new_item(store).await.unwrap_or(item);
@@ -259,7 +270,8 @@ impl<'a> ChangeSearch<'a> {
         }
 
         let budget = &Waiting::endless(store.session.context);
-        let experiment = Experiment { store, item: &item, effect: State::Absent, budget };
+        let experiment =
+            Experiment { store, item: &item, effect: State::Absent, before: &[None, None], budget };
         let sightings = experiment.watch(&mut self.draft, &call).await;
 
         [&store.collection.read, &store.collection.list].into_iter().zip(sightings).all(|(view, sighting)| {

@@ -16,12 +16,13 @@ use crate::items::learning::{self, Sample};
 use crate::items::record::Record;
 use crate::items::store::Store;
 use crate::plan::gaps::Gap;
-use crate::plan::learned::Collection;
+use crate::plan::learned::{Collection, IdSource};
 use crate::plan::request::{Method, Request};
 
 /// The gap for a read whose `call` has missed an item, although an update or a delete at the same path finds it.
 pub(crate) fn missed_by_read(collection: &Collection, call: &Call) -> Option<Gap> {
-    let had_right_id = !collection.has_ids_only_in_list;
+    // After an answer that promises nothing, the read was also tried with the ids of the list.
+    let had_right_id = !collection.has_ids_only_in_list || collection.create.receipt.is_none();
     let read = collection.offered.read.as_ref().filter(|_| had_right_id && finds_nothing(call))?;
     let mut changes = collection.update.iter().chain(&collection.delete);
 
@@ -40,7 +41,11 @@ fn finds_nothing(read: &Call) -> bool {
 
 /// Whether `call`, for the `list` at the very path of `create`, has got no elements.
 pub(crate) fn is_empty_list(call: &Call, list: &Request, create: &Request) -> bool {
-    let is_unfiltered = list.method == Method::Get && list.path == create.path;
+    let named_in =
+        create.path.rsplit_once("/{").filter(|(_, name)| !name.contains('/')).map(|(folder, _)| folder);
+    let has_same_path =
+        list.path.trim_end_matches('s') == named_in.unwrap_or(&create.path).trim_end_matches('s');
+    let is_unfiltered = list.method == Method::Get && (has_same_path || list.path == create.path);
     let Some(answer) = call.success().filter(|_| is_unfiltered) else { return false };
 
     let mut arrays = Vec::new();
@@ -53,6 +58,10 @@ fn is_blank(json: &Value) -> bool {
         Value::Null => true,
         Value::String(text) => text.trim().is_empty(),
         Value::Array(elements) => elements.is_empty(),
+        // An envelope may have a flag such as `success` beside its contents.
+        Value::Object(members) if members.values().any(is_blank) => {
+            members.values().all(|it| it.is_boolean() || is_blank(it))
+        }
         Value::Object(members) => members.is_empty(),
         Value::Bool(_) | Value::Number(_) => false,
     }
@@ -72,11 +81,25 @@ pub(crate) async fn has_other_listed_id(store: &Store<'_>) -> bool {
     let listed = store.listed(std::slice::from_ref(&item)).await.unwrap_or_default();
     let is_other = |element: &Rc<Record>| {
         let origin = Origin { json: &element.json, location: None, marker: &item.marker };
-        origin.ids(&store.collection.ids).first().is_some_and(|id| !item.has_id(id))
+        let of_element = origin.guesses(&store.collection.offered.id).into_iter().take(1);
+        let mut sources = store.collection.ids.clone();
+        sources.extend(of_element.filter(|own| store.collection.ids.iter().any(|it| is_same_id(it, own))));
+
+        origin.ids(&sources).first().is_some_and(|id| !item.has_id(id))
     };
 
     let mut elements = listed.iter().flatten().flat_map(|sighting| sighting.records.first());
     store.must_show(&item) && elements.any(is_other)
+}
+
+/// Whether two sources mean one id, although the answer to the create has it in an envelope or a header.
+fn is_same_id(of_create: &IdSource, of_element: &IdSource) -> bool {
+    let name = |pointers: &[String]| pointers.last()?.rsplit('/').next().map(str::to_owned);
+    match (of_create, of_element) {
+        (IdSource::Members(one), IdSource::Members(other)) => name(one) == name(other),
+        (IdSource::Location | IdSource::Link(_), IdSource::Members(_) | IdSource::Link(_)) => true,
+        _ => false,
+    }
 }
 
 /// The gap for a field that the server seems to accept, and does not keep. Each of the `views` has a sample for each item.
@@ -90,6 +113,13 @@ pub(crate) fn discarded_field(store: &Store<'_>, views: &[Vec<Sample>]) -> Optio
 
     let cause = "the answer to a create has its value, but no read or list does";
     Some(field_gap(&name, &store.collection, cause))
+}
+
+/// The gap for a field that one of the `views` keeps in only some items.
+pub(crate) fn uneven_field(collection: &Collection, views: &[Vec<Sample>]) -> Option<Gap> {
+    let name =
+        views.iter().find_map(|samples| learning::uneven_input(&collection.create.request, samples))?;
+    Some(field_gap(&name, collection, "only some of the new items have the value that was sent"))
 }
 
 /// The gap for a field that one of the `views` has with its value, and the other as `null`. A summary would leave it out or shorten it.

@@ -22,7 +22,7 @@ use crate::context::Context;
 use crate::items::fixtures;
 use crate::items::store::Store;
 use crate::plan::gaps::{ADD_A_LOGIN, Gap, Topic};
-use crate::plan::learned::{COLLECTIONS_PER_RUN, Plan, Site};
+use crate::plan::learned::{COLLECTIONS_PER_RUN, Collection, Plan, Site};
 use crate::plan::{Candidate, Http};
 
 /// The bounds of the number of operations in a run.
@@ -112,6 +112,7 @@ pub(crate) async fn run(
     }
     plan.sites = sites;
     plan.gaps.extend(unusable_document(plan, &offered));
+    require_main_children(plan, &offered);
 
     let request_time = context.study().change(|it| it.request_time / it.requests.max(1));
     let lags: Duration = plan.collections().map(|collection| collection.lag * 2).sum();
@@ -172,6 +173,24 @@ fn unusable_document(plan: &Plan, offered: &[Vec<Candidate>]) -> Option<Gap> {
     let gap =
         Gap { topic: Topic::Other, name: scope::DATA.to_owned(), cause, error: None, ..example.clone() };
     Some(gap.help(example.help.as_deref().unwrap_or(DECLARE_IT)).required_if(true, Reason::Refused))
+}
+
+/// Makes a pass need a collection if only its parents work, and they offer fewer changes or none. They merely hold the main item.
+fn require_main_children(plan: &mut Plan, offered: &[Vec<Candidate>]) {
+    let Some((site, candidates)) = plan.sites.first().zip(offered.first()) else { return };
+    let changes = |it: &Candidate| usize::from(!it.updates.is_empty()) + usize::from(it.delete.is_some());
+    let is_main = |child: &&Candidate| {
+        let is_holder =
+            |it: &Collection| child.parents.contains(&it.key) && changes(&it.offered) < changes(child).max(1);
+        !site.collections.is_empty() && site.collections.iter().all(is_holder)
+    };
+
+    for child in candidates.iter().filter(is_main) {
+        for gap in plan.gaps.iter_mut().filter(|gap| gap.topic == Topic::Collection && gap.name == child.name)
+        {
+            gap.undecided.get_or_insert(Reason::Refused);
+        }
+    }
 }
 
 /// Removes the pages that answer otherwise than before. Returns such an answer, unless time or chance may explain them all.

@@ -12,10 +12,12 @@ use crate::client::call::Call;
 use crate::context::waiting::Waiting;
 use crate::items::effects::{self, Until, Views};
 use crate::items::item::{Item, Sighting, State};
+use crate::items::record::Leaf;
 use crate::items::store::Store;
 use crate::items::{learning, tombstones};
+use crate::plan::has_word;
 use crate::plan::learned::{Change, View};
-use crate::plan::request::{ID, Request};
+use crate::plan::request::{ID, Request, text_of};
 
 /// Why an update or a delete is not used.
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -41,6 +43,8 @@ pub(super) struct Experiment<'a, 'b> {
     pub(super) store: &'b Store<'a>,
     pub(super) item: &'b Item,
     pub(super) effect: State,
+    /// What the views have shown of the item before a delete.
+    pub(super) before: &'b Views,
     /// All guesses of one write share it. A server can accept many, and ignore each.
     pub(super) budget: &'b Waiting<'a>,
 }
@@ -107,7 +111,7 @@ impl Experiment<'_, '_> {
     fn is_contradicted(&self, call: &Call, views: &Views) -> bool {
         match self.effect {
             State::Updated => has_stale_view(self.item, call, views),
-            _ => has_unchanged_view(self.item, views),
+            _ => has_unchanged_view(self.before, views),
         }
     }
 
@@ -169,7 +173,9 @@ impl Experiment<'_, '_> {
             view.shows_delete = sighting.state == Some(State::Absent) || view.tombstone.is_some();
         });
         if !draft.store.collection.views().any(|view| view.shows_delete) {
-            let is_ignored = change.receipt.is_some() && self.is_contradicted(call, views);
+            // A job has had over a minute.
+            let claims_effect = change.receipt.is_some() || call.status() == Some(202);
+            let is_ignored = claims_effect && self.is_contradicted(call, views);
             return Err(if is_ignored { Obstacle::Ignored } else { Obstacle::NoEffect });
         }
 
@@ -208,8 +214,23 @@ fn has_stale_view(item: &Item, update: &Call, views: &Views) -> bool {
     is_replaced && views.iter().flatten().any(is_stale)
 }
 
-/// Whether a view has `item` exactly as the answer to its create had it. A soft delete would have marked it.
-fn has_unchanged_view(item: &Item, views: &Views) -> bool {
-    let created = item.writes[0].call.success().map(|answer| answer.json());
-    views.iter().flatten().flat_map(|view| &view.records).any(|record| Some(&record.json) == created)
+/// Whether a view has the item as `before`, apart from times and counters. A soft delete would have marked it.
+fn has_unchanged_view(before: &Views, views: &Views) -> bool {
+    // A mark begins as nothing or zero, or else it is a status.
+    let is_running = |leaf: &Leaf| {
+        let text = text_of(&leaf.value);
+        let is_set = text.contains(|digit| ('1'..='9').contains(&digit)) && !text.starts_with("000");
+        is_set && !has_word(&leaf.name, learning::PROGRESS)
+    };
+    let is_kept = |(old, new): (&Leaf, &Leaf)| {
+        let is_counter = !old.name.is_empty() && is_running(old) && is_running(new);
+        old.place == new.place && (old.value == new.value || is_counter)
+    };
+
+    let first_record = |view: &Option<Sighting>| view.as_ref()?.records.first().cloned();
+    let mut records =
+        before.iter().zip(views).filter_map(|(old, new)| first_record(old).zip(first_record(new)));
+    records.any(|(old, new)| {
+        old.leaves().len() == new.leaves().len() && old.leaves().iter().zip(new.leaves()).all(is_kept)
+    })
 }

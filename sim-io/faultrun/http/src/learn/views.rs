@@ -76,7 +76,8 @@ pub(super) async fn learn(store: &Store<'_>) -> Result<ViewsFound, Setback> {
 
     let Draft { store, mut learned } = search.draft;
     let of_fields = [
-        contradictions::discarded_field(&store, &search.samples),
+        contradictions::discarded_field(&store, &search.samples)
+            .or_else(|| contradictions::uneven_field(&store.collection, &search.samples)),
         contradictions::emptied_field(&store.collection, &search.samples),
     ];
     learned.gaps.extend(of_fields.into_iter().flatten().map(|gap| gap.after(&*create)));
@@ -115,6 +116,11 @@ impl ViewSearch<'_, '_> {
             }
             if list.is_err() {
                 list = self.try_lists().await;
+            }
+            let may_lack_id = self.draft.store.collection.create.receipt.is_none();
+            if read.is_err() && list.is_ok() && may_lack_id && self.try_read_with_listed_ids().await.is_some()
+            {
+                read = Ok(());
             }
 
             let now = [read.is_ok(), list.is_ok()];
@@ -209,15 +215,47 @@ impl ViewSearch<'_, '_> {
         self.lost = None;
         for sources in if read.has(ID) { self.id_guesses() } else { vec![Vec::new()] } {
             self.use_ids(sources);
-            let has_slash =
-                self.items().iter().flat_map(|item| &item.ids).any(|id| text_of(id).contains('/'));
-            for escapes_slashes in [false].into_iter().chain(has_slash.then_some(true)) {
-                let view = self.untried_view(Request { escapes_slashes, ..read.clone() });
-                self.draft.note(Fact::Read(Some(view)));
-                match self.try_read_with_ids().await {
-                    Ok(()) => return Ok(()),
-                    Err(call) => failed = failed.or(call),
-                }
+            match self.try_spellings(read).await {
+                Ok(()) => return Ok(()),
+                Err(call) => failed = failed.or(call),
+            }
+        }
+        Err(failed)
+    }
+
+    /// The answer to a create may name only its job, or nothing. Returns `None` if the ids of the list do not help.
+    async fn try_read_with_listed_ids(&mut self) -> Option<()> {
+        let read = self.candidate.read.as_ref().filter(|read| read.has(ID))?;
+        let mut origins = Vec::new();
+        for sample in self.samples.first()? {
+            origins.push(Origin { json: &sample.records.first()?.json, location: None, marker: "" });
+        }
+        let sources = distinct_guesses(&origins, &self.candidate.id).into_iter().next()?;
+
+        let before = self.items();
+        for (item, origin) in self.draft.store.items.get_mut().iter_mut().zip(origins) {
+            item.ids = origin.ids(&sources);
+        }
+        if self.try_spellings(read).await.is_err() {
+            self.draft.store.items.replace(before);
+            return None;
+        }
+
+        self.draft.note(Fact::ListedIds(sources));
+        self.draft.note(Fact::IdsOnlyInList);
+        Some(())
+    }
+
+    /// Tries `read` with the present ids, and writes a `/` in them in both ways.
+    async fn try_spellings(&mut self, read: &Request) -> ViewResult {
+        let has_slash = self.items().iter().flat_map(|item| &item.ids).any(|id| text_of(id).contains('/'));
+        let mut failed = None;
+        for escapes_slashes in [false].into_iter().chain(has_slash.then_some(true)) {
+            let view = self.untried_view(Request { escapes_slashes, ..read.clone() });
+            self.draft.note(Fact::Read(Some(view)));
+            match self.try_read_with_ids().await {
+                Ok(()) => return Ok(()),
+                Err(call) => failed = failed.or(call),
             }
         }
         Err(failed)
@@ -299,8 +337,11 @@ impl ViewSearch<'_, '_> {
         learning::learn_create(&mut view, &self.draft.store.collection.create.request, &samples);
         self.draft.note(Fact::List(Some(View { is_complete: true, ..view })));
 
-        if samples.iter().all(|sample| learning::has_copy(&sample.records)) {
-            let cause = "it has each item twice, under different ids";
+        let id_names = if let IdHint::Named(names) = &self.candidate.id { &names[..] } else { &[] };
+        let copied = samples.iter().filter(|sample| learning::has_copy(&sample.records, id_names)).count();
+        if copied > 0 {
+            let which = if copied == samples.len() { "each" } else { "an" };
+            let cause = format!("it has {which} item twice, under different ids");
             let gap = rule_gap("list", &self.draft.store.collection, cause).after(&**listing.first_call());
             self.draft.learned.gaps.push(gap.required_if(true, Reason::Inconclusive));
         }

@@ -110,6 +110,12 @@ impl<'a, 'b> Target<'a, 'b> {
     ) -> Vec<Rc<Call>> {
         let mut calls = Vec::new();
         for &side in sides {
+            // A cache would give the tag from before the first write, and the second would be refused.
+            let lag = self.collection().lag;
+            if !calls.is_empty() && !lag.is_zero() && self.uses_tags.get() == Some(true) {
+                sleep(lag).await;
+            }
+
             let tag = self.tag_for(subject, moves).await;
             let call = self.send(subject, moves, side, tag.as_deref()).await;
 

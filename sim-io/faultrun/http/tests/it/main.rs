@@ -1,6 +1,5 @@
 //! The tests of the HTTP client that need no real server.
 
-#[allow(dead_code)]
 mod harness;
 
 mod bodies;
@@ -9,3 +8,4 @@ mod discovery;
 mod layers;
 mod verdicts;
 mod learning;
+mod matrix;

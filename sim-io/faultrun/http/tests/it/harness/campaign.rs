@@ -14,7 +14,7 @@ use faultrun_http::plan::learned::{Collection, Plan};
 use faultrun_http::plan::pairs::Pairs;
 use sim_io::Category;
 use sim_io::runner::campaign::Summary;
-use sim_io::runner::conclusion::{Ending, Evidence};
+use sim_io::runner::conclusion::{Ending, Evidence, lasting_gap};
 use sim_runtime::check::{CheckRow, CheckTable};
 use sim_runtime::counter::Counter;
 use sim_runtime::verdict::{Failure, RunReport};
@@ -33,6 +33,8 @@ pub(crate) struct Campaign {
     cluster: Cluster,
     seeds: u64,
     pairs: Option<Pairs>,
+    /// A campaign that cannot pass any more ends after so many seeds.
+    seeds_with_gap: u64,
 }
 
 impl Campaign {
@@ -57,7 +59,7 @@ impl Campaign {
             replicas: 1,
             has_upgrade: false,
         };
-        Self { cluster, seeds: 2, pairs: None }
+        Self { cluster, seeds: 2, pairs: None, seeds_with_gap: u64::MAX }
     }
 
     /// Each process calls `start` before it listens.
@@ -99,6 +101,10 @@ impl Campaign {
         Self { pairs: Some(serde_json::from_value(pairs).unwrap()), ..self }
     }
 
+    pub(crate) fn seeds_with_gap(self, seeds_with_gap: u64) -> Self {
+        Self { seeds_with_gap, ..self }
+    }
+
     /// Runs until a seed fails.
     pub(crate) fn run(self) -> Ended {
         let cluster = Arc::new(self.cluster);
@@ -117,7 +123,10 @@ impl Campaign {
             summary.add(&report, &[]);
 
             failures.extend(report.findings.failures);
-            if failures.iter().any(|failure| failure.category.is_failure()) {
+            let has_failed = failures.iter().any(|failure| failure.category.is_failure());
+            let cannot_pass =
+                lasting_gap(&summary).is_some() || plan.gaps.iter().any(|gap| gap.undecided.is_some());
+            if has_failed || (seed >= self.seeds_with_gap && cannot_pass) {
                 break;
             }
         }

@@ -1,7 +1,7 @@
 """The notes of `server.py`, in a log that its replicas share, and the defects that damage them.
 
-The arguments are the number of the replica, a style, a defect, and when that strikes: `always`;
-`later`, which is in a process that has found notes at its start; or `rarely`, which is `later` in one run of five.
+The arguments are the number of the replica, a style, a defect, and when that strikes: `always`, or
+`later`, which is in a process that has found notes at its start.
 """
 
 import fcntl
@@ -55,9 +55,6 @@ catch_up()
 os.fsync(os.open("/data", os.O_RDONLY))
 writes_at_start, keys_at_start = writes, list(notes)
 is_broken = WHEN == "always" or writes > 0
-if WHEN == "rarely" and is_broken:
-    # The time of the first note differs between runs, and is the same for all processes of one.
-    is_broken = int(next(iter(notes.values()))["time"] * 1e6) % 5 == 0
 
 
 def strikes(name, note=None):

@@ -60,7 +60,7 @@ pub(crate) async fn before_faults(store: &Store<'_>) {
 
         // The other collections still need their first items.
         let ready_at = since(0) + collection.lag * 2 + context.plan().warm_up;
-        if has_slow_creates && ready_at > context.limits.start_timeout {
+        if context.upgrade.is_none() && ready_at > context.limits.start_timeout {
             return;
         }
         let item = store.create(0).await;

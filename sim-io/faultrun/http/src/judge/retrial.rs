@@ -17,7 +17,7 @@ use crate::checks::scope;
 use crate::client::advice;
 use crate::client::call::Call;
 use crate::context::waiting::Waiting;
-use crate::context::world::note;
+use crate::context::world::{note, since};
 use crate::items::cycles::{Cycles, Trouble};
 use crate::items::item::{Item, State};
 use crate::items::store::Store;
@@ -67,7 +67,9 @@ async fn attempt<'a, 'b>(
         // An application may lock old items. If it refuses new ones too, it is broken.
         Err(Trouble::Refused(_, call)) if is_old => {
             cycles.run(None, false).await.map_err(|trouble| (store, trouble))?;
-            if !store.collection.has_quota {
+
+            // A quota may count all writes, but it does not answer with a conflict.
+            if !store.collection.has_quota || matches!(call.status(), Some(409 | 423)) {
                 let text = format!(
                     "an item from before the end of the faults cannot be changed: {}",
                     outcome(&call)
@@ -99,7 +101,11 @@ async fn attempt<'a, 'b>(
 fn old_item(store: &Store<'_>) -> Option<Item> {
     let collection = &store.collection;
     let has_changes = collection.update.is_some() || collection.delete.is_some();
-    if !has_changes || collection.retention.expires {
+
+    // No item is older than the run, and a cycle has two writes.
+    let oldest_age = since(0) + store.session.context.patience() * 2;
+    let may_expire = collection.retention.expires && collection.retention.kept_for < oldest_age;
+    if !has_changes || may_expire {
         return None;
     }
 

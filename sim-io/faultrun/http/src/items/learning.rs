@@ -73,6 +73,14 @@ pub(crate) fn inputs(request: &Request) -> Vec<Input> {
             fields.iter().map(|it| input(&it.name, it.value.as_str().into())).collect()
         }
     };
+
+    // A constant in a query is more often an option than a field.
+    for (name, text) in request.query() {
+        let own = input(&name, text.into());
+        if (own.is_marked() || own.has("{#")) && inputs.iter().all(|other| other.name != name) {
+            inputs.push(own);
+        }
+    }
     inputs.retain(|input| {
         let may_differ = is_secret(&input.name) || has_word(&input.name, PROGRESS);
         !is_empty(&input.template) && !input.has(ID) && (input.is_marked() || !may_differ)

@@ -120,6 +120,10 @@ fn corrected_members(
     collect(error, None, &mut complaints);
 
     for (name, message) in complaints {
+        // A sentence begins with a capital, even if the name of the field does not.
+        let known = members.keys().chain(described.keys()).filter(|it| words_of(it) == words_of(&name));
+        let name = known.max_by_key(|it| **it == name).cloned().unwrap_or(name);
+
         // Documents often call a field optional that the server needs.
         let of_document = described.get(&name).filter(|_| !members.contains_key(&name));
         match of_document.cloned().map(Repair::Set).or_else(|| repair(&message, members.get(&name))) {
@@ -172,7 +176,8 @@ fn is_name(word: &str) -> bool {
 fn named_in(sentence: &str) -> Option<&str> {
     let words = Vec::from_iter(sentence.split(' ').map(|word| word.trim_matches(['"', '\'', '`', ':', '.'])));
     let after_noun = words.windows(2).find(|pair| has_word(pair[0], "property field key") && pair[1] != "is");
-    let has_verb = words.get(1).is_some_and(|verb| ["must", "should", "is", "cannot"].contains(verb));
+    let has_verb = words.get(1).is_some_and(|verb| ["must", "should", "is", "cannot"].contains(verb))
+        || matches!(words[..], [_, "not", "set" | "provided" | "specified", ..]);
 
     let name = after_noun.map(|pair| pair[1]).or(has_verb.then(|| words[0].trim_start_matches("body/")))?;
     Some(name).filter(|name| is_name(name))
@@ -295,6 +300,7 @@ mod tests {
             (nest(&["title must match /^id-\\d{2}$/ regular expression"]), "title", json!("id-{~02}")),
             (fastapi("title", "String should match pattern '^[a-z0-9]+$'"), "title", json!("{value}")),
             (json!({ "error": "Key 'shape' not present or not a String" }), "shape", json!("round")),
+            (json!({ "code": 3, "message": "Shape not set on request." }), "shape", json!("round")),
             (nest(&["property size should not exist"]), "size", Value::Null),
             (json!({ "message": "body must have required property 'text'" }), "text", json!("{value}")),
             (json!({ "error": "\"email\" is required" }), "email", json!("{marker}@example.com")),

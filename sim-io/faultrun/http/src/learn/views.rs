@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use sim_runtime::check::Reason;
 
-use super::assembly::{Draft, Fact, Learned};
+use super::assembly::{Draft, Fact, Learned, assuming};
 use super::contradictions;
 use super::rules::{Rejection, Setback, rejection, rule_gap, waiting_after};
 use crate::checks::server_errors;
@@ -319,9 +319,15 @@ impl ViewSearch<'_, '_> {
         Err(failed)
     }
 
+    /// Whether the list fails even on its first page, and has filters. Its paging may work with those.
+    async fn needs_filters(&self) -> bool {
+        let unpaged = assuming(&self.draft.store, [Fact::Paging(Paging::None)]);
+        self.candidate.filtered_list.is_some() && unpaged.listing(None).await.is_err()
+    }
+
     async fn try_list(&mut self) -> ViewResult {
         let to_the_end = self.draft.store.listing(None).await;
-        if to_the_end.is_err() {
+        if to_the_end.is_err() && !self.needs_filters().await {
             self.draft.note(Fact::Paging(Paging::None));
         }
         let listing = to_the_end?.ok_or(None)?;

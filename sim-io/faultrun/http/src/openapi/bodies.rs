@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value, json};
 
 use super::document::{Document, Operation, STEP, Schema, items, members};
+use super::kinds;
 use super::media::{self, Encoding, Media};
 use super::scalars::{self, TEXTS, TextProperty, choices_of, is_file, is_in, nth_distinct};
 use super::validity::accepts;
@@ -106,7 +107,42 @@ impl<'a, 'b> Filler<'a, 'b> {
             Value::Object(_) => None,
             value => Some((name.to_owned(), text_of(value.get(0).unwrap_or(&value)))),
         };
-        required_of(&all).into_iter().filter_map(pair).collect()
+        let mut pairs = BTreeMap::from_iter(required_of(&all).into_iter().filter_map(pair));
+
+        let definitions = all.into_iter().map(|(name, it)| (name, vec![it])).collect();
+        let references = self.references_by_kind(pairs.keys(), &definitions);
+        pairs.extend(references.into_iter().map(|(name, value)| (name, text_of(&value))));
+        pairs.into_iter().collect()
+    }
+
+    /// The optional parameters of the query that take free text, with values.
+    pub(super) fn optional_texts(&self, operation: Operation<'a>) -> Vec<(&'a str, String)> {
+        let all = self.document.parameters(operation, "query").into_iter();
+        all.filter(|(name, it)| it["required"] != true && is_in(TEXTS, name))
+            .map(|(name, it)| (name, self.document.schema(it)))
+            .filter(|(_, schema)| schema.type_name() == "string" && !is_fixed(schema))
+            .map(|(name, schema)| (name, self.text(name, &schema)))
+            .collect()
+    }
+
+    /// Values for each of the `sent` fields whose kind is among the `definitions`, and for that kind.
+    fn references_by_kind<'c>(
+        &self,
+        sent: impl Iterator<Item = &'c String>,
+        definitions: &BTreeMap<&'a str, Vec<&'a Value>>,
+    ) -> Vec<(String, Value)> {
+        let reference = |id: &String| {
+            let names = definitions.keys().copied().take_while(|name| self.document.spend(name.len()));
+            let field = kinds::field_for(id, names)?;
+            let schema = self.document.combined(definitions[field].clone(), 0);
+            let (kind, key) = kinds::choose(&schema, &self.targets.keys)?;
+
+            // If there are accounts, `account_type` only describes the one of `account_id`.
+            let words = words_of(id);
+            let is_plain = self.targets.keys.contains_key(&noun(&words.split_last()?.1.concat()));
+            (!is_plain).then(|| [(id.clone(), key.as_str().into()), (field.to_owned(), kind)])
+        };
+        sent.filter_map(reference).flatten().collect()
     }
 
     fn whole(&mut self, operation: Operation<'a>, media: &'a Value) -> Value {
@@ -220,6 +256,9 @@ impl<'a, 'b> Filler<'a, 'b> {
             }
         }
 
+        object.extend(self.references_by_kind(object.keys(), &shape.properties));
+
+        omitted.retain(|(.., name)| !object.contains_key(*name));
         omitted.sort_unstable();
         let mut needs_marker =
             self.extent == Extent::Nested && (level == 0 || !object.values().any(is_marked));

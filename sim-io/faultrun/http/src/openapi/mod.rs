@@ -8,6 +8,7 @@
 //! | `document` | its operations and schemas, alike for versions 2 and 3 |
 //! | `formats`, `validity` | whether a value satisfies its schema |
 //! | `patterns`, `scalars` | proposals for texts and numbers |
+//! | `kinds` | references whose collection a second field names |
 //! | `media`, `bodies`, `patches` | bodies for each media type of an operation |
 //! | `access` | its sign-ups and logins |
 //! | `routes`, `slots`, `groups` | which operations belong to one collection |
@@ -28,15 +29,16 @@ mod formats;
 mod validity;
 mod patterns;
 mod scalars;
+mod routes;
+mod lists;
+mod kinds;
 mod media;
 mod bodies;
 mod patches;
 mod access;
-mod routes;
 mod slots;
 mod groups;
 mod ranking;
-mod lists;
 mod requests;
 mod pairing;
 mod login;

@@ -11,12 +11,13 @@ use super::access::access;
 use super::bodies::{Extent, Targets, free_object};
 use super::document::{Document, Operation, shape_of, url_part};
 use super::groups::{self, Group, IdPlace, Step, VOLATILE};
+use super::kinds;
 use super::lists::{self, Lists};
 use super::ranking;
 use super::requests::{Requests, identifies_item};
 use super::routes::{Route, Routes, Verb, last_name, nouns};
 use crate::plan::identity::{Attribute, Identity};
-use crate::plan::request::{Body, ID, MARKER, Method, Request, VALUE, braced_words};
+use crate::plan::request::{Body, ID, MARKER, Method, Request, VALUE, braced_words, text_of};
 use crate::plan::{Api, Candidate, IdHint, Lookup, Paging, Source, has_word, may_harm, noun, words_of};
 
 /// The pilot run tries fewer.
@@ -275,7 +276,7 @@ impl<'a> Pairing<'a, '_> {
             }
         });
         Candidate {
-            filtered_list: list.and_then(|list| self.filtered(list, plain(list), &parents)),
+            filtered_list: list.and_then(|list| self.filtered(list, plain(list), creates.first()?, &parents)),
             name: name_of(group),
             key,
             parents,
@@ -320,15 +321,36 @@ impl<'a> Pairing<'a, '_> {
     }
 
     /// `request` with the optional parameters of `list` that name one of the `parents`, such as `project_id`. `None` if it has none.
-    fn filtered(&self, list: Operation<'a>, request: Request, parents: &[String]) -> Option<Request> {
+    fn filtered(
+        &self,
+        list: Operation<'a>,
+        request: Request,
+        create: &Request,
+        parents: &[String],
+    ) -> Option<Request> {
         let mut filtered = request.clone();
-        for name in self.document.parameters(list, "query").into_keys() {
+        let parameters = self.document.parameters(list, "query");
+        let mut sent = BTreeMap::from_iter(create.query());
+        for (pointer, value) in create.body.members() {
+            sent.insert(last_name(&pointer).to_owned(), text_of(&value));
+        }
+
+        for &name in parameters.keys() {
             let mut words = words_of(name);
             words.pop_if(|last| last == "id");
 
-            let key = self.targets.keys.get(&noun(&words.concat()));
-            if let Some(key) = key.filter(|key| parents.contains(key) && !filtered.has(key)) {
+            let named = self.targets.keys.get(&noun(&words.concat()));
+            if let Some(key) =
+                named.or(sent.get(name)).filter(|key| parents.contains(key) && !filtered.has(key))
+            {
                 filtered.add_to_query(name, key);
+
+                let optional =
+                    parameters.iter().filter(|(_, it)| it["required"] != true).map(|(name, _)| *name);
+                let field = kinds::field_for(name, optional).filter(|_| named.is_none());
+                if let Some((field, kind)) = field.and_then(|field| sent.get_key_value(field)) {
+                    filtered.add_to_query(field, kind);
+                }
             }
         }
         (filtered != request).then_some(filtered)

@@ -7,7 +7,7 @@ use super::patches::{JsonPatch, merge_patch};
 use super::scalars::MOST_CHOICES;
 use super::slots::Slot;
 use crate::plan::has_word;
-use crate::plan::members::is_unique_code;
+use crate::plan::members::{is_marked, is_unique_code};
 use crate::plan::request::{Body, ID, JSON, MARKER, Method, NUMBER, Request, UUID, VALUE};
 
 pub(super) struct Requests<'a, 'b> {
@@ -85,7 +85,9 @@ impl<'a> Requests<'a, '_> {
     fn writes(&self) -> Vec<Request> {
         let usual =
             [Extent::Details, Extent::Texts, Extent::Example, Extent::None, Extent::All, Extent::Markers];
-        let mut all = Vec::from(usual.map(|extent| self.one(extent)));
+        let usual = usual.map(|extent| self.one(extent));
+        let mut all = usual.to_vec();
+        let [_, with_texts, _, least, ..] = usual;
         for index in 0..MOST_CHOICES {
             let request = self.one(Extent::Choice(index));
             if index > 0 && all.contains(&request) {
@@ -108,7 +110,28 @@ impl<'a> Requests<'a, '_> {
             all.extend(bodies.clone().map(|body| self.with_id(all[0].with_body(body, media.header()))));
             further.push((media, bodies));
         }
+
+        // Beside a body that has texts, those of the query are seldom fields of the item.
+        let of_query = self.with_fields_in_query(&least);
+        let has_texts = matches!(with_texts.body, Body::Text(_))
+            || with_texts.body.members().iter().any(|(_, it)| is_marked(it));
+        let place = if has_texts && least.body != Body::None { all.len() } else { 1 };
+        all.splice(place..place, of_query);
         distinct(all)
+    }
+
+    /// `least` with the optional texts of its query, with and without its body. There are none if the query has no text.
+    fn with_fields_in_query(&self, least: &Request) -> Vec<Request> {
+        let mut full = least.clone();
+        for (name, text) in self.filler(Extent::Texts).optional_texts(self.operation) {
+            full.add_to_query(name, &text);
+        }
+        if !full.query().into_iter().any(|(_, text)| is_marked(&text.into())) {
+            return Vec::new();
+        }
+
+        let without_body = self.with_id(full.with_body(Body::None, None));
+        vec![full, without_body]
     }
 
     fn filler(&self, extent: Extent) -> Filler<'a, '_> {
@@ -127,7 +150,8 @@ fn changing_something(updates: Vec<Request>) -> Vec<Request> {
     let changing = |update: Request| {
         let body = update.filled(&[(MARKER.to_owned(), VALUE.into())].into()).body;
         let renaming = Request { body, ..update.clone() };
-        [update, renaming].into_iter().find(|update| update.has(VALUE))
+        let in_query = Request { path: update.path.replace(MARKER, VALUE), ..update.clone() };
+        [update, renaming, in_query].into_iter().find(|update| update.has(VALUE))
     };
     distinct(updates.into_iter().filter_map(changing).collect())
 }

@@ -108,7 +108,11 @@ fn two_updates(update: &Request) -> Vec<[Move; 2]> {
             .push([changing(body, first, TEXTS[0], texts), body.edited(&mut |pointer, _| pointer != first)]);
     }
 
-    let whole = TEXTS.map(|text| with_body(update.filled(&[(VALUE.to_owned(), text.into())].into()).body));
+    let whole = TEXTS.map(|text| {
+        let mut own = with_body(update.filled(&[(VALUE.to_owned(), text.into())].into()).body);
+        own.request.path = update.path.replace(VALUE, text);
+        own
+    });
     let partial = variants.into_iter().map(|bodies| bodies.map(with_body));
     partial.chain([whole]).collect()
 }

@@ -49,7 +49,8 @@ async fn try_write(store: &Store<'_>, item: &Item, update: &Request, write: &Req
     sleep(TICK).await;
     // RFC 9110 lets a server accept a stale write that changes nothing, so the two have different texts.
     let first = update.filled(&[(VALUE.to_owned(), TEXTS[0].into())].into());
-    store.session.send(&Request { body: first.body, ..update.clone() }, &values).await.success()?;
+    let path = update.path.replace(VALUE, TEXTS[0]);
+    store.session.send(&Request { path, body: first.body, ..update.clone() }, &values).await.success()?;
     sleep(store.collection.lag).await;
     let has_new_tag = old.is_some() && current_tag().await != old;
 

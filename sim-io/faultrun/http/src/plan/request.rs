@@ -143,9 +143,15 @@ impl Request {
         request
     }
 
+    /// The names and values in its query.
+    pub(crate) fn query(&self) -> Vec<(String, String)> {
+        let (_, query) = self.path.split_once('?').unwrap_or_default();
+        form_urlencoded::parse(query.as_bytes()).into_owned().collect()
+    }
+
     /// Placeholders in `value` remain.
     pub fn add_to_query(&mut self, name: &str, value: &str) {
-        const ESCAPED: &AsciiSet = &ESCAPED_IN_PATHS.remove(b'{').remove(b'#').remove(b'}');
+        const ESCAPED: &AsciiSet = &ESCAPED_IN_PATHS.remove(b'{').remove(b'#').remove(b'~').remove(b'}');
         let separator = if self.path.contains('?') { '&' } else { '?' };
         let [name, value] = [name, value].map(|text| utf8_percent_encode(text, ESCAPED));
         self.path += &format!("{separator}{name}={value}");

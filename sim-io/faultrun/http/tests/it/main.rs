@@ -6,6 +6,7 @@ mod bodies;
 mod campaigns;
 mod discovery;
 mod layers;
+mod queries;
 mod verdicts;
 mod learning;
 mod matrix;

@@ -133,12 +133,21 @@ def survey(faultrun: Faultrun, options: Namespace) -> dict:
 def data(faultrun: Faultrun, _options: Namespace) -> dict:
     """Counts the collections that a campaign finds and checks by itself."""
     outcome = faultrun.campaign(1, "--faults", "none")
-    checked = [row["name"] for row in outcome.data["checks"] if (row.get("scope") or "").startswith("created items stay")]
+    checked = {row["name"]: row["scope"] for row in outcome.data["checks"] if (row.get("scope") or "").startswith("created items stay")}
     has_main = f"data of {faultrun.case.summary}" in checked
     recorded = measured.of(faultrun.case, "data")
     if len(checked) < recorded.get("checked", 0) or recorded.get("main") == "yes" and not has_main:
         raise CaseError(f"less data is checked than in the recorded run; see {outcome.folder}")
-    return {"checked": len(checked), "main": "yes" if has_main else "no", "status": outcome.status, "cpu_s": round(outcome.cpu_s)}
+
+    rules = checked.get(f"data of {faultrun.case.summary}", "")
+    changes = [name for name, rule in [("update", "updates are not undone"), ("delete", "deleted items stay")] if rule in rules]
+    return {
+        "checked": len(checked),
+        "main": "yes" if has_main else "no",
+        "changes": ", ".join(changes) or "none",
+        "status": outcome.status,
+        "cpu_s": round(outcome.cpu_s),
+    }
 
 
 def races(faultrun: Faultrun, options: Namespace) -> dict:
@@ -184,7 +193,7 @@ JOBS = [
     (native, lambda case: case.native, ["--faultrun", "--seconds"]),
     (survey, lambda case: case.seeds, ["--faultrun", "--seeds", "--record"]),
     (hunt, lambda case: case.table in ("hunt", "clocks"), ["--faultrun", "--seconds", "--record"]),
-    (data, lambda case: case.table in ("documents", "frameworks"), ["--faultrun", "--record"]),
+    (data, lambda case: case.table in ("documents", "main-items", "frameworks"), ["--faultrun", "--record"]),
     (races, lambda case: case.table in ("web", "documents", "frameworks"), ["--faultrun", "--seconds", "--record"]),
     (first_race, lambda case: case.table in ("web", "documents", "frameworks"), ["--faultrun"]),
     (loop, lambda case: case.fixes, ["--faultrun"]),

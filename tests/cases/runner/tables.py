@@ -36,6 +36,7 @@ TABLES = {
     "survey": ("survey", SEEDS | {"CPU s": "{cpu_s}"} | SWEEP),
     "web": ("survey", SEEDS | {"CPU s": "{cpu_s}", "database; our lines": "{remark}"}),
     "documents": ("data", {"software": "{software}", "settings": "{remark}", "main collection": "`{summary}`"} | CHECKED),
+    "main-items": ("data", {"software": "{software}", "settings": "{remark}", "main item": "`{summary}`"} | CHECKED | {"its checked changes": "{changes}"}),
     "frameworks": ("data", {"software": "{software}", "checked collections": "{checked}", "exit status": "{status}"}),
     "twice": ("twice", SEEDS | {"CPU s a seed": "{seed_cpu_s}"}),
 }

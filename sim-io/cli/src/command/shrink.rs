@@ -171,6 +171,12 @@ impl ShrinkOptions {
         let what = &self.what;
         let report = report
             .ok_or_else(|| Error::Other(format!("nothing to shrink: {what} has ended without a verdict")))?;
+        if start.is_failure() && start.simulator_changed() {
+            return Err(Error::Other(format!(
+                "nothing to shrink: {what} does not fail, but {SIMULATOR_CHANGED}"
+            )));
+        }
+
         let conclusion = Evidence::of_run(report).conclude();
         if conclusion.ending == Ending::NotAPass {
             print_error(&format!("not a pass: {what} is undecided, and only a failure can be shrunk"));
@@ -181,10 +187,6 @@ impl ShrinkOptions {
             return Ok(Status::NotAPass);
         }
 
-        let passes = Error::Passes(what.clone());
-        if start.is_failure() && start.simulator_changed() {
-            return Err(Error::Other(format!("{passes}, but {SIMULATOR_CHANGED}")));
-        }
-        Err(passes)
+        Err(Error::Passes(what.clone()))
     }
 }

@@ -10,7 +10,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use sim_io::simulation::Core;
-use sim_runtime::check::{Check, Need, Reason, State, acceptance};
+use sim_runtime::check::{Check, Need, Reason, State};
 
 use super::Detail;
 use super::checks::Gap;
@@ -65,7 +65,8 @@ pub(crate) fn print(simulation: &Core, forecast: &Forecast, extent: &str, detail
 /// A check that is undecided for a reason before its run begins stays so in every run.
 fn prevents_pass(check: &Check, simulation: &Core) -> bool {
     let has_reason = matches!(check.state, State::Undecided(reason, _) if reason != Reason::NotReached);
-    let is_accepted = simulation.known().patterns().contains(&acceptance(&check.name));
+    // The check may also end as a known failure, which only a run can show.
+    let is_accepted = simulation.known().patterns().iter().any(|pattern| pattern.contains(&check.name));
     has_reason && check.need > Need::Optional && !is_accepted
 }
 

@@ -24,7 +24,8 @@ fn it_is_a_failure_until_it_is_known_or_needs_the_internet() {
     campaign(&project, "--faults none").expect(1, &parts);
 
     let known = "['server error: page /api/orders keeps getting 5xx', 'undecided: data of /api/orders']";
-    campaign(&project.edited("[]", known), "--faults none").expect(0, &[]);
+    let accepted = campaign(&project.edited("[]", known), "--faults none").expect(0, &[]);
+    super::assert_lacks(&accepted, &["cannot pass"]);
 
     campaign(&documented("calls-out:/api/orders", &["notes", "orders"]), "--faults none")
         .expect(0, &["no exchange rates", "only some seeds have this check"]);

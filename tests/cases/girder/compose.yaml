@@ -24,6 +24,10 @@ services:
     restart: unless-stopped
 volumes: {documents: {}}
 x-faultrun:
+  # Girder deletes these in a worker, which this case does not run.
+  known:
+    - "server error: delete of /api/v1/collection keeps getting 5xx"
+    - "server error: delete of /api/v1/folder keeps getting 5xx"
   http:
     openapi: /api/v1/describe
     login:

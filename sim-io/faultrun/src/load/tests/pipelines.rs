@@ -4,7 +4,8 @@
 //!
 //! | the child of a shell | its output | counts |
 //! |---|---|---|
-//! | crashes | goes into any pipe | always |
+//! | crashes | goes into a pipe of its own | always |
+//! | crashes | goes into the pipe of that shell, which sees its status | unless a runner has printed totals |
 //! | fails in another way | is only passed on, as by `tee` | unless a runner has printed totals |
 //!
 //! Not here: what the output shows about an early end (`early_end`).
@@ -49,7 +50,8 @@ impl Pipelines {
         ends.failed_writers.iter().find_map(|end| {
             let ChildEnd { program, status, .. } = end;
             match crash_signal(Some(*status)) {
-                Some(signal) => Some(format!("`{program}` dies of SIG{signal} behind a pipe")),
+                Some(signal) => (!end.shares_output || !has_totals)
+                    .then(|| format!("`{program}` dies of SIG{signal} behind a pipe")),
                 None => (ends.is_passed_on(end) && !has_totals)
                     .then(|| format!("`{program}` ends with status {status} behind a pipe")),
             }

@@ -24,7 +24,7 @@ use crate::client::advice;
 use crate::client::call::Call;
 use crate::context::world::note;
 use crate::items::store::Reading;
-use crate::plan::pairs::FailedPair;
+use crate::plan::pairs::{FailedPair, Guarantee};
 
 /// After so many outcomes that only seemed wrong, the pair costs more than it shows.
 const MOST_DOUBTS: u32 = 6;
@@ -172,7 +172,7 @@ impl<'a, 'b> Contest<'a, 'b> {
             Stage::Racing(moves) => self.serial.guarantees(moves),
             _ => Vec::new(),
         };
-        FailedPair { name: self.name().to_owned(), guarantees }
+        FailedPair { name: self.name().to_owned(), guarantees, effects: self.serial.effects }
     }
 
     fn count_verdict(&mut self) {
@@ -204,10 +204,15 @@ impl<'a, 'b> Contest<'a, 'b> {
     /// Compares the outcomes in series with those of a stored failure. The attempts go on, since they may still prove a race.
     async fn judge_guarantees(&mut self, moves: &[Move; 2]) {
         let plan = self.target.stores[0].session.context.pairs.as_ref();
-        let needed = plan.and_then(proof::failed_pair).map(|pair| pair.guarantees).unwrap_or_default();
+        let failed = plan.and_then(proof::failed_pair);
+        let needed = failed.as_ref().map(|pair| pair.guarantees.clone()).unwrap_or_default();
         if let Some(lost) = self.serial.lost_guarantees(&needed, moves).await.first() {
             return reports::check()
                 .undecided(Reason::Inconclusive, guarantees::why_lost(self.name(), *lost));
+        }
+        if self.serial.effects < failed.and_then(|pair| pair.effects) {
+            let why = guarantees::why_lost(self.name(), Guarantee::KeepsEffect);
+            return reports::check().undecided(Reason::Inconclusive, why);
         }
 
         let log = TestLog::of(&Handle::current());

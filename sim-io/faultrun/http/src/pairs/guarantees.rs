@@ -34,7 +34,7 @@ pub(super) fn why_lost(pair: &str, guarantee: Guarantee) -> Why {
         StaysDeleted => "a deleted item is back",
         KeepsUpdates => "an update is lost",
         SameInBothOrders => "the item's values depend on the order",
-        KeepsEffect => "the effect of the action is lost",
+        KeepsEffect => "an effect of the action is lost",
         RefusesRepeat => "the action succeeds twice",
         ActsOnce => "the action takes effect twice",
     };

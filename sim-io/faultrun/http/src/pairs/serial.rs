@@ -32,6 +32,8 @@ pub(super) struct Serial<'a, 'b> {
     pub(super) refuses_second: bool,
     /// Whether an action that is refused the second time then has no effect.
     pub(super) acts_once: bool,
+    /// For an action that is sent twice: the number of members that it changes at once.
+    pub(super) effects: Option<usize>,
     /// A new item, and the values in which other new items differ from it.
     pub(super) initial: Option<Snapshot>,
     pub(super) varying: BTreeSet<Key>,
@@ -55,6 +57,7 @@ impl<'a, 'b> Serial<'a, 'b> {
             receipts: Default::default(),
             refuses_second: false,
             acts_once: false,
+            effects: None,
             initial: None,
             varying: BTreeSet::new(),
         }
@@ -66,7 +69,12 @@ impl<'a, 'b> Serial<'a, 'b> {
             self.states.insert(order, state);
         }
 
-        if self.refuses_second && moves.iter().all(|own| own.role == Role::Action) {
+        let is_action_twice = moves.iter().all(|own| own.role == Role::Action);
+        if let Some(initial) = self.initial.as_ref().filter(|_| is_action_twice) {
+            let changed = initial.differences(&self.states[BOTH_ORDERS[0]]);
+            self.effects = Some(changed.filter(|key| !self.varying.contains(key)).count());
+        }
+        if self.refuses_second && is_action_twice {
             let once = self.state_after(moves, &[0]).await;
             self.acts_once = once.is_ok_and(|once| !self.doubles_effect(&once));
         }

@@ -35,6 +35,9 @@ pub struct FailedPair {
     /// A fix must keep these.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub guarantees: Vec<Guarantee>,
+    /// For an action that is sent twice: how many of the item's members it changes in series. A fix must change as many.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub effects: Option<usize>,
 }
 
 /// A rule that a pair of requests obeys in series.

@@ -215,6 +215,8 @@ def serve(peer):
             status, value = 500, {}
         if method != "GET":
             os.write(journal, f"{method} {target}\n".encode())
+        if "hides-charge" in DEFECTS and "charged" in value:
+            value = value | {"charged": 0}
         tag = f'ETag: "{value["version"]}"\r\n' if "version" in value else ""
         peer.sendall(f"HTTP/1.0 {status} -\r\nContent-Type: application/json\r\n{tag}\r\n{json.dumps(value)}".encode())
 

@@ -245,7 +245,9 @@ fn slow_a_double_payment_is_not_fixed_by_a_late_refusal_or_by_hiding_it() {
     let check = "replay shrunk-3.json --nearby";
     let project = project.edited("pays-twice", "pays-twice refuses-late");
     project.run(check).expect(1, &[PAID_TWICE, "status 409"]);
-    let project = project.edited("pays-twice refuses-late", "books-twice");
+    let project = project.edited("refuses-late", "refuses-late hides-charge");
+    project.run(check).expect(3, &["an effect of the action is lost"]);
+    let project = project.edited("pays-twice refuses-late hides-charge", "books-twice");
     project.run(check).expect(3, &["may only hide the effect"]);
     project.edited("books-twice", "").run(check).expect(0, &[]);
 }

@@ -15,6 +15,7 @@
 //! | `discover` | the first start finds what could be requested |
 //! | `learn` | the pilot run keeps what works without faults |
 //! | `judge` | a seed with faults |
+//! | `writes` | the forms and operations that change the rows of a database |
 //! | `pairs` | a seed that sends two requests at once |
 //! | `run` | the steps of the client in one run |
 //!
@@ -30,6 +31,7 @@ mod items;
 mod discover;
 mod learn;
 pub mod judge;
+mod writes;
 pub mod pairs;
 mod run;
 

@@ -4,12 +4,14 @@
 //! |---|---|
 //! | `world` | what the simulated world itself knows |
 //! | `study` | the results of a run that precedes a campaign |
+//! | `database` | the rows behind a server |
 //! | `testbed` | the state of the hosts, and the time limits of the run |
 //! | `run` | that, with the settings of one run |
 //! | `waiting` | growing pauses between attempts |
 
 pub mod world;
 pub mod study;
+pub mod database;
 pub mod testbed;
 mod run;
 pub(crate) mod waiting;

@@ -8,6 +8,7 @@ use sim_io::NodeId;
 use sim_runtime::details::Details;
 use sim_runtime::verdict::Failure;
 
+use super::database::{Database, Pending};
 use super::study::Study;
 use crate::plan::learned::Plan;
 use crate::plan::pairs::Pairs;
@@ -49,6 +50,16 @@ pub trait Testbed {
 
     /// Assigns the failures with `property` to `check`.
     fn blame(&self, check: &str, property: &str);
+
+    /// The name of the database in which `server` keeps its data, if its rows can be read. This changes nothing in it.
+    fn find_database(&self, _server: NodeId) -> Pending<'_, String> {
+        Box::pin(async { Err("no database was found".into()) })
+    }
+
+    /// Begins to record the changes of that database.
+    fn open_database(&self, _server: NodeId) -> Pending<'_, Box<dyn Database>> {
+        Box::pin(async { Err("no database was found".into()) })
+    }
 
     fn host_state(&self, _node: NodeId) -> HostState {
         HostState::Running

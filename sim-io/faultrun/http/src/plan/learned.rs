@@ -14,6 +14,7 @@ use super::gaps::{Defect, Gap, Topic};
 use super::request::{JsonPath, Request, Values};
 use super::settings::Server;
 use super::shape::Shape;
+use super::writes::Sources;
 
 /// A seed uses at most so many collections, besides their parents.
 pub const COLLECTIONS_PER_RUN: usize = 3;
@@ -92,6 +93,7 @@ pub struct Site {
     /// After the pilot run, only those that collections need.
     pub lookups: Vec<Lookup>,
     pub new_port: NewPort,
+    pub sources: Sources,
 }
 
 impl Site {
@@ -106,6 +108,7 @@ impl Site {
             collections: Vec::new(),
             lookups: Vec::new(),
             new_port: NewPort::Unknown,
+            sources: Sources::default(),
         }
     }
 }

@@ -16,6 +16,7 @@ pub mod hosts;
 pub(crate) mod markers;
 pub mod pairs;
 pub mod gaps;
+pub mod writes;
 
 pub use access::Login;
 pub use candidates::{Api, Candidate, IdHint, Lookup, Paging, Source};

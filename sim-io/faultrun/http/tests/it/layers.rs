@@ -3,8 +3,8 @@
 #[test]
 fn the_sources_keep_their_layers() {
     let layers = [
-        "plan", "openapi", "context", "client", "checks", "items", "discover", "learn", "judge", "pairs",
-        "run",
+        "plan", "openapi", "context", "client", "checks", "items", "discover", "learn", "judge", "writes",
+        "pairs", "run",
     ];
     test_support::layers::assert_kept(env!("CARGO_MANIFEST_DIR"), &layers);
 }

@@ -58,6 +58,7 @@ impl Campaign {
             environment: Default::default(),
             replicas: 1,
             has_upgrade: false,
+            has_database: false,
         };
         Self { cluster, seeds: 2, pairs: None, seeds_with_gap: u64::MAX }
     }
@@ -84,6 +85,12 @@ impl Campaign {
         self
     }
 
+    /// Lets the client find the tables of [`Process::database`].
+    pub(crate) fn database(mut self) -> Self {
+        self.cluster.has_database = true;
+        self
+    }
+
     /// Each seed restarts the servers with the new version.
     pub(crate) fn upgrade(mut self) -> Self {
         self.cluster.has_upgrade = true;
@@ -105,6 +112,13 @@ impl Campaign {
         Self { seeds_with_gap, ..self }
     }
 
+    /// Sends only the pair of the first failure of `broken`, as often as a fix must pass.
+    #[track_caller]
+    pub(crate) fn check_fix_of(self, broken: &Ended) -> Ended {
+        let pairs = broken.narrowed.first().unwrap_or_else(|| panic!("no pair has failed:\n{broken}"));
+        Self { seeds: 0, pairs: Some(pairs.clone()), ..self }.run()
+    }
+
     /// Runs until a seed fails.
     pub(crate) fn run(self) -> Ended {
         let cluster = Arc::new(self.cluster);
@@ -113,15 +127,19 @@ impl Campaign {
             Err(error) => return Ended { status: 2, reasons: vec![error], ..Ended::default() },
         };
 
-        let pairs = self.pairs.filter(|_| !cluster.has_upgrade && plan.collections().next().is_some());
+        let has_database = plan.sites.iter().any(|site| site.sources.database.is_some());
+        let has_writes = has_database || plan.collections().next().is_some();
+        let pairs = self.pairs.filter(|pairs| !cluster.has_upgrade && (has_writes || pairs.only.is_some()));
         let seeds = (0..self.seeds).map(|_| None).chain(pairs.map(Some));
         let mut summary = Summary::default();
         let mut failures = Vec::new();
+        let mut narrowed = Vec::new();
         for (seed, pairs) in (1..).zip(seeds) {
             let report = run(RunSettings { seed, pairs, ..settings(&cluster, Purpose::Seed, &plan) });
             assert_is_verdict(&report);
             summary.add(&report, &[]);
 
+            narrowed.extend(narrowed_pairs(&report));
             failures.extend(report.findings.failures);
             let has_failed = failures.iter().any(|failure| failure.category.is_failure());
             let cannot_pass =
@@ -139,7 +157,7 @@ impl Campaign {
             Ending::Failed => 1,
             Ending::NotAPass => 3,
         };
-        Ended { status, reasons: conclusion.gaps, failures, checks: evidence.checks, plan, summary }
+        Ended { status, reasons: conclusion.gaps, failures, narrowed, checks: evidence.checks, plan, summary }
     }
 }
 
@@ -177,6 +195,11 @@ fn learn(cluster: &Arc<Cluster>, purpose: Purpose, plan: &Plan) -> Result<Plan, 
     }
 }
 
+fn narrowed_pairs(RunReport { findings, .. }: &RunReport) -> impl Iterator<Item = Pairs> {
+    let proposed = findings.failures.iter().filter_map(|it| findings.details(it).simpler_parameters);
+    proposed.map(|json| serde_json::from_str(&json).unwrap())
+}
+
 /// A panic of the client or of a handler must not count as a defect that was found.
 fn assert_is_verdict(report: &RunReport) {
     for failure in &report.findings.failures {
@@ -192,6 +215,8 @@ pub(crate) struct Ended {
     pub(crate) status: u8,
     /// The failures of all seeds. An idle run has one too.
     pub(crate) failures: Vec<Failure>,
+    /// For each failure of a pair, the plan that looks only for it.
+    pub(crate) narrowed: Vec<Pairs>,
     pub(crate) checks: CheckTable,
     pub(crate) plan: Plan,
     /// The causes of status 2 or 3.

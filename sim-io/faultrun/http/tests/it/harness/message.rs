@@ -51,6 +51,16 @@ impl Request {
         self.headers.get(name).map(String::as_str)
     }
 
+    pub(crate) fn cookie(&self, name: &str) -> Option<&str> {
+        self.header("cookie")?.split("; ").find_map(|it| it.strip_prefix(name)?.strip_prefix('='))
+    }
+
+    /// The last value of a field in the body of a form, or an empty text.
+    pub(crate) fn field(&self, name: &str) -> String {
+        let fields = form_urlencoded::parse(self.body.as_bytes()).filter(|(key, _)| key == name);
+        fields.last().map(|(_, value)| value.into_owned()).unwrap_or_default()
+    }
+
     /// The body, or `null` if it is not JSON.
     pub(crate) fn json(&self) -> Value {
         serde_json::from_str(&self.body).unwrap_or_default()
@@ -77,6 +87,10 @@ impl Response {
         Self::text(status, "text/html", body)
     }
 
+    pub(crate) fn redirect(location: &str) -> Self {
+        Self::empty(302).header("Location", location)
+    }
+
     pub(crate) fn text(status: u16, media_type: &str, body: &str) -> Self {
         Self { body: body.into(), ..Self::empty(status) }.header("Content-Type", media_type)
     }
@@ -84,6 +98,13 @@ impl Response {
     pub(crate) fn header(mut self, name: &'static str, value: impl Into<String>) -> Self {
         self.headers.insert(name, value.into());
         self
+    }
+
+    /// Sets one more cookie for all paths. An empty `value` removes it.
+    pub(crate) fn cookie(mut self, name: &str, value: &str) -> Self {
+        let earlier = self.headers.remove("Set-Cookie").map(|it| it + "\r\nSet-Cookie: ").unwrap_or_default();
+        let expiry = if value.is_empty() { "; Max-Age=0" } else { "" };
+        self.header("Set-Cookie", format!("{earlier}{name}={value}; Path=/{expiry}"))
     }
 
     /// Adds `Content-Length`, unless another header says where the body ends.

@@ -19,7 +19,7 @@ use sim_runtime::verdict::RunReport;
 use sim_runtime::{Handle, Options, World};
 
 use super::load;
-use super::server::{self, Process, Values};
+use super::server::{self, Process};
 use super::testbed::{DURATION, FakeTestbed, RunSettings, UPGRADE};
 
 /// faultrun has the same limit.
@@ -67,16 +67,14 @@ fn add_checks(testbed: &FakeTestbed, world: &mut World) {
 }
 
 fn add_servers(testbed: &FakeTestbed, world: &Handle) {
-    let storage = Rc::<Values>::default();
     for node in testbed.settings.cluster.nodes() {
         let testbed = testbed.clone();
-        let storage = storage.clone();
         world.add_node("web", move || {
             let process = Process {
                 replica: node.0,
                 is_restarted: Handle::current().incarnation(node) > 1,
                 is_new_version: testbed.has_new_version(node),
-                storage: storage.clone(),
+                storage: testbed.state.storage.clone(),
                 memory: Rc::default(),
             };
 

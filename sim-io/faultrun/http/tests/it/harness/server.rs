@@ -9,6 +9,7 @@ use futures::future::LocalBoxFuture;
 use futures::{AsyncReadExt, AsyncWriteExt};
 use sim_io::net::{TcpListener, TcpStream};
 
+use super::database::FakeDatabase;
 use super::message::{Request, Response};
 
 pub(super) const PORT: u16 = 8000;
@@ -33,6 +34,11 @@ impl Process {
         self.storage.get()
     }
 
+    /// The tables that all replicas share. The client finds them if the campaign has a `database`.
+    pub(crate) fn database(&self) -> FakeDatabase {
+        FakeDatabase(self.stored())
+    }
+
     /// The value of type `T` that this process loses when it ends.
     pub(crate) fn in_memory<T: Default + 'static>(&self) -> Rc<RefCell<T>> {
         self.memory.get()
@@ -44,7 +50,7 @@ impl Process {
 pub(super) struct Values(RefCell<Vec<Rc<dyn Any>>>);
 
 impl Values {
-    fn get<T: Default + 'static>(&self) -> Rc<T> {
+    pub(super) fn get<T: Default + 'static>(&self) -> Rc<T> {
         let mut all = self.0.borrow_mut();
         let found = all.iter().find_map(|value| value.clone().downcast().ok());
         found.unwrap_or_else(|| {

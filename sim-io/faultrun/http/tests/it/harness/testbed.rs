@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use faultrun_http::checks::scope::awaited_check;
+use faultrun_http::context::database::{Database, Pending};
 use faultrun_http::context::study::Study;
 use faultrun_http::context::testbed::{Awaited, HostState, Testbed};
 use faultrun_http::context::{Context, Limits, Memory, Purpose};
@@ -21,7 +22,8 @@ use sim_io::{Category, NodeId};
 use sim_runtime::Handle;
 use sim_runtime::details::Details;
 
-use super::server::{Handler, PORT, Process};
+use super::database::FakeDatabase;
+use super::server::{Handler, PORT, Process, Values};
 
 /// The name of the check of the upgrade.
 pub(super) const UPGRADE: &str = "upgrade";
@@ -39,6 +41,7 @@ pub(super) struct Cluster {
     pub(super) environment: Environment,
     pub(super) replicas: u16,
     pub(super) has_upgrade: bool,
+    pub(super) has_database: bool,
 }
 
 impl Cluster {
@@ -78,6 +81,7 @@ pub(super) struct RunState {
     pub(super) upgraded: RefCell<BTreeSet<NodeId>>,
     pub(super) served: Cell<u64>,
     pub(super) awaited: RefCell<Option<Awaited>>,
+    pub(super) storage: Rc<Values>,
     items: Cell<u64>,
     waits_from_ns: Cell<u64>,
     is_unlimited: Cell<bool>,
@@ -193,6 +197,24 @@ impl Testbed for FakeTestbed {
 
     fn blame(&self, check: &str, property: &str) {
         Handle::current().check(check).reports(property);
+    }
+
+    fn find_database(&self, _server: NodeId) -> Pending<'_, String> {
+        let name = self.settings.cluster.has_database.then(|| "the fake database".to_owned());
+        Box::pin(async { name.ok_or_else(|| "no database was found".into()) })
+    }
+
+    fn open_database(&self, server: NodeId) -> Pending<'_, Box<dyn Database>> {
+        Box::pin(async move {
+            self.find_database(server).await?;
+            let database: Box<dyn Database> = Box::new(FakeDatabase(self.state.storage.get()));
+            database.keep().await?;
+            Ok(database)
+        })
+    }
+
+    fn parameters_with(&self, pairs: Pairs) -> Option<String> {
+        serde_json::to_string(&pairs).ok()
     }
 
     fn host_state(&self, node: NodeId) -> HostState {

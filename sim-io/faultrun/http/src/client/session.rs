@@ -48,6 +48,8 @@ pub(crate) struct Session<'a> {
     login: Login,
     /// The answers to the steps of the last login.
     pub(crate) login_answers: RefCell<Vec<Value>>,
+    /// The page in HTML to which the last login has led.
+    pub(crate) landing: RefCell<Option<String>>,
     cookies: RefCell<Cookies>,
     logged_in: Cell<Option<Instant>>,
     /// The login that the server has not refused, while the next one is due.
@@ -77,6 +79,7 @@ impl<'a> Session<'a> {
             values: values.clone().into(),
             login,
             login_answers: RefCell::default(),
+            landing: RefCell::default(),
             cookies: RefCell::default(),
             logged_in: Cell::new(None),
             replaced_login: Cell::new(None),
@@ -236,6 +239,8 @@ impl<'a> Session<'a> {
             }
             note_rejected_form(step, &mut call);
             self.login_answers.borrow_mut().extend(call.success().map(|answer| answer.json().clone()));
+            self.landing
+                .replace(call.success().filter(|page| page.is_markup()).map(|page| page.path.clone()));
             // The page that follows a login often does not exist.
             let has_landed = is_accepted && call.answer().is_some_and(|it| it.status == 404);
             if !call.is_accepted() && !has_landed {

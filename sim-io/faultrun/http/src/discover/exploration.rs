@@ -9,7 +9,7 @@ use sim_io::time::Instant;
 use sim_runtime::check::Reason;
 use sim_runtime::details::Details;
 
-use super::{account, document, ports};
+use super::{account, document, entrances, ports};
 use crate::checks::server_errors;
 use crate::client::call::{Call, refusal};
 use crate::client::session::Session;
@@ -132,6 +132,11 @@ async fn explore(
     if site.is_main && http.login.steps.is_empty() && !http.login.is_empty() && http.data.is_empty() {
         check_credentials(session, &calls, &site.pages).await?;
     }
+    if may_submit_forms(session, http, plan) {
+        let is_html = |page: &&Page| page.usual.media_type.contains("html");
+        let declared = Vec::from_iter(site.pages.iter().filter(is_html).map(|page| page.path.clone()));
+        site.sources.entrances = entrances::find(session, &calls, &declared).await;
+    }
     calls.retain(|(path, _)| !session.declares(path));
     // A file that names its requests has said what matters.
     if http.document.is_some() || (http.pages.is_empty() && http.data.is_empty()) {
@@ -187,16 +192,24 @@ async fn find_account(
     Ok(account)
 }
 
+/// A proxy, its backend and their replicas have the same data.
+fn shares_data(session: &Session<'_>, earlier: &Site) -> bool {
+    let other = &earlier.server;
+    other.node == session.server.node
+        || other.is_replica_of(&session.server, &session.context.cluster)
+        || session.context.called(other.node).contains(&session.server.node)
+}
+
+/// A file that names `data` has said what matters, and further items could fail a final `check`.
+fn may_submit_forms(session: &Session<'_>, http: &Http, plan: &Plan) -> bool {
+    let is_forbidden = session.context.has_final_check && !http.is_declared;
+    let is_covered = plan.sites.iter().any(|it| shares_data(session, it) && !it.sources.entrances.is_empty());
+    http.data.is_empty() && !is_forbidden && !is_covered
+}
+
 fn add_candidates(session: &Session<'_>, http: &Http, api: &Api, site: &mut Site, plan: &mut Plan) {
-    let cluster = &session.context.cluster;
-    // A proxy, its backend and their replicas have the same data.
-    let shares_data = |other: &&Site| {
-        let (other, own) = (&other.server, &session.server);
-        other.node == own.node
-            || other.is_replica_of(own, cluster)
-            || session.context.called(other.node).contains(&own.node)
-    };
-    let earlier = Vec::from_iter(plan.sites.iter().filter(shares_data).chain([&*site]));
+    let earlier =
+        Vec::from_iter(plan.sites.iter().filter(|other| shares_data(session, other)).chain([&*site]));
     let is_replaced = !http.data.is_empty()
         && earlier.iter().any(|it| it.is_main)
         && !(site.is_main && http.document.is_some());

@@ -2,5 +2,6 @@
 
 pub(crate) mod ports;
 pub(crate) mod document;
+mod entrances;
 pub(crate) mod account;
 pub(crate) mod exploration;

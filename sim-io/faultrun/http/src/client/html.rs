@@ -1,72 +1,55 @@
 //! The title, links and forms of a page, and where a link leads.
 
-use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
-
+use super::controls::{Reader, is_about_error, method_of_link};
+use super::form::Form;
+use super::markup::Markup;
 use crate::plan::request::Field;
 
 #[derive(Default)]
 pub(crate) struct Html {
     pub(crate) links: Vec<String>,
+    /// The text of each of the `links`.
+    pub(crate) link_texts: Vec<String>,
     /// The link to the next page of a list.
     pub(crate) next: Option<String>,
+    /// What scripts and frames load, and where forms lead that only open a page.
+    pub(crate) parts: Vec<String>,
     pub(crate) forms: Vec<Form>,
+    /// The links and buttons that scripts send like forms.
+    pub(crate) actions: Vec<Form>,
     /// Without scripts and styles.
     pub(crate) text: String,
-}
-
-#[derive(Default)]
-pub(crate) struct Form {
-    pub(crate) action: String,
-    pub(crate) is_post: bool,
-    pub(crate) is_multipart: bool,
-    pub(crate) has_password: bool,
-    /// Of all its controls.
-    pub(crate) names: Vec<String>,
-    /// What a browser sends if the user only presses the first button.
-    pub(crate) fields: Vec<Field>,
-    has_button: bool,
-}
-
-fn attribute(tag: &StartTag<()>, name: &str) -> Option<String> {
-    tag.attributes.get(name.as_bytes()).map(|value| String::from_utf8_lossy(value).into_owned())
+    /// The parts of that text which are marked as errors.
+    pub(crate) errors: String,
 }
 
 impl Html {
     pub(crate) fn parse(text: &str) -> Self {
-        let (mut html, mut emitter) = (Self::default(), DefaultEmitter::default());
-        emitter.naively_switch_states(true);
-        let (mut form, mut open_tag) = (None::<Form>, Vec::new());
-        for token in Tokenizer::new_with_emitter(text, emitter).flatten() {
-            match token {
-                Token::StartTag(tag) => {
-                    match (&tag.name[..], &mut form) {
-                        (b"a" | b"link", _) if attribute(&tag, "rel").is_some_and(|rel| rel == "next") => {
-                            html.next = attribute(&tag, "href");
-                        }
-                        (b"a", _) => html.links.extend(attribute(&tag, "href")),
-                        (b"form", None) => form = Some(Form::new(&tag)),
-                        (b"input" | b"button" | b"select" | b"textarea", Some(form)) => {
-                            form.add_control(&tag)
-                        }
-                        (b"option", Some(form)) => form.add_option(&tag),
-                        _ => {}
-                    }
-                    open_tag = tag.name.to_vec();
+        let markup = Markup::parse(text);
+        let reader = Reader::new(&markup);
+        let mut html = Self { forms: reader.forms(), ..Self::default() };
+
+        for (position, element) in markup.elements.iter().enumerate() {
+            let owned = |name| element.get(name).map(str::to_owned);
+            match element.name() {
+                "a" | "link" if element.text("rel") == "next" => html.next = owned("href"),
+                "a" if element.has("href") && method_of_link(element).is_none() => {
+                    html.links.extend(owned("href"));
+                    html.link_texts.push(markup.text_of(element));
                 }
-                Token::EndTag(tag) => {
-                    html.forms.extend(form.take_if(|_| &tag.name[..] == b"form"));
-                    open_tag.clear();
-                }
-                Token::String(text) => match (&open_tag[..], String::from_utf8_lossy(&text)) {
-                    (b"script" | b"style", _) => {}
-                    (b"textarea", text) => form.iter_mut().for_each(|form| form.set_last(&text, true)),
-                    (_, text) => html.text.extend([&text, " "]),
-                },
+                "turbo-frame" | "iframe" | "frame" => html.parts.extend(owned("src")),
                 _ => {}
             }
+            html.parts.extend(owned("hx-get").or_else(|| owned("data-href")));
+            html.actions.extend(reader.action(position));
+            if is_about_error(element) {
+                html.errors.extend([&markup.text_of(element), " "]);
+            }
         }
-        html.forms.extend(form);
-        html
+
+        let openers = html.forms.iter().filter(|form| !form.is_post && form.fields().is_empty());
+        html.parts.extend(openers.map(|form| form.action.clone()));
+        Self { text: markup.text, ..html }
     }
 
     /// The form with the most of these fields, if it has any.
@@ -78,49 +61,6 @@ impl Html {
 
     pub(crate) fn asks_for_password(&self) -> bool {
         self.forms.iter().any(|form| form.has_password)
-    }
-}
-
-impl Form {
-    fn new(tag: &StartTag<()>) -> Self {
-        Self {
-            action: attribute(tag, "action").unwrap_or_default(),
-            is_post: attribute(tag, "method").is_some_and(|method| method.eq_ignore_ascii_case("post")),
-            is_multipart: attribute(tag, "enctype").is_some_and(|name| name.starts_with("multipart")),
-            ..Self::default()
-        }
-    }
-
-    fn add_control(&mut self, tag: &StartTag<()>) {
-        let usual = if &tag.name[..] == b"button" { "submit" } else { "text" };
-        let kind = attribute(tag, "type").map_or(usual.to_owned(), |kind| kind.to_lowercase());
-        self.has_password |= kind == "password";
-        self.names.push(attribute(tag, "name").unwrap_or_default());
-        let (is_sent, default) = match kind.as_str() {
-            "submit" => (!std::mem::replace(&mut self.has_button, true), ""),
-            "checkbox" | "radio" => (attribute(tag, "checked").is_some(), "on"),
-            "button" | "reset" | "file" | "image" => (false, ""),
-            _ => (&tag.name[..] != b"select", ""),
-        };
-        if let Some(name) = attribute(tag, "name").filter(|_| is_sent && attribute(tag, "disabled").is_none())
-        {
-            let value = attribute(tag, "value").unwrap_or_else(|| default.to_owned());
-            self.fields.push(Field { name, value, file_name: None });
-        }
-    }
-
-    fn add_option(&mut self, tag: &StartTag<()>) {
-        self.set_last(&attribute(tag, "value").unwrap_or_default(), attribute(tag, "selected").is_some());
-    }
-
-    /// Gives the last control a value.
-    fn set_last(&mut self, value: &str, replaces: bool) {
-        let Some(name) = self.names.last().filter(|name| !name.is_empty()) else { return };
-        match self.fields.last_mut().filter(|field| field.name == *name) {
-            Some(field) if replaces => value.clone_into(&mut field.value),
-            Some(_) => {}
-            None => self.fields.push(Field { name: name.clone(), value: value.to_owned(), file_name: None }),
-        }
     }
 }
 
@@ -185,7 +125,7 @@ mod tests {
         let form =
             html.form_with(&[Field { name: "t".into(), value: String::new(), file_name: None }]).unwrap();
         let fields: Vec<_> =
-            form.fields.iter().map(|field| format!("{}={}", field.name, field.value)).collect();
+            form.fields().iter().map(|field| format!("{}={}", field.name, field.value)).collect();
         assert_eq!((&*form.action, &*fields.join(" ")), ("/a?b&c", "csrf=7 on=on s=2 t=<b>é save=1"));
     }
 
@@ -197,7 +137,7 @@ mod tests {
         for _ in 0..1_000 {
             let text: String = (0..random.below(30)).map(|_| *random.pick(&pieces)).collect();
             for form in Html::parse(&text).forms {
-                assert!(form.fields.iter().all(|field| form.names.contains(&field.name)), "{text}");
+                assert!(form.fields().iter().all(|field| form.names.contains(&field.name)), "{text}");
             }
             assert!(resolve("/a", &text).is_none_or(|(_, path)| path.starts_with('/')), "{text}");
         }

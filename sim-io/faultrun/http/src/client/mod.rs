@@ -1,9 +1,14 @@
 //! The requests to one server: a single exchange (`wire` to `call`), and the session with its login (`cookies` to `setup`).
 
 pub(crate) mod wire;
+mod markup;
+pub(crate) mod form;
+mod controls;
 pub(crate) mod html;
 pub(crate) mod contents;
 pub(crate) mod answer;
+pub(crate) mod proposals;
+pub(crate) mod filling;
 pub(crate) mod curl;
 pub(crate) mod call;
 pub(crate) mod advice;

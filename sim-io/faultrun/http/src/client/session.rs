@@ -293,8 +293,9 @@ impl<'a> Session<'a> {
     fn submission(&self, page: &Answer, request: &Request) -> Option<Request> {
         let Body::Form { fields: given, is_multipart } = &request.body else { return None };
         let form = page.html().form_with(given)?;
-        let kept = form.fields.iter().filter(|field| given.iter().all(|other| other.name != field.name));
-        let fields = kept.chain(given).cloned().collect();
+        let kept =
+            form.fields().into_iter().filter(|field| given.iter().all(|other| other.name != field.name));
+        let fields = kept.chain(given.iter().cloned()).collect();
         let referer =
             ("Referer".to_owned(), format!("http://{}{}", self.authority(), wire::escaped(&page.path)));
         Some(Request {

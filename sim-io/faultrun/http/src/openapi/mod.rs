@@ -50,6 +50,7 @@ use serde_json::Value;
 use crate::plan::Api;
 use document::Document;
 pub use files::in_project;
+pub(crate) use regex::matches_whole;
 pub(crate) use scalars::text_for_pattern;
 pub use text::{MAX_BYTES, resembles_document};
 

@@ -65,6 +65,11 @@ impl Regex {
     }
 }
 
+/// Whether `pattern` matches all of `text`. `None` if it cannot be read.
+pub(crate) fn matches_whole(pattern: &str, text: &str) -> Option<bool> {
+    Some(Regex::parse(pattern)?.matches(text, true).0)
+}
+
 /// Other groups lose their names in the translation.
 pub(super) fn is_look_around(group: &Capture) -> bool {
     group.name.is_some()

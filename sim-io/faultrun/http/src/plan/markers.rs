@@ -5,6 +5,10 @@ use super::request::MARKER_BYTES;
 /// A marker has this prefix and five digits.
 pub(crate) const PREFIX: &str = "frq";
 
+pub(crate) fn marker(number: u64) -> String {
+    format!("{PREFIX}{number:05}")
+}
+
 /// Whether `text` begins with a marker.
 pub(crate) fn is_marker(text: &str) -> bool {
     let digits = text.get(PREFIX.len()..MARKER_BYTES as usize);

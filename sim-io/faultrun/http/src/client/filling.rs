@@ -1,0 +1,182 @@
+//! Fills a form as a user would, and corrects the fields that a refusal names.
+//!
+//! Invariant: one filling gives the same values for each copy of a form, apart from those that the page has set.
+
+use std::collections::BTreeMap;
+
+use super::answer::Answer;
+use super::form::{Control, Form, Kind};
+use super::html::resolve;
+use super::proposals::{self, asks_for_copy, is_free_text, kind_of};
+use crate::plan::request::{Body, Field, Method, Request};
+use crate::plan::{has_word, words_of};
+
+/// Fields with these words identify an item. They are often unique, and part of its paths.
+pub(crate) const IDENTIFYING: &str =
+    "slug identifier username login handle key code email mail subdomain sku";
+/// Servers require these, also where the page does not say so.
+const USUALLY_REQUIRED: &str = "name title subject body content text amount quantity";
+const CONSENT: &str = "confirm confirmation agree accept term tos consent sure privacy understand";
+
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
+pub(crate) enum Style {
+    /// The empty controls that seem to be required.
+    #[default]
+    Required,
+    /// All empty texts and choices.
+    All,
+    /// The required ones, and the empty hidden fields, which scripts may set.
+    Scripted,
+    /// The required ones. Each choice gets another option, and each checkbox is set.
+    OtherChoices,
+}
+
+impl Style {
+    pub(crate) const ALL: [Self; 4] = [Self::Required, Self::All, Self::Scripted, Self::OtherChoices];
+}
+
+#[derive(Clone, Default, Debug)]
+pub(crate) struct Filling {
+    pub(crate) style: Style,
+    /// That of the marker in its texts. It has at most five digits.
+    pub(crate) number: u64,
+    /// Its position among the buttons of the form.
+    pub(crate) button: usize,
+    /// Whether one control changes even if the page has filled it, as in an edit.
+    pub(crate) edits: bool,
+    /// The caller's own values, by the name of their control.
+    pub(crate) given: BTreeMap<String, String>,
+    /// For the name of each control that was refused, the position of its next proposal.
+    pub(crate) corrections: BTreeMap<String, usize>,
+}
+
+impl Filling {
+    /// The request of `form`, which stands on the page at `page`. `None` if its action is not HTTP.
+    pub(crate) fn request(&self, page: &str, form: &Form) -> Option<Request> {
+        let action =
+            form.buttons().nth(self.button).and_then(|it| it.action.as_ref()).unwrap_or(&form.action);
+        let (_, path) = resolve(page, action.strip_prefix("https:").unwrap_or(action))?;
+
+        let body = Body::Form { fields: self.fields(form), is_multipart: form.is_multipart };
+        let request = Request::new(form.scripted_method.unwrap_or(Method::Post), &path, body);
+        Some(Request { headers: form.headers.clone(), ..request })
+    }
+
+    pub(crate) fn fields(&self, form: &Form) -> Vec<Field> {
+        let chosen = self.chosen(form);
+        form.fields_with(self.button, |position, control| {
+            if let Some(value) = self.given.get(&control.name) {
+                return vec![value.clone()];
+            }
+            match chosen[position] {
+                Some(0) if control.kind == Kind::Checkbox && !control.is_empty() => Vec::new(),
+                Some(rank) => {
+                    let proposal = proposals::for_control(form, control, self.number).into_iter().nth(rank);
+                    proposal.map_or_else(|| control.values.clone(), |value| vec![value])
+                }
+                None => control.values.clone(),
+            }
+        })
+    }
+
+    /// Takes other values for the controls of `form` that the `refusal` marks or names. Returns whether a value has changed.
+    pub(crate) fn correct(&mut self, form: &Form, refusal: &Answer) -> bool {
+        /// An answer of at most this length is all about the error.
+        const SHORT_BYTES: usize = 400;
+
+        let sent = self.fields(form);
+        let html = refusal.html();
+        let again = html.form_with(&sent);
+        let message = match again {
+            _ if !refusal.is_markup() => &refusal.text,
+            None if html.text.len() <= SHORT_BYTES && refusal.status >= 400 => &html.text,
+            _ => &html.errors,
+        };
+
+        let spaced = |text: &str| format!(" {} ", words_of(text).join(" "));
+        let message = spaced(message);
+        let is_named = |name: &str| !words_of(name).is_empty() && message.contains(&spaced(name));
+        let marked = Vec::from_iter(again.iter().flat_map(|it| &it.controls).filter(|it| it.is_invalid));
+
+        for (control, rank) in form.controls.iter().zip(self.chosen(form)) {
+            let is_refused = marked.iter().any(|it| it.name == control.name)
+                || is_named(&control.label)
+                || is_named(control.short_name().trim_end_matches("_ids").trim_end_matches("_id"))
+                || asks_for_copy(control);
+            if is_refused && is_open(form, control) {
+                self.corrections.insert(control.name.clone(), rank.map_or(0, |rank| rank + 1));
+            }
+        }
+        self.fields(form) != sent
+    }
+
+    /// For each control that changes, the position of its proposal.
+    fn chosen(&self, form: &Form) -> Vec<Option<usize>> {
+        let edited = edited_control(form).filter(|_| self.edits);
+        let is_blank = is_blank(form);
+
+        let choose = |(position, control): (usize, &Control)| match self.corrections.get(&control.name) {
+            _ if !is_open(form, control) => None,
+            Some(rank) => Some(*rank),
+            None => (edited == Some(position) || self.fills(control, is_blank)).then_some(0),
+        };
+        form.controls.iter().enumerate().map(choose).collect()
+    }
+
+    fn fills(&self, control: &Control, is_blank: bool) -> bool {
+        let is_named = |words| has_word(control.short_name(), words);
+        match control.kind {
+            Kind::Choice if self.style == Style::OtherChoices => true,
+            _ if !control.is_empty() => false,
+            _ if control.is_required || asks_for_copy(control) => true,
+            Kind::Hidden => self.style == Style::Scripted,
+            Kind::Choice if control.options.is_empty() => self.style == Style::Scripted,
+            Kind::Checkbox => {
+                is_named(CONSENT)
+                    || self.style == Style::OtherChoices
+                    || self.style == Style::All && is_blank && control.name.ends_with("[]")
+            }
+            Kind::Password => is_blank,
+            _ if self.style == Style::All => true,
+            kind => kind.is_typed() && is_blank && (is_named(IDENTIFYING) || is_named(USUALLY_REQUIRED)),
+        }
+    }
+}
+
+/// Whether the page has filled no text of `form`, as when it creates an item.
+pub(crate) fn is_blank(form: &Form) -> bool {
+    let is_text = |it: &&Control| is_free_text(it) || it.kind.is_typed() && kind_of(it) == Kind::Email;
+    form.controls.iter().filter(|it| !it.is_fixed).filter(is_text).all(Control::is_empty)
+}
+
+/// Whether a user or a script may change `control`. Of several with one name, that is the first visible one.
+fn is_open(form: &Form, control: &Control) -> bool {
+    let first = form.controls.iter().find(|it| it.name == control.name && it.kind != Kind::Hidden);
+    match control.kind {
+        Kind::Submit => false,
+        Kind::Hidden => {
+            let is_target = has_word(&control.name, "next redirect return back referer method");
+            first.is_none() && control.is_empty() && !control.is_token() && !is_target
+        }
+        _ => !control.is_fixed && first.is_some_and(|it| std::ptr::eq(it, control)),
+    }
+}
+
+/// The position of the control that an edit changes. The paths of its item should stay valid.
+fn edited_control(form: &Form) -> Option<usize> {
+    let rank = |control: &Control| match control.kind {
+        Kind::Hidden | Kind::Password => None,
+        _ if has_word(control.short_name(), "search q filter") => None,
+        _ if is_free_text(control) && !has_word(control.short_name(), IDENTIFYING) => Some(0),
+        _ if is_free_text(control) || matches!(kind_of(control), Kind::Email | Kind::Url) => Some(1),
+        kind if kind.is_typed() => Some(2),
+        Kind::Choice if control.options.len() > control.values.len() => Some(3),
+        Kind::Checkbox if control.is_empty() || !control.is_required => Some(4),
+        Kind::File => Some(5),
+        _ => None,
+    };
+    let open = form.controls.iter().enumerate().filter(|(_, control)| is_open(form, control));
+    open.filter_map(|(position, control)| Some((rank(control)?, position)))
+        .min()
+        .map(|(_, position)| position)
+}

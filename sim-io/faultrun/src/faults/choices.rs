@@ -5,11 +5,11 @@
 //!    [`FIRST_LAP_OF_UPGRADE`] if the cluster has a new version.
 //! 2. Later seeds draw their strategy from [`STRATEGIES`], and their parts from [`PARTS`]. The draws are independent.
 //! 3. Seeds 41 to 64 [prefer](CATCHING_UP) pairs of choices that no earlier seed had.
-//! 4. A strategy that only some clusters have takes the seeds that its row reserves: `pairs` has 3, 8, 14 and so on, and `steps`
-//!    begins with 11.
+//! 4. A strategy that only some clusters have takes the seeds that its row reserves: `pairs` has 3, 8, 14 and so on, `rows`
+//!    begins with 9, and `steps` with 11.
 //! 5. A choice that the cluster cannot have is [left out or replaced](Wish::fit).
 //!
-//! A cluster without a new version that can have everything but pairs and steps draws this second lap:
+//! A cluster without a new version that can have everything but the reserved strategies draws this second lap:
 //!
 //! | seed | strategy | parts |
 //! |---|---|---|
@@ -76,8 +76,10 @@ pub(super) const STRATEGIES: &[Strategy] = &[
     Strategy { name: DEPLOY, is_for_upgrades: true, planner: &deploy::Deploy,
         schedule: Drawn { weight: 1, mixed_faults: Odds(1, 4) } },
     // Two requests at once find the races of applications. A race must need no fault.
-    Strategy { name: PAIRS, is_for_upgrades: false, planner: &pairs::Pairs,
+    Strategy { name: PAIRS, is_for_upgrades: false, planner: &pairs::Pairs { only_rows: false },
         schedule: Reserved { among: MIXED, after: 0, every: 3, parts: &[&[], &[Holds]] } },
+    Strategy { name: ROWS, is_for_upgrades: false, planner: &pairs::Pairs { only_rows: true },
+        schedule: Reserved { among: MIXED, after: 4, every: 6, parts: &[&[], &[Holds]] } },
     // A fault right after each change of a file finds writes that are not atomic. It begins after the first lap.
     Strategy { name: STEPS, is_for_upgrades: false, planner: &steps::Steps,
         schedule: Reserved { among: MIXED, after: 5, every: 3, parts: &[&[]] } },
@@ -87,6 +89,7 @@ const MIXED: &str = "mixed";
 pub(super) const ROUNDS: &str = "rounds";
 const DEPLOY: &str = "deploy";
 pub(super) const PAIRS: &str = "pairs";
+const ROWS: &str = "rows";
 const STEPS: &str = "steps";
 
 /// The seeds that can have a part.
@@ -381,6 +384,12 @@ mod tests {
         Chooser::new(possible)
     }
 
+    fn with_rows() -> Chooser {
+        let mut possible = with_collections().possible;
+        possible.strategies.insert(ROWS, u64::MAX);
+        Chooser::new(possible)
+    }
+
     /// Returns the reason why no seed has these two choices.
     fn why_forbidden(first: Choice, second: Part) -> Option<&'static str> {
         let is_of_deploy = |part| matches!(part, Rollback | InterruptedUpgrade | InterruptedRollback);
@@ -399,7 +408,7 @@ mod tests {
             Choice::Part(part) => (is_of_deploy(part), is_of_start(part), false),
         };
 
-        if first == Choice::Strategy(PAIRS) && second != Holds {
+        if matches!(first, Choice::Strategy(PAIRS | ROWS)) && second != Holds {
             Some("a race must need no fault")
         } else if first == Choice::Strategy(STEPS) {
             Some("other faults would keep the load from making the writes")
@@ -417,7 +426,7 @@ mod tests {
     #[test]
     fn within_64_seeds_each_pair_of_choices_occurs_unless_it_is_forbidden() {
         let mut found = BTreeSet::new();
-        for chooser in [everything(false), everything(true), with_collections()] {
+        for chooser in [everything(false), everything(true), with_rows()] {
             (1..=64).for_each(|seed| found.extend(pairs(&chooser.of_seed(seed))));
         }
 
@@ -459,6 +468,13 @@ mod tests {
         assert!(
             (1..=40).filter(|seed| !has_pairs(seed)).all(|seed| chooser.of_seed(seed) == usual.of_seed(seed))
         );
+    }
+
+    #[test]
+    fn rows_take_a_twelfth_of_the_seeds_from_seed_9_on() {
+        let chooser = with_rows();
+        let seeds = Vec::from_iter((1..=600).filter(|seed| chooser.of_seed(*seed).strategy == ROWS));
+        assert_eq!((seeds[0], seeds.len()), (9, 50));
     }
 
     #[test]

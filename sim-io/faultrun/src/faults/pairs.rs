@@ -39,7 +39,11 @@ pub(crate) fn opening_seeds(cluster: &Prepared, pace: &Pace) -> (Vec<u64>, u64) 
 
 fn prefers_holds(cluster: &Prepared, pace: &Pace) -> bool {
     // A server that asks no other host seldom waits within a request, so only a hold lets another request overtake.
-    let stores_by_itself = cluster.plan.collections().all(|collection| collection.reached.is_empty());
+    let mut pages = cluster.plan.sites.iter().flat_map(|site| &site.pages);
+    let stores_by_itself = match cluster.plan.collections().next() {
+        Some(_) => cluster.plan.collections().all(|collection| collection.reached.is_empty()),
+        None => pages.all(|page| page.reached.is_empty()),
+    };
     // A small server is through both seeds in seconds, and a race without holds is the easier one to explain.
     stores_by_itself && pace.costs.has_large_start() && !holds::hosts(cluster).is_empty()
 }
@@ -61,11 +65,15 @@ pub(super) fn beside_main_collections(choices: SeedChoices) -> SeedChoices {
     SeedChoices { turn: choices.turn - u64::from(is_later), ..choices }
 }
 
-pub(super) struct Pairs;
+pub(super) struct Pairs {
+    /// The collections of a large application use up the budget, so its other writes need seeds of their own.
+    pub(super) only_rows: bool,
+}
 
 impl Planner for Pairs {
     fn is_possible(&self, cluster: &Prepared, _pace: &Pace) -> bool {
-        cluster.has_pairs()
+        let has_both = cluster.plan.has_rows() && cluster.plan.collections().next().is_some();
+        cluster.has_pairs() && (has_both || !self.only_rows)
     }
 
     fn plan(&self, seed: &Seed<'_>, drawn: &Timeline) -> Plan {
@@ -93,6 +101,8 @@ impl Planner for Pairs {
             only: None,
             showed_within: None,
             main_collections,
+            only_rows: self.only_rows,
+            variant: if seed.cluster.plan.has_rows() { seed.choices.turn / 2 } else { 0 },
             failed: None,
         });
         plan

@@ -36,7 +36,7 @@ pub(crate) struct Prepared {
 impl Prepared {
     /// Whether some seeds send pairs of requests. A campaign with a new version has only deploys.
     pub(crate) fn has_pairs(&self) -> bool {
-        self.plan.collections().next().is_some() && !self.has_deploys()
+        self.plan.has_pairs() && !self.has_deploys()
     }
 
     pub(crate) fn new(cluster: Cluster) -> Self {

@@ -32,6 +32,8 @@ pub(crate) const DATA: &str = "data";
 pub(crate) const REQUESTS: &str = "requests";
 
 pub(crate) const PAIRS: &str = "concurrent requests";
+/// Stands for the writes that the rows of a database would judge, if those cannot be read.
+pub(crate) const ROWS: &str = "rows of the database";
 /// The property of a run in which almost no write was acknowledged.
 pub const ACKNOWLEDGED_WRITES: &str = "acknowledged writes";
 
@@ -95,7 +97,7 @@ pub fn declare(context: &Context, has_requests: bool, world: &Handle) {
         declare_pages(cluster, plan, world);
         declare_data(plan, context.has_only_main, world);
         if context.has_pairs() {
-            world.check(PAIRS).scope("two requests at once end as they do one after the other");
+            declare_pairs(plan, world);
         }
     }
     for defect in &plan.defects {
@@ -111,6 +113,18 @@ pub fn declare(context: &Context, has_requests: bool, world: &Handle) {
         list_unreached(cluster, plan, world);
         list_dropped(cluster, plan, world);
     }
+}
+
+fn declare_pairs(plan: &Plan, world: &Handle) {
+    let mut scope = "two requests at once end as they do one after the other".to_owned();
+    let databases = BTreeSet::from_iter(plan.sites.iter().filter_map(|site| site.sources.database.as_ref()));
+    if !databases.is_empty() {
+        scope += &format!(
+            "; forms and writes without a read are judged by the rows of {}",
+            some(databases.iter())
+        );
+    }
+    world.check(PAIRS).scope(&scope);
 }
 
 fn declare_pages(cluster: &Hosts, plan: &Plan, world: &Handle) {
@@ -194,7 +208,9 @@ fn declare_gaps(plan: &Plan, world: &Handle) {
     let has_required_data = gaps.iter().any(|gap| gap.topic == Topic::Collection && gap.undecided.is_some());
     if plan.has_requests() && !has_data && !is_data_explained && !has_required_data {
         let help = "name an `openapi` document, or declare requests that write under `data` in `http`";
-        leave_out(world, DATA, Why::with_help("no request writes any", help));
+        let why =
+            if plan.has_rows() { "no request writes any during faults" } else { "no request writes any" };
+        leave_out(world, DATA, Why::with_help(why, help));
     }
 
     // Each of these weakens a check that is reported as held, so none may hide in the row of another.

@@ -72,7 +72,7 @@ impl Context {
 
     /// Whether some seeds send pairs of requests. A campaign with a new version has only deploys.
     pub(crate) fn has_pairs(&self) -> bool {
-        self.plan().collections().next().is_some() && self.upgrade.is_none()
+        self.plan().has_pairs() && self.upgrade.is_none()
     }
 
     pub(crate) fn shared<T: Default + 'static>(&self) -> Rc<T> {

@@ -110,6 +110,14 @@ pub(crate) async fn run(
     for store in &mut kept {
         plan.gaps.extend(replicas::learn(store, sessions).await.add_to(store));
     }
+    for site in sites.iter_mut().filter(|site| !site.sources.is_empty() && context.upgrade.is_none()) {
+        match context.find_database(site.server.node).await {
+            Ok(name) => site.sources.database = Some(name),
+            Err(why) => {
+                plan.gaps.push(Gap { help: why.help, ..Gap::new(Topic::Rule, scope::ROWS, why.text) })
+            }
+        }
+    }
     plan.sites = sites;
     plan.gaps.extend(unusable_document(plan, &offered));
     require_main_children(plan, &offered);

@@ -7,9 +7,7 @@
 
 use std::rc::Rc;
 
-use sim_io::test_results::TestLog;
 use sim_io::time::sleep;
-use sim_runtime::Handle;
 use sim_runtime::check::{Reason, Why};
 
 use super::attempt::{Target, has_failed, lasting_failure};
@@ -17,6 +15,7 @@ use super::controls::Look;
 use super::expectation::{Effects, possible_orders};
 use super::moves::{Move, Pair, Role};
 use super::race::{Race, Sighted, shape_of_double_effect};
+use super::score::{Contender, Score};
 use super::serial::{BOTH_ORDERS, CONTROLS, Order, Serial, Unusable, receipt};
 use super::snapshot::Snapshot;
 use super::{guarantees, offsets, proof, reports};
@@ -28,23 +27,16 @@ use crate::plan::pairs::{FailedPair, Guarantee};
 
 /// After so many outcomes that only seemed wrong, the pair costs more than it shows.
 const MOST_DOUBTS: u32 = 6;
-/// The check of a fix gives up on a pair that has a verdict less often.
-const TRIES_PER_VERDICT: u32 = 4;
 
 pub(super) struct Contest<'a, 'b> {
     target: &'b Target<'a, 'b>,
     pair: Pair,
     stage: Stage,
     serial: Serial<'a, 'b>,
-    pub(super) tries: u32,
+    score: Score,
     doubts: u32,
     /// Whether an action has succeeded twice, and its item has been watched for late effects.
     has_awaited_jobs: bool,
-    /// An outcome that is wrong in most designs, but not in all.
-    suspicion: Option<String>,
-    /// The attempts at once that have had a verdict.
-    pub(super) judged: u64,
-    pub(super) races: Vec<Race>,
     /// The last request that has failed in series.
     refusal: Option<Rc<Call>>,
 }
@@ -58,6 +50,52 @@ enum Stage {
     Omitted,
 }
 
+impl Contender for Contest<'_, '_> {
+    fn score(&self) -> &Score {
+        &self.score
+    }
+
+    fn group(&self) -> &str {
+        &self.target.collection().name
+    }
+
+    fn has_alike_requests(&self) -> bool {
+        let [first, second] = &self.pair.variants[0];
+        first.request.method == second.request.method && first.request.path == second.request.path
+    }
+
+    /// Most races are between two writes of one item.
+    fn is_likely(&self) -> bool {
+        let [second, first] = self.roles();
+        first == second || first == Role::Update
+    }
+
+    fn is_open(&self) -> bool {
+        !matches!(self.stage, Stage::Ended | Stage::Omitted)
+    }
+
+    fn as_failed(&self) -> FailedPair {
+        match &self.stage {
+            Stage::Racing(moves) => self.with_guarantees(self.serial.guarantees(moves)),
+            _ => self.with_guarantees(Vec::new()),
+        }
+    }
+
+    async fn attempt(&mut self) {
+        if let Stage::Untried = self.stage {
+            self.stage = self.choose_variant().await;
+        }
+        let Stage::Racing(moves) = &self.stage else { return };
+        let moves = moves.clone();
+
+        let result = self.race(&moves).await;
+        if result.is_err() || self.doubts > MOST_DOUBTS || self.score.races.iter().any(|race| race.is_lasting)
+        {
+            self.stage = Stage::Ended;
+        }
+    }
+}
+
 impl<'a, 'b> Contest<'a, 'b> {
     pub(super) fn new(target: &'b Target<'a, 'b>, pair: Pair) -> Self {
         Self {
@@ -65,12 +103,9 @@ impl<'a, 'b> Contest<'a, 'b> {
             pair,
             stage: Stage::Untried,
             serial: Serial::new(target),
-            tries: 0,
+            score: Score::default(),
             doubts: 0,
             has_awaited_jobs: false,
-            suspicion: None,
-            judged: 0,
-            races: Vec::new(),
             refusal: None,
         }
     }
@@ -79,27 +114,10 @@ impl<'a, 'b> Contest<'a, 'b> {
         &self.pair.name
     }
 
-    pub(super) fn collection(&self) -> &'b str {
-        &self.target.collection().name
-    }
-
     /// Those of the second and the first request.
     pub(super) fn roles(&self) -> [Role; 2] {
         let [first, second] = &self.pair.variants[0];
         [second.role, first.role]
-    }
-
-    pub(super) fn has_alike_requests(&self) -> bool {
-        let [first, second] = &self.pair.variants[0];
-        first.request.method == second.request.method && first.request.path == second.request.path
-    }
-
-    fn has_wrong_data(&self) -> bool {
-        self.races.iter().any(|race| race.has_wrong_data)
-    }
-
-    pub(super) fn may_try(&self, most_tries: u32) -> bool {
-        self.tries < most_tries && !matches!(self.stage, Stage::Ended | Stage::Omitted)
     }
 
     /// Explains `fact` with the request that has failed in series, if one has.
@@ -110,18 +128,16 @@ impl<'a, 'b> Contest<'a, 'b> {
 
     /// Lists the pair if it was never judged, or if its answers hide a lost write.
     pub(super) fn note_gaps(&self) {
-        if self.suspicion.is_some() {
+        if self.score.suspicion.is_some() {
             return;
         }
 
         let has_receipts = self.serial.receipts.iter().all(|receipts| !receipts.is_empty());
         let gap = match &self.stage {
             Stage::Omitted => return,
-            Stage::Untried => {
-                return note("a pair of requests was left to later seeds, to limit the time of one");
-            }
-            Stage::Ended if self.tries == 0 => "not sent at once, since it does not work in series",
-            _ if self.judged == 0 => "sent at once, but its outcome could not be judged",
+            Stage::Untried => return note(reports::LEFT_TO_LATER_SEEDS),
+            Stage::Ended if self.score.tries == 0 => "not sent at once, since it does not work in series",
+            _ if self.score.judged == 0 => "sent at once, but its outcome could not be judged",
             _ if self.doubts > MOST_DOUBTS => {
                 let why = format!("the item often seemed wrong, but not after a wait: {}", self.name());
                 return reports::check().undecided(Reason::Incomplete, why);
@@ -134,50 +150,8 @@ impl<'a, 'b> Contest<'a, 'b> {
         note(&format!("{gap}: {}", self.name()));
     }
 
-    /// Whether attempts without a verdict, as with status 503, have left fewer than `wanted` with one.
-    pub(super) fn lacks_verdicts(&self, wanted: u32) -> bool {
-        let is_clean = self.races.is_empty() && self.suspicion.is_none();
-        is_clean && self.judged < wanted.into() && self.may_try(wanted.saturating_mul(TRIES_PER_VERDICT))
-    }
-
-    pub(super) async fn try_once(&mut self) {
-        let context = self.target.stores[0].session.context;
-        reports::note_current(context, Some((self.as_failed(), self.tries + 1)));
-        self.attempt().await;
-        reports::note_current(context, None);
-    }
-
-    async fn attempt(&mut self) {
-        if let Stage::Untried = self.stage {
-            self.stage = self.choose_variant().await;
-        }
-        let Stage::Racing(moves) = &self.stage else { return };
-        let moves = moves.clone();
-
-        let result = self.race(&moves).await;
-        if result.is_err() || self.doubts > MOST_DOUBTS || self.races.iter().any(|race| race.is_lasting) {
-            self.stage = Stage::Ended;
-        }
-    }
-
-    /// The run gets each result at once, since the server may exit at the next request.
     fn confirm(&mut self, race: Race) {
-        reports::add(self.target.stores[0].session.context, self.as_failed(), &race, self.tries);
-        self.races.push(race);
-    }
-
-    /// The pair as a timeline stores it.
-    fn as_failed(&self) -> FailedPair {
-        let guarantees = match &self.stage {
-            Stage::Racing(moves) => self.serial.guarantees(moves),
-            _ => Vec::new(),
-        };
-        FailedPair { name: self.name().to_owned(), guarantees, effects: self.serial.effects }
-    }
-
-    fn count_verdict(&mut self) {
-        self.judged += 1;
-        reports::check().held(1, "pair");
+        self.score.confirm(self.target.stores[0].session.context, self.as_failed(), race);
     }
 
     async fn choose_variant(&mut self) -> Stage {
@@ -206,41 +180,41 @@ impl<'a, 'b> Contest<'a, 'b> {
         let plan = self.target.stores[0].session.context.pairs.as_ref();
         let failed = plan.and_then(proof::failed_pair);
         let needed = failed.as_ref().map(|pair| pair.guarantees.clone()).unwrap_or_default();
-        if let Some(lost) = self.serial.lost_guarantees(&needed, moves).await.first() {
-            return reports::check()
-                .undecided(Reason::Inconclusive, guarantees::why_lost(self.name(), *lost));
-        }
-        if self.serial.effects < failed.and_then(|pair| pair.effects) {
-            let why = guarantees::why_lost(self.name(), Guarantee::KeepsEffect);
-            return reports::check().undecided(Reason::Inconclusive, why);
-        }
+        let lost = self.serial.lost_guarantees(&needed, moves).await;
 
-        let log = TestLog::of(&Handle::current());
-        for guarantee in needed.into_iter().chain(self.serial.guarantees(moves)) {
-            log.has_part(&guarantees::name_of_part(self.name(), guarantee));
+        let present = self.with_guarantees(self.serial.guarantees(moves));
+        guarantees::compare(failed.as_ref(), &present, lost.first().copied());
+    }
+
+    fn with_guarantees(&self, guarantees: Vec<Guarantee>) -> FailedPair {
+        FailedPair {
+            name: self.name().to_owned(),
+            guarantees,
+            effects: self.serial.effects,
+            writes: Vec::new(),
         }
     }
 
     async fn race(&mut self, moves: &[Move; 2]) -> Result<(), Unusable> {
         let mut subject = self.serial.prepare(moves).await?;
         let delays =
-            offsets::delays(self.name(), self.has_alike_requests(), self.serial.latencies, self.tries);
+            offsets::delays(self.name(), self.has_alike_requests(), self.serial.latencies, self.score.tries);
         let calls = self.target.at_once(&mut subject, moves, delays).await;
-        self.tries += 1;
+        self.score.tries += 1;
 
         let sighted = Sighted {
             name: self.name().to_owned(),
             moves,
             subject: &subject,
             calls: &calls,
-            tries: self.tries,
+            tries: self.score.tries,
         };
         let result = match calls.iter().position(|call| has_failed(call)) {
             Some(side) => self.judge_error(&sighted, side).await,
             // Its effect is unknown, and a proxy may only have limited the number of requests.
             None if calls.iter().any(|call| call.is_outage()) => Ok(()),
             // Further attempts only look for errors, which is cheap.
-            None if self.has_wrong_data() || self.suspicion.is_some() => Ok(()),
+            None if self.score.has_wrong_data() || self.score.suspicion.is_some() => Ok(()),
             None => self.judge_state(&sighted).await,
         };
         self.target.clean_up(subject).await;
@@ -249,7 +223,7 @@ impl<'a, 'b> Contest<'a, 'b> {
 
     async fn judge_error(&mut self, sighted: &Sighted<'_>, side: usize) -> Result<(), Unusable> {
         let race = sighted.with_error(self.target.stores[side], side);
-        if self.races.iter().all(|known| known.shape != race.shape) {
+        if self.score.races.iter().all(|known| known.shape != race.shape) {
             reports::note_unconfirmed(self.target.stores[0].session.context, &race, sighted.calls);
             for order in [BOTH_ORDERS; CONTROLS].concat() {
                 let Ok(control) = self.serial.in_series(sighted.moves, order).await else {
@@ -263,7 +237,7 @@ impl<'a, 'b> Contest<'a, 'b> {
             }
             self.confirm(race);
         }
-        self.count_verdict();
+        self.score.count_verdict();
         Ok(())
     }
 
@@ -297,7 +271,7 @@ impl<'a, 'b> Contest<'a, 'b> {
             {
                 let expected = BOTH_ORDERS.map(|order| self.serial.expected(order, state, effects));
                 let race = sighted.with_state(store, state, &expected, has_succeeded_twice);
-                reports::note_unconfirmed(store.session.context, &race, calls);
+                reports::note_unconfirmed(store.session.context, &race, *calls);
             }
 
             let difference =
@@ -320,9 +294,9 @@ impl<'a, 'b> Contest<'a, 'b> {
                 let expected =
                     Vec::from_iter(orders.iter().map(|order| self.serial.expected(order, &state, effects)));
                 if matches!(effects, Effects::Counted) {
-                    self.suspicion = sighted.lost_count(&state, &expected[0]);
+                    self.score.suspicion = sighted.lost_count(&state, &expected[0]);
                 }
-                if let Some(why) = &self.suspicion {
+                if let Some(why) = &self.score.suspicion {
                     reports::check().undecided(Reason::Inconclusive, why.clone());
                 } else {
                     let is_twice = matches!(effects, Effects::Once | Effects::NotDoubled);
@@ -330,7 +304,7 @@ impl<'a, 'b> Contest<'a, 'b> {
                 }
             }
         }
-        self.count_verdict();
+        self.score.count_verdict();
         Ok(())
     }
 

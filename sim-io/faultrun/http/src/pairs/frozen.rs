@@ -18,5 +18,5 @@ pub(super) fn failed_pair(kind: &str) -> FailedPair {
         "an update is lost" | "the item has other values" => vec![KeepsUpdates, SameInBothOrders],
         _ => Vec::new(),
     };
-    FailedPair { name: name.to_owned(), guarantees, effects: None }
+    FailedPair { name: name.to_owned(), guarantees, effects: None, writes: Vec::new() }
 }

@@ -3,12 +3,16 @@
 //! A race is a difference from the outcomes in series. An edit that makes those wrong too, such as the removal of a guard, removes the
 //! difference and leaves the harm. So a timeline stores these rules. It stores no states, since a fix may add or rename members.
 
-use sim_runtime::check::Why;
+use sim_io::test_results::TestLog;
+use sim_runtime::Handle;
+use sim_runtime::check::{Reason, Why};
 
 use super::moves::{Move, Role, TEXTS};
+use super::reports::{check, name_of_part};
 use super::serial::{BOTH_ORDERS, Serial};
 use super::snapshot::{Aspect, Snapshot, is_of_server};
 use crate::items::store::settling;
+use crate::plan::pairs::FailedPair;
 use crate::plan::pairs::Guarantee::{self, *};
 
 const ALL: [Guarantee; 8] = [
@@ -22,12 +26,20 @@ const ALL: [Guarantee; 8] = [
     ActsOnce,
 ];
 
-/// The name of a guarantee of `pair` among the parts of a check. Timelines store it.
-pub(super) fn name_of_part(pair: &str, guarantee: Guarantee) -> String {
-    format!("{pair}: {}", serde_json::json!(guarantee).as_str().unwrap_or_default())
+/// Makes the check undecided if the `present` pair has `lost` a guarantee of the `stored` one, or has fewer effects.
+pub(super) fn compare(stored: Option<&FailedPair>, present: &FailedPair, lost: Option<Guarantee>) {
+    let has_fewer_effects = present.effects < stored.and_then(|pair| pair.effects);
+    if let Some(lost) = lost.or(has_fewer_effects.then_some(KeepsEffect)) {
+        return check().undecided(Reason::Inconclusive, why_lost(&present.name, lost));
+    }
+
+    let log = TestLog::of(&Handle::current());
+    for guarantee in stored.into_iter().chain([present]).flat_map(|pair| &pair.guarantees) {
+        log.has_part(&name_of_part(&present.name, *guarantee));
+    }
 }
 
-pub(super) fn why_lost(pair: &str, guarantee: Guarantee) -> Why {
+fn why_lost(pair: &str, guarantee: Guarantee) -> Why {
     let harm = match guarantee {
         NoDuplicate => "the item is duplicated",
         KeepsItems => "a created item is lost",

@@ -19,8 +19,10 @@
 //! | `frozen` | the pair of a released timeline |
 //! | `proof` | the number of attempts that a fix must pass |
 //! | `reports` | the failures of the run, and their order |
+//! | `score` | the attempts and races of a pair, whichever oracle judges it |
 //! | `schedule` | the order of the attempts |
 //! | `stale_tags` | whether `If-Match` is obeyed in series |
+//! | `rows` | the oracle for writes without a read: the rows of the database |
 //!
 //! Invariant: nothing is expected of two requests that the application has not done in series, in the same run.
 
@@ -37,15 +39,18 @@ mod guarantees;
 mod frozen;
 pub mod proof;
 mod reports;
+mod score;
 mod schedule;
 mod stale_tags;
+mod rows;
 
 use std::rc::Rc;
 
-use sim_runtime::check::{Need, Reason};
+use sim_runtime::check::{Need, Reason, Why};
 
 use crate::client::session::Session;
 use crate::context::Context;
+use crate::context::world::note;
 use crate::items::store::Store;
 use crate::judge::progress;
 use crate::learn::replicas;
@@ -55,12 +60,16 @@ use attempt::{Target, lasting_failure};
 use contest::Contest;
 pub(crate) use reports::check;
 pub use reports::{PROPERTY, conclude};
+use score::Contender;
+
+const NO_PAIR: &str = "the pair of the timeline does not work any more";
 
 /// Whether `plan` sends a pair of `collection`.
 pub fn uses(plan: &Pairs, collection: &Collection) -> bool {
-    let has_pair =
-        |failed: FailedPair| moves::pairs_of(collection).iter().any(|pair| pair.name == failed.name);
-    proof::failed_pair(plan).is_none_or(has_pair)
+    let has_pair = |failed: FailedPair| {
+        failed.writes.is_empty() && moves::pairs_of(collection).iter().any(|pair| pair.name == failed.name)
+    };
+    !plan.only_rows && proof::failed_pair(plan).is_none_or(has_pair)
 }
 
 /// `stores` have their first items. `sessions` has one for each site of the plan.
@@ -70,6 +79,39 @@ pub(super) async fn run<'a>(
     sessions: &[Rc<Session<'a>>],
     plan: &Pairs,
 ) {
+    let end_of_budget = context.effort() + plan.calls;
+    let mut result = try_items(context, stores, sessions, plan).await;
+
+    // Restoring rows would undo the items of the collections, so those come first.
+    let calls = end_of_budget.saturating_sub(context.effort());
+    let has_rows = match proof::failed_pair(plan) {
+        Some(pair) => !pair.writes.is_empty(),
+        None => context.plan().has_rows() && !plan.main_collections,
+    };
+    if has_rows && calls < plan.calls / 2 {
+        note("the writes that are judged by rows were left to later seeds, to limit the time of one");
+    } else if has_rows {
+        let of_rows = rows::run(context, sessions, &Pairs { calls, ..plan.clone() }).await;
+        result = if matches!(result, Ok(true)) { result } else { of_rows };
+    }
+
+    match result {
+        Ok(true) => {}
+        _ if plan.only.is_none() => {
+            check().not_applicable("no pair of requests has worked one after the other")
+        }
+        Ok(false) => check().undecided(Reason::Incomplete, NO_PAIR),
+        Err(why) => check().undecided(Reason::Incomplete, why),
+    }
+}
+
+/// Tries the pairs of the collections. Returns whether any was judged, or the request that has prevented that.
+async fn try_items<'a>(
+    context: &Context,
+    stores: &[Store<'a>],
+    sessions: &[Rc<Session<'a>>],
+    plan: &Pairs,
+) -> Result<bool, Why> {
     let mirrors = Vec::from_iter(stores.iter().map(|store| replicas::mirrors(store, sessions)));
     let mut targets = Vec::new();
     for (store, mirrors) in stores.iter().zip(&mirrors) {
@@ -96,9 +138,12 @@ pub(super) async fn run<'a>(
         check().need(Need::Requested);
     }
 
+    if plan.skipped.is_some() {
+        contests.sort_by_key(|contest| (!contest.has_alike_requests(), contest.roles()));
+    }
     schedule::try_all(context, &mut contests, plan).await;
-    let has_races = contests.iter().any(|contest| !contest.races.is_empty());
-    note_gaps(&contests, plan);
+    let has_races = contests.iter().any(|contest| !contest.score().races.is_empty());
+    contests.iter().for_each(Contest::note_gaps);
 
     for target in targets.iter().filter(|_| plan.only.is_none()) {
         stale_tags::try_writes(target).await;
@@ -110,23 +155,12 @@ pub(super) async fn run<'a>(
         }
         if !has_races && let Some(call) = lasting_failure(store).await {
             check().undecided(Reason::Refused, store.session.why_refused(&call));
-            return;
+            break;
         }
     }
-}
 
-fn note_gaps(contests: &[Contest<'_, '_>], plan: &Pairs) {
-    contests.iter().for_each(Contest::note_gaps);
-    if contests.iter().any(|contest| contest.judged > 0) {
-        return;
+    if contests.iter().any(|contest| contest.score().judged > 0) {
+        return Ok(true);
     }
-
-    match plan.only {
-        Some(_) => {
-            let fact = "the pair of the timeline does not work any more";
-            let why = contests.iter().find_map(|contest| contest.why_refused(fact));
-            check().undecided(Reason::Incomplete, why.unwrap_or_else(|| fact.into()));
-        }
-        None => check().not_applicable("no pair of requests has worked one after the other"),
-    }
+    contests.iter().find_map(|contest| contest.why_refused(NO_PAIR)).map_or(Ok(false), Err)
 }

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use sim_io::NodeId;
 use sim_runtime::details::Details;
 use sim_runtime::secrets;
 use sim_runtime::words::counted;
@@ -147,14 +148,36 @@ impl Sighted<'_> {
     }
 
     fn race(&self, store: &Store<'_>, harm: &str, fact: &str, view: Option<&Call>) -> Race {
-        let shape = format!("{}: {harm}", self.name);
-        let mut at_once = self.calls.each_ref().map(|call| &**call);
+        let before = self.subject.preparation.as_deref();
+        let overlap =
+            Overlap { server: store.session.server.node, before, calls: self.calls, tries: self.tries };
+
+        let after = view.map(|call| format!("afterwards, {}", call.note()));
+        overlap.race(format!("{}: {harm}", self.name), fact, after)
+    }
+}
+
+/// The requests of one attempt at once, whichever oracle has judged it.
+pub(super) struct Overlap<'a> {
+    pub(super) server: NodeId,
+    /// The request that has created their item.
+    pub(super) before: Option<&'a Call>,
+    pub(super) calls: &'a [Rc<Call>],
+    /// With the earlier attempts of the pair.
+    pub(super) tries: u32,
+}
+
+impl Overlap<'_> {
+    /// `after` has the notes that show the outcome.
+    pub(super) fn race(&self, shape: String, fact: &str, after: impl IntoIterator<Item = String>) -> Race {
+        let mut at_once = Vec::from_iter(self.calls);
         at_once.sort_by_key(|call| call.sent_ns);
 
-        let before = self.subject.preparation.iter().map(|call| format!("before, {}", call.note()));
-        let during =
-            ["first", "second"].into_iter().zip(at_once).map(|(nth, call)| format!("{nth}, {}", call.note()));
-        let after = view.map(|call| format!("afterwards, {}", call.note()));
+        let before = self.before.iter().map(|call| format!("before, {}", call.note()));
+        let during = ["first", "second"]
+            .into_iter()
+            .zip(&at_once)
+            .map(|(nth, call)| format!("{nth}, {}", call.note()));
         let recipe = format!(
             "to try it on a real server, run the first and the second command at once, as in `curl ... & curl ... & wait`. \
              Repeat that with new items; here it took {}",
@@ -162,7 +185,7 @@ impl Sighted<'_> {
         );
 
         let mut details = Details::new(format!("{shape}; {}", secrets::current().masked(fact)))
-            .on(store.session.server.node)
+            .on(self.server)
             .notes(before.chain(during).chain(after))
             .advice([recipe]);
         details.overlap_from_ns = Some(at_once[0].sent_ns);

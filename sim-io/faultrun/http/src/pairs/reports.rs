@@ -9,16 +9,23 @@ use sim_runtime::Handle;
 use sim_runtime::check::CheckHandle;
 use sim_runtime::verdict::Failure;
 
-use super::guarantees::name_of_part;
 use super::proof;
 use super::race::Race;
 use crate::checks::scope;
 use crate::client::call::Call;
 use crate::context::Context;
-use crate::plan::pairs::{FailedPair, Pairs};
+use crate::plan::pairs::{FailedPair, Guarantee, Pairs};
 
 /// The name of the check, and the property of its failures.
 pub const PROPERTY: &str = scope::PAIRS;
+
+pub(super) const LEFT_TO_LATER_SEEDS: &str =
+    "a pair of requests was left to later seeds, to limit the time of one";
+
+/// The name of a guarantee of `pair` among the parts of a check. Timelines store it.
+pub(super) fn name_of_part(pair: &str, guarantee: Guarantee) -> String {
+    format!("{pair}: {}", serde_json::json!(guarantee).as_str().unwrap_or_default())
+}
 
 pub(crate) fn check() -> CheckHandle {
     Handle::current().check(PROPERTY)
@@ -37,7 +44,7 @@ struct CurrentPair(RefCell<Option<(FailedPair, u32)>>);
 struct Unconfirmed(RefCell<Vec<String>>);
 
 /// Keeps a `race` for the report of an exit that may prevent its confirmation.
-pub(super) fn note_unconfirmed(context: &Context, race: &Race, calls: &[Rc<Call>; 2]) {
+pub(super) fn note_unconfirmed(context: &Context, race: &Race, calls: &[Rc<Call>]) {
     let opening = format!("seen before the exit, but not yet confirmed: {PROPERTY}: {}", race.shape);
     let notes = [opening].into_iter().chain(calls.iter().map(|call| call.note()));
     context.shared::<Unconfirmed>().0.replace(notes.collect());

@@ -7,8 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use super::contest::Contest;
-use super::moves::Role;
+use super::score::Contender;
 use crate::context::Context;
 use crate::plan::pairs::Pairs;
 
@@ -21,7 +20,7 @@ const OPENING_TRIES: u32 = 3;
 /// The opening may cost this part of the budget.
 const SHARE_OF_OPENING: u64 = 8;
 
-pub(super) async fn try_all(context: &Context, contests: &mut [Contest<'_, '_>], plan: &Pairs) {
+pub(super) async fn try_all<C: Contender>(context: &Context, contests: &mut [C], plan: &Pairs) {
     let end_of_budget = context.effort() + plan.calls;
     if plan.skipped.is_none() && plan.only.is_none() {
         opening(context, contests, plan).await;
@@ -33,58 +32,55 @@ pub(super) async fn try_all(context: &Context, contests: &mut [Contest<'_, '_>],
     }
 }
 
-/// Tries two writes of one item of the first collection, since most races are between those.
-async fn opening(context: &Context, contests: &mut [Contest<'_, '_>], plan: &Pairs) {
+/// Tries the likely pairs of the first group.
+async fn opening<C: Contender>(context: &Context, contests: &mut [C], plan: &Pairs) {
     let end_of_share = context.effort() + plan.calls / SHARE_OF_OPENING;
-    let main = contests.first().map(Contest::collection);
+    let main = contests.first().map(|contest| contest.group().to_owned());
 
-    for contest in contests.iter_mut().filter(|contest| Some(contest.collection()) == main) {
-        let [second, first] = contest.roles();
-        let is_likely = first == second || first == Role::Update;
-        let tries = if is_likely { OPENING_TRIES.min(plan.tries) } else { 0 };
+    for contest in contests.iter_mut().filter(|contest| Some(contest.group()) == main.as_deref()) {
+        let tries = if contest.is_likely() { OPENING_TRIES.min(plan.tries) } else { 0 };
 
-        while contest.may_try(tries) && contest.races.is_empty() && context.effort() < end_of_share {
-            contest.try_once().await;
+        while contest.may_try(tries) && contest.score().races.is_empty() && context.effort() < end_of_share {
+            contest.try_once(context).await;
         }
     }
 }
 
-/// The collection that has cost least so far has the next turn, so that a dear one does not use up the budget of all.
-async fn in_turns(context: &Context, contests: &mut [Contest<'_, '_>], plan: &Pairs, end_of_budget: u64) {
-    let mut costs = BTreeMap::<&str, u64>::new();
+/// The group that has cost least so far has the next turn, so that a dear one does not use up the budget of all.
+async fn in_turns<C: Contender>(context: &Context, contests: &mut [C], plan: &Pairs, end_of_budget: u64) {
+    let mut costs = BTreeMap::<String, u64>::new();
 
     while context.effort() < end_of_budget {
-        let is_owed = |contest: &Contest<'_, '_>| plan.only.is_some() && contest.lacks_verdicts(plan.tries);
+        let is_owed = |contest: &C| plan.only.is_some() && contest.lacks_verdicts(plan.tries);
         let open = contests.iter_mut().filter(|contest| contest.may_try(plan.tries) || is_owed(contest));
-        let rank = |contest: &&mut Contest<'_, '_>| (costs.get(contest.collection()).copied(), contest.tries);
+        let rank = |contest: &&mut C| (costs.get(contest.group()).copied(), contest.score().tries);
         let Some(next) = open.min_by_key(rank) else { return };
 
         let before = context.effort();
-        let known_races = next.races.len();
-        next.try_once().await;
+        let known_races = next.score().races.len();
+        next.try_once(context).await;
 
-        // Confirming a race is dear, and a collection with one race is the most likely to have another.
-        let cost = if next.races.len() > known_races { 0 } else { context.effort() - before };
-        *costs.entry(next.collection()).or_default() += cost;
+        // Confirming a race is dear, and a group with one race is the most likely to have another.
+        let cost = if next.score().races.len() > known_races { 0 } else { context.effort() - before };
+        *costs.entry(next.group().to_owned()).or_default() += cost;
 
-        if next.races.iter().any(|race| Some(&race.shape) == plan.only.as_ref()) {
+        if next.score().races.iter().any(|race| Some(&race.shape) == plan.only.as_ref()) {
             return;
         }
     }
 }
 
-async fn one_by_one(
+async fn one_by_one<C: Contender>(
     context: &Context,
-    contests: &mut [Contest<'_, '_>],
+    contests: &mut [C],
     plan: &Pairs,
     skipped: u64,
     end_of_budget: u64,
 ) {
-    let tries_of = |contest: &Contest<'_, '_>| match contest.has_alike_requests() {
+    let tries_of = |contest: &C| match contest.has_alike_requests() {
         true => plan.tries.div_ceil(SHARE_OF_ALIKE),
         false => plan.tries,
     };
-    contests.sort_by_key(|contest| (!contest.has_alike_requests(), contest.roles()));
     contests.rotate_left(place_after(&Vec::from_iter(contests.iter().map(tries_of)), skipped));
 
     for contest in contests {
@@ -92,7 +88,7 @@ async fn one_by_one(
         let end_of_share = context.effort() + plan.calls / SHARE_OF_ATTEMPT * u64::from(tries);
 
         while contest.may_try(tries) && context.effort() < end_of_share.min(end_of_budget) {
-            contest.try_once().await;
+            contest.try_once(context).await;
         }
     }
 }

@@ -70,8 +70,18 @@ impl Plan {
         self.sites.iter().any(|site| site.candidates.len() > FEW_CANDIDATES)
     }
 
+    /// Whether the rows of a database can judge the writes of some site.
+    pub fn has_rows(&self) -> bool {
+        self.sites.iter().any(|site| site.sources.database.is_some())
+    }
+
+    /// Whether there are requests to send in pairs.
+    pub fn has_pairs(&self) -> bool {
+        self.collections().next().is_some() || self.has_rows()
+    }
+
     pub fn has_requests(&self) -> bool {
-        self.sites.iter().any(|site| !site.pages.is_empty() || !site.collections.is_empty())
+        self.has_pairs() || self.sites.iter().any(|site| !site.pages.is_empty())
     }
 }
 

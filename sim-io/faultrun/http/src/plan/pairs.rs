@@ -22,9 +22,19 @@ pub struct Pairs {
     /// Whether the further collections of a large document are left out, so that they need not have been learned.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub main_collections: bool,
+    /// Whether the collections are left out, so that the writes that are judged by rows have the whole budget.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub only_rows: bool,
+    /// Selects the order in which the forms of a large site are explored.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub variant: u64,
     /// The pair of that failure. Timelines of release 89ce7dbb name it only within the kind.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failed: Option<FailedPair>,
+}
+
+fn is_zero(number: &u64) -> bool {
+    *number == 0
 }
 
 /// The pair of requests of a stored failure.
@@ -35,13 +45,17 @@ pub struct FailedPair {
     /// A fix must keep these.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub guarantees: Vec<Guarantee>,
-    /// For an action that is sent twice: how many of the item's members it changes in series. A fix must change as many.
+    /// For an action that is sent twice: how many of the item's members it changes in series. For a pair of `writes`: how many
+    /// kinds of claims it keeps. A fix must have as many.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effects: Option<usize>,
+    /// The names of its two requests, if the rows of a database have judged it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub writes: Vec<String>,
 }
 
 /// A rule that a pair of requests obeys in series.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Guarantee {
     NoDuplicate,

@@ -1,0 +1,185 @@
+//! What a write has done alone, and what another request must therefore not undo or repeat.
+
+use std::collections::BTreeSet;
+
+use super::meeting::main_table;
+use super::sent::{SentValues, Stored};
+use crate::context::database::Row;
+use crate::plan::has_word;
+use crate::plan::markers::markers_in;
+use crate::plan::pairs::Guarantee;
+use crate::writes::effect::{Effect, RowId, WrittenRow, value_of};
+
+/// A column or a value with one of these words marks its row as deleted.
+const DELETED: &str = "deleted removed trashed discarded";
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum Claim {
+    /// The row is gone, and no new row of its table has its `markers`.
+    Deleted {
+        row: RowId,
+        markers: BTreeSet<String>,
+    },
+    /// The column no longer has the value of a `living` row.
+    MarkedDeleted {
+        row: RowId,
+        column: String,
+        living: Option<String>,
+    },
+    Updated {
+        row: RowId,
+        column: String,
+        value: Stored,
+    },
+    /// Some row of the table has the value.
+    Added {
+        table: String,
+        value: Stored,
+    },
+    /// The table grows by at most so many rows if the write is repeated.
+    Once {
+        table: String,
+        growth: isize,
+    },
+}
+
+/// The claims of a write with this `effect`, those about its main table first.
+pub(super) fn of(effect: &Effect, sent: &SentValues) -> Vec<Claim> {
+    let mut claims = Vec::new();
+    for written in effect.changed() {
+        for claim in of_row(written, effect, sent) {
+            if !claims.contains(&claim) {
+                claims.push(claim);
+            }
+        }
+    }
+
+    // The rows that an edit or a delete adds only record it.
+    let is_edit =
+        claims.iter().any(|claim| matches!(claim, Claim::Updated { .. } | Claim::MarkedDeleted { .. }));
+    if is_edit || sent.is_delete {
+        claims.retain(|claim| !matches!(claim, Claim::Once { .. }));
+    }
+
+    let is_claimed = |row: &&WrittenRow| claims.iter().any(|claim| claim.table() == row.id.table);
+    let main = main_table(effect.changed().filter(is_claimed));
+    claims.sort_by_key(|claim| main.is_none_or(|main| main.name != claim.table()));
+    claims
+}
+
+fn of_row(written: &WrittenRow, effect: &Effect, sent: &SentValues) -> Vec<Claim> {
+    let table = &written.id.table;
+    let growth = growth(effect, table);
+
+    match (&written.base, written.now()) {
+        // Many edits delete the children of their item, and insert them again.
+        (Some(_), None) if rows_of(effect, table).any(WrittenRow::is_added) => Vec::new(),
+        (Some(base), None) => vec![Claim::Deleted { row: written.id.clone(), markers: markers_of(base) }],
+        (None, Some(new)) => {
+            let mut values = sent.markers().map(|marker| Stored::Part(marker.to_owned()));
+            let added = values
+                .find(|value| has(new, value))
+                .map(|value| Claim::Added { table: table.clone(), value });
+            let once = (growth > 0).then(|| Claim::Once { table: table.clone(), growth });
+            once.into_iter().chain(added).collect()
+        }
+        _ => {
+            let claim = |(name, old, new): (&str, Option<&str>, Option<&str>)| {
+                let row = written.id.clone();
+                let column = name.to_owned();
+                let is_set = !matches!(new, None | Some("" | "0" | "f" | "false"));
+                let is_marked = (is_set && has_word(name, DELETED))
+                    || new.is_some_and(|it| DELETED.split(' ').any(|word| it.eq_ignore_ascii_case(word)));
+                let is_switched_off = sent.is_delete && has_word(name, "active status state archived hidden");
+
+                if is_marked || is_switched_off {
+                    Some(Claim::MarkedDeleted { row, column, living: old.map(str::to_owned) })
+                } else {
+                    Some(Claim::Updated { row, column, value: sent.stored_in(name, old, new)? })
+                }
+            };
+            written.updates().filter_map(claim).collect()
+        }
+    }
+}
+
+impl Claim {
+    pub(super) fn table(&self) -> &str {
+        match self {
+            Self::Deleted { row, .. } | Self::MarkedDeleted { row, .. } | Self::Updated { row, .. } => {
+                &row.table
+            }
+            Self::Added { table, .. } | Self::Once { table, .. } => table,
+        }
+    }
+
+    pub(super) fn guarantee(&self) -> Guarantee {
+        match self {
+            Self::Deleted { .. } | Self::MarkedDeleted { .. } => Guarantee::StaysDeleted,
+            Self::Updated { .. } => Guarantee::KeepsUpdates,
+            Self::Added { .. } => Guarantee::KeepsItems,
+            Self::Once { .. } => Guarantee::NoDuplicate,
+        }
+    }
+
+    /// Whether the claim is about the row `written`.
+    pub(super) fn concerns(&self, written: &WrittenRow) -> bool {
+        let is_in_table = written.id.table == self.table();
+        match self {
+            Self::Deleted { row, markers } => {
+                let is_copy =
+                    written.is_added() && written.now().is_some_and(|new| markers_of(new) == *markers);
+                written.id == *row || (is_in_table && is_copy && !markers.is_empty())
+            }
+            Self::MarkedDeleted { row, .. } | Self::Updated { row, .. } => written.id == *row,
+            Self::Added { value, .. } => {
+                is_in_table && written.versions.iter().flatten().any(|row| has(row, value))
+            }
+            Self::Once { .. } => is_in_table && written.is_added(),
+        }
+    }
+
+    pub(super) fn holds(&self, effect: &Effect) -> bool {
+        let mut finals = effect.rows.iter().filter(|row| self.concerns(row)).map(WrittenRow::now).peekable();
+        match self {
+            Self::Once { table, growth: most } => growth(effect, table) <= *most,
+            Self::Added { .. } => finals.any(|row| self.is_met_by(row)),
+            // A row that was not written still has the values of the base.
+            _ => finals.peek().is_some() && finals.all(|row| row.is_none() || self.is_met_by(row)),
+        }
+    }
+
+    /// Whether the claim was true at some time. That proves that the server has not refused the write.
+    pub(super) fn was_committed(&self, effect: &Effect) -> bool {
+        let mut versions = effect.rows.iter().filter(|row| self.concerns(row)).flat_map(|row| &row.versions);
+        versions.any(|row| self.is_met_by(row.as_ref()))
+    }
+
+    fn is_met_by(&self, version: Option<&Row>) -> bool {
+        let Some(row) = version else { return matches!(self, Self::Deleted { .. }) };
+        match self {
+            Self::Deleted { .. } => false,
+            Self::MarkedDeleted { column, living, .. } => value_of(row, column) != living.as_deref(),
+            Self::Updated { column, value, .. } => value.is_in(value_of(row, column)),
+            Self::Added { value, .. } => has(row, value),
+            Self::Once { .. } => true,
+        }
+    }
+}
+
+/// The number of rows that `table` has gained.
+pub(super) fn growth(effect: &Effect, table: &str) -> isize {
+    rows_of(effect, table).map(|row| isize::from(row.is_added()) - isize::from(row.is_deleted())).sum()
+}
+
+fn rows_of<'a>(effect: &'a Effect, table: &'a str) -> impl Iterator<Item = &'a WrittenRow> {
+    effect.rows.iter().filter(move |row| row.id.table == table)
+}
+
+fn has(row: &Row, value: &Stored) -> bool {
+    row.values().any(|cell| value.is_in(cell.as_deref()))
+}
+
+fn markers_of(row: &Row) -> BTreeSet<String> {
+    row.values().flatten().flat_map(|cell| markers_in(cell)).map(str::to_owned).collect()
+}

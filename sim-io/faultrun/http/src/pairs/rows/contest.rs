@@ -1,0 +1,379 @@
+//! Tries one pair of writes at many offsets, and judges each outcome by the claims of both.
+//!
+//! Most pairs break no claim, so the requests are sent in series only when that is needed.
+//!
+//! Invariant: a broken claim is a race only if it stays broken after jobs have had their time, and if both orders keep it, before and
+//! after that wait.
+
+use std::collections::BTreeSet;
+
+use super::claims::Claim;
+use super::replies::Head;
+use super::trials::{Alone, Timing, Trial, Trials};
+use super::{differences, findings};
+use crate::client::advice;
+use crate::context::world::note;
+use crate::pairs::attempt::has_failed;
+use crate::pairs::race::{Overlap, Race};
+use crate::pairs::score::{Contender, Score};
+use crate::pairs::serial::{BOTH_ORDERS, CONTROLS, Order};
+use crate::pairs::{guarantees, offsets, proof, reports};
+use crate::plan::pairs::FailedPair;
+use crate::writes::effect::{Effect, is_time};
+
+/// A pair that gets so many attempts can afford those in series, which the notes about other differences need.
+const TRIES_BEFORE_SERIES: u32 = 4;
+/// After so many outcomes that a job has repaired, the pair costs more than it shows.
+const MOST_REPAIRS: u32 = 3;
+
+/// A claim, with the side of the pair that makes it.
+type Owned<'c> = (usize, &'c Claim);
+
+pub(super) struct RowContest<'a, 'b> {
+    trials: &'b Trials<'a, 'b>,
+    /// The places of its writes.
+    pair: [usize; 2],
+    name: String,
+    /// One for each side, from the first attempt on.
+    alone: Vec<&'b Alone>,
+    /// Those that no trial in series has broken.
+    claims: Vec<Owned<'b>>,
+    /// The latest trial of each order.
+    in_series: Vec<Trial>,
+    fails_in_series: bool,
+    /// Whether its trials wait for late jobs.
+    is_patient: bool,
+    repairs: u32,
+    is_open: bool,
+    score: Score,
+}
+
+impl Contender for RowContest<'_, '_> {
+    fn score(&self) -> &Score {
+        &self.score
+    }
+
+    /// A slow write, such as one that hashes a password, must not use up the budget of all.
+    fn group(&self) -> &str {
+        &self.name
+    }
+
+    fn has_alike_requests(&self) -> bool {
+        self.pair[0] == self.pair[1]
+    }
+
+    fn is_likely(&self) -> bool {
+        false
+    }
+
+    fn is_open(&self) -> bool {
+        self.is_open && self.repairs < MOST_REPAIRS && self.trials.breakdown().is_none()
+    }
+
+    fn as_failed(&self) -> FailedPair {
+        let kept = self.claims.iter().filter(|_| !self.in_series.is_empty());
+        let kinds = BTreeSet::from_iter(kept.map(|(side, claim)| (claim.guarantee(), side, claim.table())));
+        let mut guarantees = Vec::from_iter(kinds.iter().map(|(guarantee, ..)| *guarantee));
+        guarantees.dedup();
+
+        let writes = self.pair.map(|place| self.trials.writes[place].name.clone()).into();
+        FailedPair { name: self.name.clone(), guarantees, effects: Some(kinds.len()), writes }
+    }
+
+    async fn attempt(&mut self) {
+        let is_ready = !self.alone.is_empty() || self.begin().await.is_some();
+        self.is_open = is_ready && self.race().await.is_some();
+    }
+}
+
+impl<'a, 'b> RowContest<'a, 'b> {
+    pub(super) fn new(trials: &'b Trials<'a, 'b>, pair: [usize; 2]) -> Self {
+        let [first, second] = pair.map(|place| &trials.writes[place].name);
+        Self {
+            trials,
+            pair,
+            name: if first == second { format!("{first} twice") } else { format!("{first} and {second}") },
+            alone: Vec::new(),
+            claims: Vec::new(),
+            in_series: Vec::new(),
+            fails_in_series: false,
+            is_patient: false,
+            repairs: 0,
+            is_open: true,
+            score: Score::default(),
+        }
+    }
+
+    /// The note for a pair that was never judged.
+    pub(super) fn gap(&self) -> Option<String> {
+        match self.score {
+            Score { judged: 1.., .. } => None,
+            Score { tries: 1.., .. } => {
+                Some(format!("sent at once, but its outcome could not be judged: {}", self.name))
+            }
+            _ if self.is_open => Some(reports::LEFT_TO_LATER_SEEDS.to_owned()),
+            _ => self
+                .has_alike_requests()
+                .then(|| format!("not sent at once, since it has lost its effect: {}", self.name)),
+        }
+    }
+
+    /// Collects the claims. Here and below, `None` means that the pair cannot be sent any more.
+    async fn begin(&mut self) -> Option<()> {
+        self.alone = vec![self.trials.alone(self.pair[0]).await?, self.trials.alone(self.pair[1]).await?];
+
+        let is_one_write = self.has_alike_requests();
+        for (side, alone) in self.alone.iter().enumerate().take(self.orders().len()) {
+            let applies = |claim: &&Claim| is_one_write || !matches!(claim, Claim::Once { .. });
+            self.claims.extend(alone.claims.iter().filter(applies).map(|claim| (side, claim)));
+        }
+
+        if let Some(stored) = self.trials.context().pairs.as_ref().and_then(proof::failed_pair) {
+            self.try_in_series(None).await?;
+            let present = self.as_failed();
+            let lost = stored.guarantees.iter().find(|needed| !present.guarantees.contains(needed));
+            guarantees::compare(Some(&stored), &present, lost.copied());
+        }
+        Some(())
+    }
+
+    fn orders(&self) -> &'static [Order] {
+        &BOTH_ORDERS[..if self.has_alike_requests() { 1 } else { 2 }]
+    }
+
+    async fn race(&mut self) -> Option<()> {
+        if self.score.tries == TRIES_BEFORE_SERIES && self.in_series.is_empty() {
+            self.try_in_series(None).await?;
+        }
+
+        let latencies = [0, 1].map(|side| self.alone[side].trial.calls[0].latency);
+        let delays = offsets::delays(&self.name, self.has_alike_requests(), latencies, self.score.tries);
+        let trial = self.trials.send(&self.pair, Timing::AtOnce(delays)).await?;
+        self.score.tries += 1;
+
+        if let Some(side) = trial.calls.iter().position(|call| has_failed(call)) {
+            return self.judge_error(&trial, side).await;
+        }
+        // A request that was turned away has met no other.
+        let is_limited = trial.calls.iter().any(|call| call.is_outage() || call.is_throttled());
+        if is_limited || trial.effect.rows.is_empty() || self.score.has_wrong_data() {
+            return Some(());
+        }
+        self.judge_rows(trial).await
+    }
+
+    async fn judge_rows(&mut self, trial: Trial) -> Option<()> {
+        let mut broken = self.broken_claims(&trial).await;
+        if broken.is_empty() {
+            self.note_differences(&trial);
+        } else {
+            let (settled, _) = self.trials.settled(&trial).await?;
+            broken.retain(|(_, claim)| !claim.holds(&settled.effect));
+            self.repairs += u32::from(broken.is_empty());
+            self.judge_broken(broken, &settled).await?;
+        }
+
+        self.score.count_verdict();
+        Some(())
+    }
+
+    async fn judge_broken(&mut self, broken: Vec<Owned<'b>>, trial: &Trial) -> Option<()> {
+        let first = |claims: &[Owned<'b>]| broken.iter().copied().find(|it| claims.contains(it));
+        if self.in_series.is_empty() {
+            self.try_in_series(None).await?;
+        }
+        let Some((_, suspect)) = first(&self.claims) else { return Some(()) };
+        if self.is_known_cause(&findings::shape_of_claim(suspect)) {
+            self.claims.retain(|it| !broken.contains(it));
+            return Some(());
+        }
+
+        // A late job of an earlier trial may have written the rows. The next attempt, which waits for those, will tell.
+        let was_patient = self.is_patient;
+        self.try_in_series(Some(suspect)).await?;
+        let Some((side, claim)) = first(&self.claims).filter(|_| was_patient == self.is_patient) else {
+            return Some(());
+        };
+
+        let fact = findings::fact(claim, &self.name, &self.trials.writes[self.pair[side]].name, trial);
+        let evidence = findings::evidence(claim, trial, &self.in_series[side]);
+        self.confirm(self.overlap(trial).race(findings::shape_of_claim(claim), &fact, evidence));
+        Some(())
+    }
+
+    async fn judge_error(&mut self, trial: &Trial, side: usize) -> Option<()> {
+        let effects = [0, 1].map(|side| &self.alone[side].trial.effect);
+        let shape = findings::shape_of_error(effects, self.has_alike_requests(), &trial.calls[side]);
+        let context = self.trials.context();
+
+        let is_new = !self.trials.causes.borrow().contains(&shape);
+        let fact = format!("{} at once; one after the other, neither fails", self.name);
+        let output = Vec::from_iter(context.last_lines(self.trials.server()));
+        let race = Race { has_wrong_data: false, ..self.overlap(trial).race(shape, &fact, output) };
+        reports::note_unconfirmed(context, &race, &trial.calls);
+
+        let controls = if is_new { CONTROLS } else { usize::from(self.in_series.is_empty()) };
+        for _ in 0..controls {
+            if self.fails_in_series {
+                break;
+            }
+            let is_sent = self.try_in_series(None).await.is_some();
+            if (!is_sent || self.fails_in_series) && self.has_left_server_broken().await {
+                self.confirm(race);
+                return None;
+            }
+            is_sent.then_some(())?;
+        }
+
+        if self.fails_in_series {
+            note(&format!("a request gets 5xx also one after the other: {}", self.name));
+            return Some(());
+        }
+        if !self.is_known_cause(&race.shape) {
+            self.confirm(race);
+        }
+        self.score.count_verdict();
+        Some(())
+    }
+
+    /// Whether a write that has worked alone now fails alone. No further pair can then be judged.
+    async fn has_left_server_broken(&self) -> bool {
+        let trial = self.trials.send(&self.pair[..1], Timing::InSeries(&[0])).await;
+        let Some(call) = trial.as_ref().map(|trial| &trial.calls[0]).filter(|call| has_failed(call)) else {
+            return false;
+        };
+
+        let fact = format!("the server keeps failing after {}", self.name);
+        self.trials.break_down(advice::shown_by(&fact, call, advice::for_call(call, true)));
+        true
+    }
+
+    /// Sends each order, and drops the claims that one of them breaks. With a `suspect`, it also waits for jobs.
+    async fn try_in_series(&mut self, suspect: Option<&Claim>) -> Option<()> {
+        let mut trials = Vec::new();
+        for order in self.orders() {
+            let mut trial = self.trials.send(&self.pair, Timing::InSeries(order)).await?;
+            self.fails_in_series |= trial.calls.iter().any(|call| has_failed(call));
+
+            // Refused requests keep every claim, and prove nothing.
+            let is_limited = trial.calls.iter().any(|call| call.is_throttled());
+            if is_limited || trial.effect.rows.is_empty() {
+                return None;
+            }
+
+            if let Some(claim) = suspect {
+                let (settled, lag) = self.trials.settled(&trial).await?;
+                let writes =
+                    |it: &Trial| it.effect.changes.iter().filter(|it| it.table.name == claim.table()).count();
+                if writes(&settled) > writes(&trial) {
+                    self.trials.raise_lags(&self.pair, lag);
+                    self.is_patient = true;
+                }
+                trial = settled;
+            }
+
+            let broken = self.broken_claims(&trial).await;
+            self.claims.retain(|it| !broken.contains(it));
+            self.keep_refused_repeats(&trial).await;
+            trials.push(trial);
+        }
+
+        self.in_series = trials;
+        Some(())
+    }
+
+    /// The claims that do not hold after the latest `trial`, although their writes have succeeded.
+    async fn broken_claims(&self, trial: &Trial) -> Vec<Owned<'b>> {
+        let mut broken = Vec::new();
+        // A message is shown only once.
+        let mut complaints = [None::<bool>; 2];
+
+        for &(side, claim) in self.claims.iter().filter(|(_, claim)| !claim.holds(&trial.effect)) {
+            let has_succeeded = match claim {
+                Claim::Once { .. } => true,
+                _ if !self.has_usual_head(trial, side) => false,
+                _ if claim.was_committed(&trial.effect) => true,
+                _ => match complaints[side] {
+                    Some(has_complaint) => !has_complaint,
+                    None => !*complaints[side].insert(self.has_complaint(trial, side).await),
+                },
+            };
+            broken.extend(has_succeeded.then_some((side, claim)));
+        }
+        broken
+    }
+
+    /// Drops the claims against duplicates, unless the second request of the latest `trial` in series was refused.
+    async fn keep_refused_repeats(&mut self, trial: &Trial) {
+        let alone = &self.alone[0].trial.effect;
+        let adds_nothing = |table: Option<&str>| inserts(&trial.effect, table) <= inserts(alone, table);
+        self.claims
+            .retain(|(_, claim)| !matches!(claim, Claim::Once { table, .. } if !adds_nothing(Some(table))));
+        if !self.claims.iter().any(|(_, claim)| matches!(claim, Claim::Once { .. })) {
+            return;
+        }
+
+        // A server often ignores a second vote without a word. If a write sets a state, though, the row that it adds is its history.
+        let is_ignored = adds_nothing(None) && !sets_state(alone);
+        if !is_ignored && self.has_usual_head(trial, 1) && !self.has_complaint(trial, 1).await {
+            self.claims.retain(|(_, claim)| !matches!(claim, Claim::Once { .. }));
+        }
+    }
+
+    fn has_usual_head(&self, trial: &Trial, side: usize) -> bool {
+        Head::of(&trial.calls[side], &trial.effect) == self.alone[side].head
+    }
+
+    async fn has_complaint(&self, trial: &Trial, side: usize) -> bool {
+        self.trials.wording(trial, side).await.says_more_than(&self.alone[side].wording)
+    }
+
+    fn note_differences(&self, trial: &Trial) {
+        if self.in_series.is_empty() || !(0..2).all(|side| self.has_usual_head(trial, side)) {
+            return;
+        }
+
+        let in_series = Vec::from_iter(self.in_series.iter().map(|trial| &trial.whole_effect));
+        for table in differences::tables(&trial.whole_effect, &in_series) {
+            let event = format!("table `{table}` ends unlike in series, which may do no harm");
+            if self.trials.causes.borrow_mut().insert(event.clone()) {
+                note(&format!("{event}: {}", self.name));
+            }
+        }
+    }
+
+    /// Whether the run has a race with this `shape`. If that is of another pair, a note names this one too.
+    fn is_known_cause(&self, shape: &str) -> bool {
+        let is_known = self.trials.causes.borrow().contains(shape);
+        if is_known && self.score.races.iter().all(|race| race.shape != shape) {
+            note(&format!("{shape}, also after {}", self.name));
+        }
+        is_known
+    }
+
+    fn overlap<'c>(&self, trial: &'c Trial) -> Overlap<'c> {
+        Overlap { server: self.trials.server(), before: None, calls: &trial.calls, tries: self.score.tries }
+    }
+
+    fn confirm(&mut self, race: Race) {
+        self.trials.causes.borrow_mut().insert(race.shape.clone());
+        self.score.confirm(self.trials.context(), self.as_failed(), race);
+    }
+}
+
+/// The number of inserts into `table`, or into all tables.
+fn inserts(effect: &Effect, table: Option<&str>) -> usize {
+    let inserts = effect.changes.iter().filter(|change| change.before.is_none());
+    inserts.filter(|change| table.is_none_or(|table| table == change.table.name)).count()
+}
+
+/// Whether `effect` changes more of the existing rows than their counters and times.
+fn sets_state(effect: &Effect) -> bool {
+    const STATES: &str = "status state is done closed completed archived published read active enabled";
+
+    let is_state = |(column, _, new): (&str, _, Option<&str>)| {
+        let is_number = new.is_some_and(|value| value.parse::<f64>().is_ok());
+        !is_time(column) && (!is_number || crate::plan::has_word(column, STATES))
+    };
+    effect.changed().any(|row| row.updates().any(is_state))
+}

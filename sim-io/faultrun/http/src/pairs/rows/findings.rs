@@ -1,0 +1,158 @@
+//! The failure for a pair of writes. Its shape names a table and a kind of harm, so the pairs with one cause have one shape.
+//!
+//! ```text
+//! table `teams`: a row is duplicated; POST /teams twice adds 2 rows, and one after the other 1
+//!   first, at 4.1 s: curl ..
+//!   second, at 4.1 s: curl ..
+//!   at once: id = 2, name = "frq10003"
+//!   at once: id = 3, name = "frq10003"
+//!   in series: id = 2, name = "frq10003"
+//! ```
+
+use sim_runtime::secrets;
+use sim_runtime::words::{counted, shortened};
+
+use super::claims::{Claim, growth};
+use super::meeting::{main_table, shared_rows};
+use super::trials::Trial;
+use crate::client::call::{Call, MASK};
+use crate::context::database::{Row, RowChange, Table};
+use crate::plan::markers::has_marker;
+use crate::plan::{has_word, is_secret};
+use crate::writes::effect::{Effect, RowId, WrittenRow, is_time};
+
+const MOST_ROWS: usize = 4;
+const MOST_COLUMNS: usize = 5;
+const VALUE_CHARS: usize = 60;
+const STATEMENT_CHARS: usize = 160;
+
+pub(super) fn shape_of_claim(claim: &Claim) -> String {
+    let harm = match claim {
+        Claim::Deleted { .. } | Claim::MarkedDeleted { .. } => "a deleted row is back",
+        Claim::Updated { .. } | Claim::Added { .. } => "a sent value is lost",
+        Claim::Once { .. } => "a row is duplicated",
+    };
+    format!("table `{}`: {harm}", claim.table())
+}
+
+/// `alone` has the effect of each write by itself.
+pub(super) fn shape_of_error(alone: [&Effect; 2], is_one_write: bool, call: &Call) -> String {
+    let shared = shared_rows(alone);
+    let is_deleted =
+        |row: &&WrittenRow| alone.iter().filter_map(|it| it.row(&row.id)).any(WrittenRow::is_deleted);
+    let added = alone[0].changed().filter(|row| is_one_write && row.is_added());
+
+    let meetings = [
+        (main_table(shared.iter().copied().filter(is_deleted)), "deletes its row"),
+        (main_table(added), "adds the same row"),
+        (main_table(shared).or(main_table(alone[0].changed())), "changes its row"),
+    ];
+    let (table, deed) =
+        meetings.into_iter().find_map(|(table, deed)| Some((table?, deed))).expect("a write changes a row");
+    format!("table `{}`: a request gets {} while another {deed}", table.name, call.result())
+}
+
+/// Says how the `pair` has broken the claim of the `write`.
+pub(super) fn fact(claim: &Claim, pair: &str, write: &str, at_once: &Trial) -> String {
+    match claim {
+        Claim::Once { table, growth: usual } => {
+            let added = counted(growth(&at_once.effect, table).unsigned_abs() as u64, "row");
+            format!("{pair} at once adds {added}; one after the other, only {usual}")
+        }
+        Claim::Deleted { .. } | Claim::MarkedDeleted { .. } => {
+            format!("after {pair} at once, the row exists; one after the other, it stays deleted")
+        }
+        Claim::Updated { column, .. } => {
+            format!(
+                "after {pair} at once, `{column}` lacks the value of {write}; one after the other, it has it"
+            )
+        }
+        Claim::Added { .. } => {
+            format!("after {pair} at once, no row has the value of {write}; one after the other, one has it")
+        }
+    }
+}
+
+/// The rows of `claim` after both trials, and the writes that have led to those at once.
+pub(super) fn evidence(claim: &Claim, at_once: &Trial, in_series: &Trial) -> Vec<String> {
+    let mut notes = Vec::new();
+    for (label, trial) in [("at once", at_once), ("one after the other", in_series)] {
+        let rows = trial.effect.rows.iter().filter(|row| claim.concerns(row)).take(MOST_ROWS);
+        let shown = |row: &WrittenRow| match row.now() {
+            Some(values) => row_in_words(&row.table, values, row.base.as_ref(), claim),
+            None => format!("deleted: {}", row_in_words(&row.table, &row.id.key, None, claim)),
+        };
+        notes.push(listed(&format!("rows of `{}`, {label}", claim.table()), rows.map(shown)));
+    }
+
+    let is_concerned = |change: &&RowChange| {
+        let mut ids = change.before.iter().chain(&change.after).map(|row| RowId::of(&change.table, row));
+        ids.any(|id| at_once.effect.row(&id).is_some_and(|row| claim.concerns(row)))
+    };
+    let changes = at_once.effect.changes.iter().filter(is_concerned).take(MOST_ROWS);
+    notes.push(listed("their writes, at once", changes.map(|change| change_in_words(change, claim))));
+    notes
+}
+
+fn listed(title: &str, lines: impl Iterator<Item = String>) -> String {
+    let lines = String::from_iter(lines.map(|line| format!("\n    {line}")));
+    format!("{title}:{}", if lines.is_empty() { " none was written" } else { &lines })
+}
+
+fn change_in_words(change: &RowChange, claim: &Claim) -> String {
+    let RowChange { table, before, after, statement } = change;
+    let summary = match (before, after) {
+        (None, Some(new)) => format!("insert {}", row_in_words(table, new, None, claim)),
+        (Some(old), Some(new)) => format!("update {}", row_in_words(table, new, Some(old), claim)),
+        (Some(old), None) => {
+            format!("delete {}", row_in_words(table, &RowId::of(table, old).key, None, claim))
+        }
+        (None, None) => String::new(),
+    };
+
+    match statement {
+        Some(text) => format!("{summary}\n      {}", shortened(&without_texts(text), STATEMENT_CHARS)),
+        None => summary,
+    }
+}
+
+/// A `statement` on one line. Its quoted texts may be secrets, so only those that the client has made up stay.
+fn without_texts(statement: &str) -> String {
+    let pieces = statement.split('\'').enumerate();
+    let pieces = pieces.map(|(nth, piece)| if nth % 2 == 0 || has_marker(piece) { piece } else { ".." });
+
+    let text = Vec::from_iter(pieces).join("'");
+    secrets::current().masked(&Vec::from_iter(text.split_whitespace()).join(" ")).into_owned()
+}
+
+/// The key of `row`, and the columns that say most.
+fn row_in_words(table: &Table, row: &Row, earlier: Option<&Row>, claim: &Claim) -> String {
+    let rank = |name: &String, value: &Option<String>| {
+        let is_claimed = matches!(claim, Claim::Updated { column, .. } | Claim::MarkedDeleted { column, .. } if column == name);
+        let is_new =
+            !is_time(name) && earlier.map_or(value.is_some(), |earlier| earlier.get(name) != Some(value));
+        let is_own = value.as_deref().is_some_and(has_marker);
+
+        let reasons =
+            [table.key.contains(name), is_claimed, is_new && is_own, is_new && has_word(name, "id"), is_new];
+        reasons.iter().position(|holds| *holds)
+    };
+
+    let mut cells =
+        Vec::from_iter(row.iter().filter_map(|(name, value)| Some((rank(name, value)?, name, value))));
+    cells.sort();
+    let cells =
+        cells.into_iter().take(MOST_COLUMNS).map(|(_, name, value)| cell_in_words(name, value.as_deref()));
+    Vec::from_iter(cells).join(", ")
+}
+
+fn cell_in_words(column: &str, value: Option<&str>) -> String {
+    let is_hidden = is_secret(column) || has_word(column, "hash digest salt session");
+    let shown = match value.map(|text| secrets::current().masked(text).into_owned()) {
+        None => "NULL".to_owned(),
+        Some(text) if is_hidden && !has_marker(&text) => MASK.to_owned(),
+        Some(text) if text.parse::<i64>().is_ok() => text,
+        Some(text) => format!("{:?}", shortened(&text, VALUE_CHARS)),
+    };
+    format!("{column} = {shown}")
+}

@@ -1,0 +1,184 @@
+//! Sends writes from the base, alone, in series or at once, and reads what they have done.
+
+use std::cell::{Cell, OnceCell, RefCell};
+use std::collections::BTreeSet;
+use std::rc::Rc;
+use std::time::Duration;
+
+use futures::future::join;
+use sim_io::time::sleep;
+use sim_runtime::check::Why;
+
+use super::claims::{self, Claim};
+use super::replies::{Head, Wording};
+use super::sent::SentValues;
+use crate::client::call::Call;
+use crate::context::Context;
+use crate::context::waiting::Waiting;
+use crate::plan::request::Request;
+use crate::writes::bench::Bench;
+use crate::writes::effect::Effect;
+use crate::writes::write::Write;
+
+/// Before a failure, jobs get the first time to change or repair the rows, and the second while that is cheap.
+const JOBS: [Duration; 2] = [Duration::from_secs(15), Duration::from_secs(130)];
+
+pub(super) struct Trials<'a, 'b> {
+    bench: &'b Bench<'a, 'b>,
+    pub(super) writes: &'b [Write],
+    /// One for each write. `None` if it has had no effect.
+    alone: Vec<OnceCell<Option<Alone>>>,
+    /// For each write, the time that its jobs need.
+    lags: Vec<Cell<Duration>>,
+    /// Why no further trial is possible.
+    breakdown: OnceCell<Why>,
+    /// The shapes of the races so far. Further pairs with one of them have the same cause.
+    pub(super) causes: RefCell<BTreeSet<String>>,
+}
+
+/// What a write does when no other is sent.
+pub(super) struct Alone {
+    pub(super) trial: Trial,
+    pub(super) claims: Vec<Claim>,
+    pub(super) head: Head,
+    pub(super) wording: Wording,
+}
+
+pub(super) struct Trial {
+    /// One for each side of the pair, whichever was sent first.
+    pub(super) calls: Vec<Rc<Call>>,
+    /// Without bookkeeping.
+    pub(super) effect: Effect,
+    pub(super) whole_effect: Effect,
+}
+
+#[derive(Copy, Clone)]
+pub(super) enum Timing {
+    /// These sides are sent, each after the answer to the one before.
+    InSeries(&'static [usize]),
+    /// Each side is sent after its delay.
+    AtOnce([Duration; 2]),
+}
+
+impl<'a, 'b> Trials<'a, 'b> {
+    pub(super) fn new(bench: &'b Bench<'a, 'b>, writes: &'b [Write]) -> Self {
+        Self {
+            bench,
+            writes,
+            alone: writes.iter().map(|_| OnceCell::new()).collect(),
+            lags: writes.iter().map(|write| write.lag.into()).collect(),
+            breakdown: OnceCell::new(),
+            causes: RefCell::default(),
+        }
+    }
+
+    pub(super) fn context(&self) -> &'a Context {
+        self.bench.sessions[0].context
+    }
+
+    pub(super) fn server(&self) -> sim_io::NodeId {
+        self.bench.sessions[0].server.node
+    }
+
+    /// The place of the write that a timeline names.
+    pub(super) fn named(&self, name: &str) -> Result<usize, Why> {
+        self.writes.iter().position(|write| write.name == name).ok_or_else(|| {
+            Why::with_help(
+                format!("{name} is not offered any more, or changes no row"),
+                "if you have moved or removed it on purpose, delete the timeline, and run a campaign",
+            )
+        })
+    }
+
+    pub(super) fn breakdown(&self) -> Option<Why> {
+        self.breakdown.get().cloned()
+    }
+
+    pub(super) fn break_down(&self, why: Why) {
+        self.breakdown.get_or_init(|| why);
+    }
+
+    pub(super) async fn alone(&self, write: usize) -> Option<&Alone> {
+        if self.alone[write].get().is_none() {
+            let learned = self.learn_alone(write).await;
+            self.alone[write].get_or_init(|| learned);
+        }
+        self.alone[write].get()?.as_ref()
+    }
+
+    async fn learn_alone(&self, write: usize) -> Option<Alone> {
+        let trial = self.send(&[write], Timing::InSeries(&[0])).await?;
+        let call = &trial.calls[0];
+        if !call.is_accepted() || !trial.effect.is_write() {
+            return None;
+        }
+
+        Some(Alone {
+            claims: claims::of(&trial.effect, &SentValues::of(&call.shown)),
+            head: Head::of(call, &trial.effect),
+            wording: self.wording(&trial, 0).await,
+            trial,
+        })
+    }
+
+    /// Restores the base, and sends the writes at these `places`. `None` if that is not possible.
+    pub(super) async fn send(&self, places: &[usize], timing: Timing) -> Option<Trial> {
+        let writes = Vec::from_iter(places.iter().map(|place| &self.writes[*place]));
+        let requests = self.bench.prepare(&writes).await.map_err(|why| self.break_down(why)).ok()??;
+
+        let calls = self.exchange(&requests, timing).await;
+        sleep(places.iter().map(|place| self.lags[*place].get()).sum()).await;
+        self.read(calls).await
+    }
+
+    async fn exchange(&self, requests: &[Request], timing: Timing) -> Vec<Rc<Call>> {
+        let send = async |side: usize, delay| {
+            sleep(delay).await;
+            Rc::new(self.bench.send(side, &requests[side]).await)
+        };
+
+        match timing {
+            Timing::AtOnce([first, second]) => {
+                <[_; 2]>::from(join(send(0, first), send(1, second)).await).into()
+            }
+            Timing::InSeries(sides) => {
+                let mut calls = Vec::new();
+                for &side in sides {
+                    calls.insert(side.min(calls.len()), send(side, Duration::ZERO).await);
+                }
+                calls
+            }
+        }
+    }
+
+    async fn read(&self, calls: Vec<Rc<Call>>) -> Option<Trial> {
+        let changes = self.bench.database.changes().await.map_err(|why| self.break_down(why)).ok()?;
+        let whole_effect = Effect::new(changes);
+
+        let paths = Vec::from_iter(calls.iter().map(|call| call.shown.path.as_str()));
+        let effect = whole_effect.clone().without_bookkeeping(&paths);
+        Some(Trial { calls, effect, whole_effect })
+    }
+
+    /// The latest `trial` again, when jobs have had their time. Also returns that time.
+    pub(super) async fn settled(&self, trial: &Trial) -> Option<(Trial, Duration)> {
+        let [least, most] = self.context().limits.settle.map_or(JOBS, |settle| [settle; 2]);
+        let waiting = Waiting::new(self.context(), least, most);
+        while waiting.pause().await {}
+
+        Some((self.read(trial.calls.clone()).await?, waiting.elapsed()))
+    }
+
+    /// Makes later trials of these writes wait for `lag`, unless they do already.
+    pub(super) fn raise_lags(&self, places: &[usize], lag: Duration) {
+        for &place in places {
+            self.lags[place].set(self.lags[place].get().max(lag));
+        }
+    }
+
+    /// What the sender of one side reads afterwards. `trial` must be the latest.
+    pub(super) async fn wording(&self, trial: &Trial, side: usize) -> Wording {
+        let landing = self.bench.landing(side, &trial.calls[side]).await;
+        Wording::of(landing.as_ref().unwrap_or(&trial.calls[side]), &trial.effect)
+    }
+}

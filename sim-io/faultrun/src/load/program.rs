@@ -5,6 +5,7 @@
 use sim_io::{Category, Phase};
 use sim_runtime::Handle;
 
+use super::pipelines::Pipelines;
 use super::tests::{self, Success, Tests, report, results};
 use super::{Context, Stage, Steps, note};
 use crate::model::Node;
@@ -30,8 +31,10 @@ impl Steps for Program<'_> {
         context.services.state.change_quietly(|state| state.is_in_use = true);
         let cluster = &context.cluster;
         let command = &cluster.program_of(me.id).command;
-        let Err(error) = on_client(cluster, me.id, &results::begin(CHECK, command)).await else {
-            return context.state.change_quietly(|state| state.succeeded_clients.push(me.id));
+        let pipelines = Pipelines::default();
+        let Err(error) = pipelines.watch(on_client(cluster, me.id, &results::begin(CHECK, command))).await
+        else {
+            return context.state.change_quietly(|state| state.succeeded_clients.push((me.id, pipelines)));
         };
         let error = error_text(&error);
         let details = error.to_details(format!("{} ends with", cluster.client_title(me.id))).on(me.id);
@@ -62,10 +65,10 @@ impl Steps for Program<'_> {
     /// Judges the output here, because the last lines of a program are kept only after the step in which it exits.
     async fn finish(&mut self) {
         let Self(context) = self;
-        for client in context.state.read(|state| state.succeeded_clients.clone()) {
+        for (client, pipelines) in context.state.read(|state| state.succeeded_clients.clone()) {
             let lines = report::take_kept_lines(context, client);
             results::record(CHECK, &lines, None);
-            Success::of_output(&lines).report(&Handle::current().check(CHECK));
+            Success::of_output(&lines).with_pipelines(&pipelines).report(&Handle::current().check(CHECK));
         }
     }
 }

@@ -10,6 +10,7 @@ use sim_process::Explanation;
 use sim_runtime::Handle;
 use sim_runtime::details::Details;
 
+use super::pipelines::Pipelines;
 use super::tally::Tally;
 use super::workload::open_calls::OpenCall;
 use crate::model::parameters::Rules;
@@ -32,7 +33,7 @@ pub(crate) enum Mode {
 pub(crate) struct State {
     pub(crate) clients: BTreeMap<NodeId, ClientState>,
     /// The clients without a workload that have exited with 0.
-    pub(crate) succeeded_clients: Vec<NodeId>,
+    pub(crate) succeeded_clients: Vec<(NodeId, Pipelines)>,
     pub(crate) is_set_up: bool,
     pub(crate) setup_error: Option<Explanation>,
     /// The evidence for a run that gets stuck in its current step; see [`Context::awaiting`].

@@ -110,3 +110,9 @@ fn a_command_that_hides_the_exit_status_of_its_runner_is_no_pass() {
         cluster(&format!("{key}: sh suite.sh")).with("suite.sh", SUITE).run("replay 2").expect(3, &[WHY]);
     }
 }
+
+#[test]
+fn a_client_that_crashes_behind_a_pipe_is_no_pass() {
+    let project = cluster("client: sh suite.sh").with("suite.sh", "sh -c 'kill -SEGV $$' | tee /tmp/log");
+    project.run("replay 2").expect(3, &["dies of SIGSEGV behind a pipe"]);
+}

@@ -12,7 +12,6 @@ mod counts;
 mod early_end;
 mod failed_totals;
 mod naming;
-mod pipelines;
 pub(crate) mod report;
 pub(crate) mod results;
 pub(crate) mod runners;
@@ -29,9 +28,9 @@ use sim_runtime::check::{Reason, Why};
 use sim_runtime::details::Details;
 use sim_runtime::words::counted;
 
-pub(crate) use self::pipelines::Pipelines;
 pub(crate) use self::success::Success;
 use self::success::why_empty;
+use super::pipelines::Pipelines;
 use super::{CALLED, Context, Mode, NoLoad, Steps, leave_out, note};
 use crate::model::Node;
 use crate::model::cluster::{Host, Words};

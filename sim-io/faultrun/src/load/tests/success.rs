@@ -5,9 +5,9 @@ use sim_runtime::words::counted;
 
 use super::early_end::has_ended_early;
 use super::failed_totals::counts_failure;
-use super::pipelines::Pipelines;
 use super::{runners, totals};
 use crate::load::note;
+use crate::load::pipelines::Pipelines;
 use crate::model::prepared::TestTotals;
 
 /// What a command that has exited with 0 has printed.

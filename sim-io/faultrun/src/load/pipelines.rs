@@ -8,7 +8,7 @@
 //! | crashes | goes into the pipe of that shell, which sees its status | unless a runner has printed totals |
 //! | fails in another way | is only passed on, as by `tee` | unless a runner has printed totals |
 //!
-//! Not here: what the output shows about an early end (`early_end`).
+//! Not here: what the output shows about an early end (`tests::early_end`).
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -43,16 +43,6 @@ pub(crate) mod dead_calls;
 pub(crate) mod status;
 pub(crate) mod at_end;
 
-use sim_io::Category;
-use sim_runtime::Handle;
-use sim_runtime::details::Details;
-
+pub(crate) use faultrun_http::context::world::give_up;
 pub(crate) use shared::Shared;
 pub(crate) use state::Services;
-
-/// Reports a failure after which the run can show nothing more.
-pub(crate) fn give_up(category: Category, property: &str, shape: &str, details: Details) {
-    let world = Handle::current();
-    world.fail_with(category, property, shape, details);
-    world.end_run();
-}

@@ -5,17 +5,12 @@
 
 use std::ops::RangeInclusive;
 
+pub(crate) use faultrun_http::context::world::open_ports as open;
 use sim_io::NodeId;
-use sim_io::net::Tcp;
-use sim_runtime::Handle;
 
 use super::state::Services;
 use crate::model::cluster::{Host, Version};
 use crate::model::network::Mode;
-
-pub(crate) fn open(node: NodeId) -> Vec<u16> {
-    Handle::current().device::<Tcp>().open_ports(node)
-}
 
 /// Notes the usual ports of all hosts.
 pub(crate) fn remember(services: &Services) {

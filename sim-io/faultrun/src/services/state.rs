@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(crate) use faultrun_http::context::world::since;
 use sim_io::NodeId;
 use sim_process::Activity;
 use sim_runtime::Handle;
@@ -228,11 +229,6 @@ impl Services {
     pub(crate) fn last_lines(&self, node: NodeId) -> Option<String> {
         status::last_lines(&Handle::current(), node)
     }
-}
-
-/// The global time since `time_ns`; zero if that is still to come.
-pub(crate) fn since(time_ns: u64) -> Duration {
-    Duration::from_nanos(Handle::current().now_ns().saturating_sub(time_ns))
 }
 
 /// The cost of what these nodes have done since their boots, in system calls.

@@ -17,16 +17,17 @@ pub const CALLED: Moment = Moment::new("operation sent to a client");
 pub const ACKNOWLEDGED: Moment = Moment::new("write acknowledged");
 
 /// The global time since `time_ns`; zero if that is still to come.
-pub(crate) fn since(time_ns: u64) -> Duration {
+pub fn since(time_ns: u64) -> Duration {
     Duration::from_nanos(Handle::current().now_ns().saturating_sub(time_ns))
 }
 
-pub(crate) fn open_ports(node: NodeId) -> Vec<u16> {
+/// The TCP ports at which other hosts can reach `node`.
+pub fn open_ports(node: NodeId) -> Vec<u16> {
     Handle::current().device::<Tcp>().open_ports(node)
 }
 
 /// Reports a failure after which the run can show nothing more.
-pub(crate) fn give_up(category: Category, property: &str, shape: &str, details: Details) {
+pub fn give_up(category: Category, property: &str, shape: &str, details: Details) {
     let world = Handle::current();
     world.fail_with(category, property, shape, details);
     world.end_run();

@@ -16,7 +16,22 @@ pub(super) fn failed_pair(kind: &str) -> FailedPair {
         "the item is duplicated" => vec![NoDuplicate],
         "the effect of one is lost" => vec![KeepsUpdates, SameInBothOrders, KeepsEffect],
         "an update is lost" | "the item has other values" => vec![KeepsUpdates, SameInBothOrders],
+        // The file does not say whether the second create was refused in series. Most such errors come from a unique key.
+        _ if name.ends_with(" twice for one item") => vec![NoDuplicate],
         _ => Vec::new(),
     };
     FailedPair { name: name.to_owned(), guarantees, effects: None, writes: Vec::new() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_fix_of_an_error_of_one_create_twice_must_keep_the_unique_key() {
+        let needed = |pair: &str| failed_pair(&format!("{pair}: a write gets status 500")).guarantees;
+
+        assert_eq!(needed("POST /orders twice for one item"), [Guarantee::NoDuplicate]);
+        assert_eq!(needed("POST /orders for two items"), []);
+    }
 }

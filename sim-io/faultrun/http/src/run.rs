@@ -24,8 +24,8 @@ use crate::context::world::{give_up, since};
 use crate::context::{Context, Purpose};
 use crate::discover::exploration;
 use crate::items::ledger::Ledger;
-use crate::items::lookups;
 use crate::items::store::Store;
+use crate::items::{lookups, repeats};
 use crate::judge::final_reads::{self, NoItem};
 use crate::judge::history;
 use crate::judge::operations::{self, Operation};
@@ -62,6 +62,7 @@ impl<'a> Client<'a> {
             Purpose::FirstStartOfNewVersion => new_version::run(http, sessions, &mut plan).await?,
             Purpose::Pilot | Purpose::Seed => rehearsal::run(context, http, sessions, &mut plan).await?,
         }
+        repeats::excuse_seen(context, &mut plan);
         context.study().change(|lessons| lessons.plan = plan);
         Ok(())
     }

@@ -4,10 +4,12 @@
 //! |---|---|
 //! | at another place than usual, as in `parent.title` | a reference |
 //! | under another id, in the same array or with the same members | a copy |
-//! | under the same id or none, in another array or on another page | the same item, as under `pinned` |
-//! | under the same id or none, in the same array | a copy, unless a flag or a label gives it another role |
+//! | under the same id or none, in another array or on another page | a repeat, as under `pinned` |
+//! | under the same id or none, in the same array | a copy, or a repeat if a flag or a label gives it another role |
 //!
 //! A page of HTML has no ids, so each of its sections is counted alone.
+//!
+//! Not here: whether a repeat is the design of the list, or may be a copy too (`repeats`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -17,6 +19,7 @@ use serde_json::Value;
 use super::record::{Record, is_id_of};
 use crate::plan::fields::Place;
 use crate::plan::has_word;
+use crate::plan::learned::Repeat;
 use crate::plan::markers::{has_marker, markers_in};
 use crate::plan::request::text_of;
 
@@ -89,15 +92,44 @@ impl<'a> Entry<'a> {
         array(self) == array(other)
     }
 
-    /// Its flags and labels, and the items that it joins. Numbers and times are left out, since a copy may get its own.
-    fn role(&self) -> BTreeSet<String> {
+    /// Its flags and labels. Numbers and times are left out, since a copy may get its own.
+    fn labels(&self) -> BTreeSet<(&'a String, String)> {
         // Without a known id, any word may be one.
         let is_label = |text: &str| !self.ids.is_empty() && !text.contains(|it: char| it.is_ascii_digit());
         let labels = self.members().filter(|(_, it)| it.is_boolean() || it.as_str().is_some_and(is_label));
+        labels.map(|(name, value)| (name, value.to_string())).collect()
+    }
 
-        let text = text_of(self.json);
-        let joined = markers_in(&text).map(str::to_owned);
-        labels.map(|(name, value)| format!("{name}={value}")).chain(joined).collect()
+    /// The markers of the items that it joins.
+    fn joined(&self) -> BTreeSet<String> {
+        markers_in(&text_of(self.json)).map(str::to_owned).collect()
+    }
+
+    fn repeats_of(&self, other: &Self) -> Vec<Repeat> {
+        let is_same_item = self.has_type_of(other) || !self.ids.is_empty() && self.ids == other.ids;
+        if !is_same_item || self.joined() != other.joined() {
+            return Vec::new();
+        }
+
+        if self.element.section != other.element.section {
+            let key = |entry: &Self| entry.element.section.rsplit('/').next().unwrap_or_default().to_owned();
+            // A key with digits, such as a date, is another one in the next run.
+            let of_key = |key: String| {
+                if key.contains(|it: char| it.is_ascii_digit()) {
+                    Repeat::Group
+                } else {
+                    Repeat::Section(key)
+                }
+            };
+            [self, other].map(key).map(of_key).into()
+        } else if self.element.page == other.element.page && !self.shares_array_with(other) {
+            vec![Repeat::Group]
+        } else {
+            (&self.labels() ^ &other.labels())
+                .into_iter()
+                .map(|(name, _)| Repeat::Label(name.clone()))
+                .collect()
+        }
     }
 }
 
@@ -116,16 +148,24 @@ pub(crate) fn count(entries: &[Entry<'_>]) -> usize {
         let peers = entries.iter().filter(|other| other.has_type_of(entry) && !other.ids.is_empty());
         let ids = BTreeSet::from_iter(peers.map(|other| &other.ids));
 
-        let role = entry.role();
-        let repetitions =
-            entries.iter().filter(|other| other.shares_array_with(entry) && other.role() == role);
+        let role = (entry.labels(), entry.joined());
+        let repetitions = entries
+            .iter()
+            .filter(|other| other.shares_array_with(entry) && (other.labels(), other.joined()) == role);
         ids.len().max(repetitions.count())
     };
     entries.iter().map(copies_of).max().unwrap_or(0)
 }
 
-/// The most mentions of `marker` in one section of a page. Sections that look alike count as one, since each item may have its own.
-pub(crate) fn count_in_text(page: &str, marker: &str) -> usize {
+/// The differences between the `entries` with one key that [`count`] takes for one item.
+pub(crate) fn repeats(entries: &[Entry<'_>]) -> BTreeSet<Repeat> {
+    let with_earlier =
+        |(index, entry)| entries[..index].iter().flat_map(move |it: &Entry<'_>| it.repeats_of(entry));
+    entries.iter().enumerate().flat_map(with_earlier).collect()
+}
+
+/// The mentions of `marker` in each section of a page that has any. Sections that look alike count as one, since each item may have its own.
+pub(crate) fn counts_in_text(page: &str, marker: &str) -> Vec<usize> {
     let is_constant = |word: &&str| !word.contains(|it: char| it.is_ascii_digit());
     let mut mentions = BTreeMap::<String, usize>::new();
     let mut open = Vec::new();
@@ -153,7 +193,7 @@ pub(crate) fn count_in_text(page: &str, marker: &str) -> usize {
             *mentions.entry(open.join("/")).or_default() += piece.matches(marker).count();
         }
     }
-    mentions.into_values().max().unwrap_or(0)
+    mentions.into_values().collect()
 }
 
 #[cfg(test)]
@@ -171,7 +211,8 @@ mod tests {
             ("<h2>All</h2><ul><li>@</ul><h2>Overdue</h2><ul><li>@</ul>", 1),
             ("<ul class=pinned><li>@</ul><ul><li>@</ul>", 1),
         ] {
-            assert_eq!(count_in_text(&page.replace('@', "frq10001"), "frq10001"), expected, "{page}");
+            let counts = counts_in_text(&page.replace('@', "frq10001"), "frq10001");
+            assert_eq!(counts, vec![expected; 2 / expected], "{page}");
         }
     }
 }

@@ -5,6 +5,7 @@
 //!
 //! Not here: the values of its fields (`fields`).
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use serde_json::Value;
@@ -15,7 +16,7 @@ use super::mismatch::Mismatch;
 use super::record::Record;
 use crate::client::call::Call;
 use crate::context::Context;
-use crate::plan::learned::Collection;
+use crate::plan::learned::{Collection, Repeat};
 use crate::plan::markers::PREFIX;
 use crate::plan::request::{ID, MARKER, NUMBER, UUID, VALUE, Values, codes, text_of};
 
@@ -61,6 +62,7 @@ pub(crate) struct Sighting {
     pub(crate) state: Option<State>,
     /// Of a list: how often it has the item (`identity`), and the ids that it gives it.
     pub(crate) mentions: usize,
+    pub(crate) repeats: BTreeSet<Repeat>,
     pub(crate) ids: Vec<Value>,
     /// The parts of the answer that have the item.
     pub(crate) records: Vec<Rc<Record>>,
@@ -82,7 +84,7 @@ pub(crate) struct Suspect {
     pub(crate) shown_by: Rc<Call>,
     /// The fields that are wrong in any view, beginning with one that `shown_by` has.
     pub(crate) mismatches: Vec<Mismatch>,
-    /// Whether the new version may behave so on purpose.
+    /// Whether the server may behave so on purpose, as a new version may.
     pub(crate) is_doubtful: bool,
 }
 

@@ -14,7 +14,7 @@ use crate::client::answer::Answer;
 use crate::client::call::Call;
 use crate::client::html::resolve;
 use crate::client::session::Session;
-use crate::plan::learned::Collection;
+use crate::plan::learned::{Collection, Repeat};
 use crate::plan::markers::{has_marker, markers_in};
 use crate::plan::request::{Request, Values, text_of};
 use crate::plan::{Paging, has_word, words_of};
@@ -162,6 +162,7 @@ impl Listing {
             }
         }
         let mut mentions = identity::count(&entries);
+        let mut repeats = identity::repeats(&entries);
 
         let mut records = Vec::from_iter(self.elements.iter().filter(|it| matcher.is_in(it)).cloned());
         records.sort_by_key(|record| !entries.iter().any(|entry| Rc::ptr_eq(&entry.element.record, record)));
@@ -170,13 +171,17 @@ impl Listing {
         // The list is a page of HTML, or JSON of an unusual form.
         if records.is_empty() {
             records.extend(self.pages.iter().map(|(_, page)| page).filter(|it| matcher.is_in(it)).cloned());
-            let counts = records.iter().map(|page| identity::count_in_text(&page.lowercase, &item.marker));
-            mentions = counts.max().unwrap_or(0);
+            for page in &records {
+                let counts = identity::counts_in_text(&page.lowercase, &item.marker);
+                repeats.extend((2..=counts.len()).map(Repeat::Regions));
+                mentions = counts.into_iter().fold(mentions, usize::max);
+            }
         }
 
         Sighting {
             state: Some(matcher.state(&records)),
             mentions,
+            repeats,
             ids,
             mismatches: matcher.mismatches(&records),
             records,

@@ -9,6 +9,7 @@ pub(crate) mod ids;
 pub(crate) mod listing;
 pub(crate) mod learning;
 pub(crate) mod tombstones;
+pub(crate) mod repeats;
 pub(crate) mod ledger;
 pub(crate) mod store;
 pub(crate) mod review;

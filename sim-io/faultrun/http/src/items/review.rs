@@ -4,6 +4,7 @@ use std::slice;
 
 use super::item::{Anomaly, Item, State, Suspect, Write};
 use super::listing::Listing;
+use super::repeats;
 use super::store::{Reading, Store};
 use crate::client::call::Call;
 use crate::plan::learned::{Collection, NewList};
@@ -32,7 +33,11 @@ impl Store<'_> {
             }
 
             let read = self.read(&item).await?;
-            let Some(mut suspect) = item.judge(&self.collection, read.as_ref(), listed.as_ref()) else {
+            let repeated =
+                || repeats::suspect(self.session.context, &self.collection, &item, listed.as_ref()?);
+            let Some(mut suspect) =
+                item.judge(&self.collection, read.as_ref(), listed.as_ref()).or_else(repeated)
+            else {
                 continue;
             };
             let is_beyond_list = suspect.anomaly == Anomaly::Unlisted && !must_list;

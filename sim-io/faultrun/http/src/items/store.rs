@@ -19,7 +19,7 @@ use super::learning::Sample;
 use super::ledger::Ledger;
 use super::listing::Listing;
 use super::record::Record;
-use super::tombstones;
+use super::{repeats, tombstones};
 use crate::client::call::Call;
 use crate::client::session::Session;
 use crate::context::waiting::Waiting;
@@ -325,6 +325,7 @@ impl<'a> Store<'a> {
             let sighting = Sighting {
                 state: (!call.is_outage()).then(|| matcher.state(&records)),
                 mentions: 0,
+                repeats: Default::default(),
                 ids: Vec::new(),
                 mismatches: matcher.mismatches(&records),
                 records,
@@ -367,6 +368,7 @@ impl<'a> Store<'a> {
     pub(crate) fn sighting_in(&self, listing: &Listing, item: &Item) -> Option<Sighting> {
         let view = self.collection.list.as_ref()?;
         let sighting = listing.sighting(item, &self.matcher(item, view), &self.collection);
+        repeats::note(self.session.context, &self.collection, &sighting);
         Some(tombstones::applied(view, sighting, self.session.is_upgraded()))
     }
 

@@ -48,6 +48,7 @@ pub(crate) fn applied(view: &View, sighting: Sighting, is_upgraded: bool) -> Sig
     Sighting {
         state: Some(State::Absent),
         mentions: 0,
+        repeats: Default::default(),
         records: Vec::new(),
         mismatches: Vec::new(),
         ..sighting

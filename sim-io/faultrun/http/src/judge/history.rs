@@ -82,8 +82,17 @@ pub(crate) fn conclude(context: &Context, mut suspects: Vec<(&Store<'_>, Suspect
     context.shared::<Failures>().replace(Some(failures));
 }
 
-/// Why the check is undecided, if the new version may have caused what `suspect` shows on purpose.
+/// Why the check is undecided, if the server may have caused what `suspect` shows on purpose.
 pub(crate) fn doubt(suspect: &Suspect) -> Why {
+    if suspect.anomaly == Anomaly::Duplicated {
+        let fact = format!(
+            "{} may be duplicated: the list has it again in another section or with another flag, which it never did without faults",
+            suspect.item.marker
+        );
+        let help = "if that is intended, declare a `list` that has each item once under `data` in `http`";
+        return advice::shown_by(&fact, &suspect.shown_by, help);
+    }
+
     let fact = differences(&suspect.mismatches).into_iter().next().unwrap_or_else(|| suspect.words());
     let help = match suspect.anomaly {
         Anomaly::Lost => "the new version has a limit on its list; give the collection a `read` under `data`",

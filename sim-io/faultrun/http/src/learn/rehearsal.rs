@@ -19,8 +19,8 @@ use crate::checks::{scope, server_errors};
 use crate::client::call::difference;
 use crate::client::session::Session;
 use crate::context::Context;
-use crate::items::fixtures;
 use crate::items::store::Store;
+use crate::items::{fixtures, repeats};
 use crate::plan::gaps::{ADD_A_LOGIN, Gap, Topic};
 use crate::plan::learned::{COLLECTIONS_PER_RUN, Collection, Plan, Site};
 use crate::plan::{Candidate, Http};
@@ -133,6 +133,7 @@ pub(crate) async fn run(
 /// `stores` are those of the collections of `plan`.
 async fn measure_retention(context: &Context, stores: &mut [Store<'_>], plan: &mut Plan) {
     copy_collections(stores, plan);
+    repeats::excuse_seen(context, plan);
 
     // If a service fails during this long wait, no request is to blame. Its reads do not count for the pace either.
     let counts = context.study().change(|lessons| {

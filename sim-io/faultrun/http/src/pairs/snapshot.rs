@@ -13,6 +13,7 @@ use crate::items::item::Item;
 use crate::items::learning::inputs;
 use crate::items::listing::Listing;
 use crate::items::record::{Leaf, Record};
+use crate::items::repeats;
 use crate::items::store::{Reading, Store};
 use crate::plan::has_word;
 use crate::plan::markers::has_marker;
@@ -76,8 +77,10 @@ impl Snapshot {
         let listing = listing.filter(is_whole);
         for (index, item) in subject.items.iter().enumerate().take(used) {
             if let Some(listed) = listing.as_ref().and_then(|listing| store.sighting_in(listing, item)) {
-                snapshot.calls.insert(View::List, listed.call);
-                snapshot.add((index, View::List), item, listed.mentions, &listed.records, moves);
+                snapshot.calls.insert(View::List, listed.call.clone());
+                let copies =
+                    listed.mentions + usize::from(repeats::has_unexcused(target.collection(), &listed));
+                snapshot.add((index, View::List), item, copies, &listed.records, moves);
             }
             if store.collection.read.is_some() {
                 let records = snapshot.read_copies(store, subject, item).await?;

@@ -214,6 +214,8 @@ pub struct Collection {
     pub paging: Paging,
     /// How often the list has one item, if that is constant.
     pub mentions: Option<usize>,
+    /// The ways in which the list has shown an item again.
+    pub repeats: BTreeSet<Repeat>,
     pub update: Option<Change>,
     /// Whether the update changes a name that is also the id.
     pub update_renames: bool,
@@ -260,6 +262,19 @@ impl Collection {
     pub fn views_mut(&mut self) -> impl Iterator<Item = &mut View> {
         self.read.iter_mut().chain(&mut self.list)
     }
+}
+
+/// What tells apart the entries of a list that have one item under one id.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub enum Repeat {
+    /// One of them is in the array with this key, and another is not.
+    Section(String),
+    /// They are in different groups of one array.
+    Group,
+    /// They differ in the flag or the label with this name.
+    Label(String),
+    /// They are in at least so many sections of a page of HTML.
+    Regions(usize),
 }
 
 /// A field that a new item leaves by itself, such as `status` with the first value `pending`.

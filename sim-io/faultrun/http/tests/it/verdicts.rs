@@ -72,14 +72,20 @@ fn serve(process: &Process, request: &Request, delay: Option<Duration>) -> Respo
 /// Makes a list of all rows, and of some that it mentions again.
 type Layout = fn(&[Value], &[Value]) -> Value;
 
-/// The further mentions begin with a restart, so the pilot run cannot learn them.
+/// The further mentions begin with a restart, or late in the pilot run.
 fn with_list(layout: Layout) -> Campaign {
+    mentioning(layout, |process| {
+        process.is_restarted || sim_runtime::Handle::current().now_ns() > 600_000_000_000
+    })
+}
+
+fn mentioning(layout: Layout, has_mentions: fn(&Process) -> bool) -> Campaign {
     let handler = move |process: &Process, request: &Request| {
         if request.route() != ["GET", "notes"] {
             return serve(process, request, None);
         }
         let rows = process.stored::<Notes>().borrow().rows.clone();
-        Response::json(200, layout(&rows, if process.is_restarted { &rows } else { &[] }))
+        Response::json(200, layout(&rows, if has_mentions(process) { &rows } else { &[] }))
     };
     Campaign::new(handler).seeds(1).http(|http| http.operations = Some(12))
 }
@@ -117,6 +123,24 @@ fn a_mention_is_no_copy_and_hides_none() {
         with_list(layout).run().expect(0, &["created items stay, once"]);
         with_list(layout).at_boot(|process| copy_oldest(process, 500)).run().expect(1, &[DUPLICATED]);
     }
+}
+
+#[test]
+fn a_repeat_that_only_follows_faults_is_no_pass() {
+    let layouts: [Layout; 3] = [
+        |all, again| json!({"open": all, "done": again, "recent": all}),
+        |all, again| json!([{"name": "open", "notes": all}, {"name": "done", "notes": again}]),
+        |all, again| [all, &each(again, |it| with(it, "done", true))].concat().into(),
+    ];
+    for layout in layouts {
+        mentioning(layout, |process| process.is_restarted).run().expect(3, &["may be duplicated"]);
+    }
+
+    let section: Layout = |all, again| json!({"items": all, "recent": again});
+    mentioning(section, |process| process.is_new_version).upgrade().run().expect(0, &[]);
+    let reference: Layout =
+        |all, again| [all, &each(again, |it| json!({"id": 900, "parent": it}))].concat().into();
+    mentioning(reference, |process| process.is_restarted).run().expect(0, &[]);
 }
 
 #[test]

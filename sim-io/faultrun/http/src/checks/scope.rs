@@ -108,7 +108,7 @@ pub fn declare(context: &Context, has_requests: bool, world: &Handle) {
         world.check(REQUESTS).undecided(Reason::NothingToJudge, why);
     }
 
-    declare_gaps(plan, world);
+    declare_gaps(plan, has_requests && context.has_pairs(), world);
     if plan.has_requests() {
         list_unreached(cluster, plan, world);
         list_dropped(cluster, plan, world);
@@ -186,7 +186,7 @@ fn rules_of(collection: &Collection) -> String {
     Vec::from_iter(rules.into_iter().filter_map(|(holds, rule)| holds.then_some(rule))).join("; ")
 }
 
-fn declare_gaps(plan: &Plan, world: &Handle) {
+fn declare_gaps(plan: &Plan, has_pairs: bool, world: &Handle) {
     // Another server can have a collection of the same name.
     let is_checked =
         |gap: &&Gap| gap.topic == Topic::Collection && plan.collections().any(|it| it.name == gap.name);
@@ -195,7 +195,8 @@ fn declare_gaps(plan: &Plan, world: &Handle) {
         let is_required_namesake = |other: &Gap| other.undecided.is_some() && name_of(other) == name_of(gap);
         gap.undecided.is_none() && plan.gaps.iter().any(is_required_namesake)
     };
-    let gaps = Vec::from_iter(plan.gaps.iter().filter(|gap| !is_checked(gap) && !is_outranked(gap)));
+    let gaps = plan.gaps.iter().filter(|gap| !is_checked(gap) && !is_outranked(gap));
+    let gaps = Vec::from_iter(gaps.map(|gap| with_races(gap.clone(), plan, has_pairs)));
 
     for gap in &gaps {
         if let Some(reason) = gap.undecided {
@@ -221,10 +222,21 @@ fn declare_gaps(plan: &Plan, world: &Handle) {
     for (topic, most_rows) in MOST_ROWS {
         let is_repetition = topic == Topic::Collection && is_data_explained && !has_data;
         if !is_repetition {
-            let optional = gaps.iter().copied().filter(|gap| gap.topic == topic && gap.undecided.is_none());
+            let optional = gaps.iter().filter(|gap| gap.topic == topic && gap.undecided.is_none());
             list_by_cause(optional, most_rows, world);
         }
     }
+}
+
+/// `gap`, with the part of it that the rows of a database still check.
+fn with_races(mut gap: Gap, plan: &Plan, has_pairs: bool) -> Gap {
+    if has_pairs
+        && gap.topic == Topic::Collection
+        && plan.sites.iter().any(|site| site.sources.races(&gap.name))
+    {
+        gap.cause = format!("only their races are checked: {}", gap.cause);
+    }
+    gap
 }
 
 /// Gives each cause a row. The last row also has the gaps that would need further ones.

@@ -156,6 +156,11 @@ fn with_base(mut api: Api, base: String, place: &str) -> Api {
         candidate.as_own.iter_mut().for_each(prefix);
     }
 
+    for operation in &mut api.operations {
+        operation.name = with_base(&operation.name);
+        operation.requests.iter_mut().for_each(|request| request.path.insert_str(0, &api.base));
+    }
+
     let lists = api.lookups.iter_mut().flat_map(Lookup::requests_mut);
     let others = lists.chain(&mut api.access.signups).chain(&mut api.access.logins);
     others.for_each(|request| request.path.insert_str(0, &api.base));

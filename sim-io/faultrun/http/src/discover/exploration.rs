@@ -214,13 +214,21 @@ fn add_candidates(session: &Session<'_>, http: &Http, api: &Api, site: &mut Site
         && earlier.iter().any(|it| it.is_main)
         && !(site.is_main && http.document.is_some());
     let known = BTreeSet::from_iter(earlier.iter().flat_map(|it| &it.candidates).map(|it| it.name.clone()));
+    let operations = earlier.iter().flat_map(|it| &it.sources.operations);
+    let known = BTreeSet::from_iter(known.into_iter().chain(operations.map(|it| it.name.clone())));
     let is_wanted = |name: &String| {
         !is_replaced && !known.contains(name) && !session.skips(name.split_once(' ').unwrap_or_default().1)
     };
     let unused = api.unused.iter().filter(|(name, _)| is_wanted(name));
     plan.gaps.extend(unused.map(|(name, why)| Gap::new(Topic::Collection, name, why)));
+
+    let is_forbidden = session.context.has_final_check && !http.is_declared;
+    site.sources
+        .operations
+        .extend(api.operations.iter().filter(|it| !is_forbidden && is_wanted(&it.name)).cloned());
+    site.sources.lookups.clone_from(&api.lookups);
     for candidate in api.candidates.iter().filter(|it| is_wanted(&it.name)) {
-        if session.context.has_final_check && !http.is_declared {
+        if is_forbidden {
             let gap = Gap::new(Topic::Collection, &candidate.name, "further items could fail `check`");
             plan.gaps.push(gap.help("`http: true` allows them"));
         } else {

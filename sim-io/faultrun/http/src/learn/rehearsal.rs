@@ -106,6 +106,7 @@ pub(crate) async fn run(
             }
         }
         site.lookups.retain(|lookup| site.collections.iter().any(|it| it.parents.contains(&lookup.key)));
+        site.sources.settle(&site.collections);
     }
     for store in &mut kept {
         plan.gaps.extend(replicas::learn(store, sessions).await.add_to(store));

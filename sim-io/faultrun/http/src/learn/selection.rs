@@ -18,6 +18,7 @@ use crate::plan::gaps::{Gap, Topic, needing_login};
 use crate::plan::learned::{COLLECTIONS_PER_RUN, Collection, MOST_COLLECTIONS, Plan, Site};
 use crate::plan::request::Method;
 use crate::plan::request::Request;
+use crate::plan::writes::Operation;
 use crate::plan::{Api, Candidate, Lookup, Source};
 
 /// Of one document.
@@ -69,6 +70,9 @@ pub(super) async fn run<'a>(
                     return Err(details.notes(calls.iter().map(|call| call.note())));
                 }
                 Err(rejection) => {
+                    if may_have_effect(&rejection) {
+                        selection.site.sources.operations.extend(Operation::all_of(candidate));
+                    }
                     let gap = selection.gap(&candidate.name, rejection, lookup).await;
                     plan.gaps.push(Gap { is_major: candidate.is_main, ..gap });
                 }
@@ -79,11 +83,22 @@ pub(super) async fn run<'a>(
     let mut stores = selection.stores;
     if session.context.has_only_main && stores.len() >= COLLECTIONS_PER_RUN && !waiting.is_empty() {
         session.context.study().change(|lessons| lessons.has_postponed = true);
+        let parents = waiting.iter().map(|it| Operation { is_raced: false, ..Operation::create_of(it) });
+        site.sources.operations.extend(parents);
     } else {
         plan.gaps.extend(waiting.iter().map(|it| Gap::new(Topic::Collection, &it.name, Api::TOO_MANY)));
+        site.sources.operations.extend(waiting.iter().flat_map(Operation::all_of));
     }
     stores.sort_by_key(|store| order.iter().position(|key| *key == store.collection.key));
     Ok(stores)
+}
+
+/// Whether the create of a rejected candidate may still add rows, without harm and at a usual cost.
+fn may_have_effect(rejection: &Rejection) -> bool {
+    rejection.calls.iter().all(|call| {
+        let is_answered_read = call.shown.method == Method::Get && call.status().is_some();
+        is_answered_read || call.is_accepted() && call.cost <= CALLS_OF_OPERATIONS
+    })
 }
 
 struct Selection<'a, 'b> {

@@ -28,10 +28,8 @@ pub(super) fn access(document: &Document<'_>) -> Access {
     };
     let posts = Vec::from_iter(document.all().filter(|it| it.method == Method::Post).filter(is_plain));
 
-    let is_signup =
-        |it: &&Operation<'_>| SIGNUPS.iter().any(|word| words_of(it.path).concat().contains(word));
-    let is_create =
-        |it: &&Operation<'_>| has_word(shape_of(it.path).rsplit('/').next().unwrap_or_default(), ACCOUNTS);
+    let is_signup = |it: &&Operation<'_>| names_signup(it.path);
+    let is_create = |it: &&Operation<'_>| names_accounts(it.path);
     let is_login = |it: &&Operation<'_>| has_word(it.path, LOGINS) && !is_signup(it) && !is_create(it);
     let creates = posts.iter().filter(|it| is_create(it) && !is_signup(it));
 
@@ -47,6 +45,14 @@ pub(super) fn access(document: &Document<'_>) -> Access {
         is_required: is_locked(document.root)
             || document.all().any(|it| it.method != Method::Get && is_locked(it.own)),
     }
+}
+
+pub(super) fn names_signup(path: &str) -> bool {
+    SIGNUPS.iter().any(|word| words_of(path).concat().contains(word))
+}
+
+pub(super) fn names_accounts(path: &str) -> bool {
+    has_word(shape_of(path).rsplit('/').next().unwrap_or_default(), ACCOUNTS)
 }
 
 pub(super) fn schemes<'a>(document: &Document<'a>) -> Vec<&'a Value> {

@@ -59,6 +59,10 @@ impl<'a> Group<'a> {
         matches!(self.create.id, IdPlace::Path)
     }
 
+    pub(super) fn is_unread(&self) -> bool {
+        self.list.is_none() && self.read.is_none()
+    }
+
     /// Why the client leaves it alone.
     pub(super) fn objection(&self) -> Option<&'static str> {
         let shape = shape_of(self.create.operation.path);
@@ -67,7 +71,7 @@ impl<'a> Group<'a> {
         words.pop_if(|last| last.ends_with('s') && self.read.is_some());
 
         let is_setting = self.delete.is_none() && has_word(&shape, SETTINGS);
-        if self.list.is_none() && self.read.is_none() {
+        if self.is_unread() {
             Some("the document has no read or list for them")
         } else if has_word(&shape, VOLATILE) || may_harm(&words.join(" ")) || is_setting {
             Some("by their names, they concern logins, locks, settings, triggers or other systems")

@@ -16,6 +16,8 @@
 //! | `lists` | the lists and pages that may name parents |
 //! | `requests` | the alternatives for one operation |
 //! | `pairing` | the requests of each collection |
+//! | `unread` | the writes that belong to no collection |
+//! | `assembly` | all requests of a document |
 //! | `login` | a draft of the login |
 //!
 //! Documents are often invalid or untrue, so they are read leniently, and the result is only a guess that the pilot run tests.
@@ -41,6 +43,8 @@ mod groups;
 mod ranking;
 mod requests;
 mod pairing;
+mod unread;
+mod assembly;
 mod login;
 #[cfg(test)]
 mod tests;
@@ -56,7 +60,7 @@ pub use text::{MAX_BYTES, resembles_document};
 
 /// The error says what is wrong, as in "it has no `paths`".
 pub fn read(text: &str) -> Result<Api, String> {
-    pairing::api(&Document::new(&text::parse(text)?)?)
+    assembly::api(&Document::new(&text::parse(text)?)?)
 }
 
 /// The value of `login` that the document suggests.

@@ -3,217 +3,55 @@
 //! A path below that of an item, and a property such as `note_id`, make that item a parent. It is created first, or else taken from
 //! its list. A parent that may be the user who is logged in also gives the candidate a variant for that user.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde_json::json;
 
-use super::access::access;
 use super::bodies::{Extent, Targets, free_object};
 use super::document::{Document, Operation, shape_of, url_part};
-use super::groups::{self, Group, IdPlace, Step, VOLATILE};
+use super::groups::{Group, IdPlace, Step, VOLATILE};
 use super::kinds;
-use super::lists::{self, Lists};
-use super::ranking;
+use super::lists::Lists;
 use super::requests::{Requests, identifies_item};
 use super::routes::{Route, Routes, Verb, last_name, nouns};
 use crate::plan::identity::{Attribute, Identity};
-use crate::plan::request::{Body, ID, MARKER, Method, Request, VALUE, braced_words, text_of};
-use crate::plan::{Api, Candidate, IdHint, Lookup, Paging, Source, has_word, may_harm, noun, words_of};
+use crate::plan::request::{Body, ID, MARKER, Method, Request, braced_words, text_of};
+use crate::plan::{Candidate, IdHint, Paging, has_word, may_harm, noun, words_of};
 
-/// The pilot run tries fewer.
-const MOST_COLLECTIONS: usize = 100;
-const MOST_PAGES: usize = 100;
-const MOST_PARENTS: usize = 4;
+/// So many routes below an item are searched for actions.
+const MOST_ROUTES: usize = 100;
 /// Of one collection. Each adds three pairs of requests.
 const MOST_ACTIONS: usize = 3;
 
 #[derive(Clone)]
-struct Pairing<'a, 'b> {
-    document: &'b Document<'a>,
-    routes: &'b Routes<'a>,
+pub(super) struct Pairing<'a, 'b> {
+    pub(super) document: &'b Document<'a>,
+    pub(super) routes: &'b Routes<'a>,
     /// The keys of the items that can be parents, by their subject.
-    by_shape: BTreeMap<String, String>,
-    targets: Targets,
+    pub(super) by_shape: BTreeMap<String, String>,
+    pub(super) targets: Targets,
     /// Set if parameters stand for the user who is logged in. One such as `{owner}` then gets this attribute.
-    own: Option<Attribute>,
+    pub(super) own: Option<Attribute>,
 }
 
 /// The item that a request concerns.
 #[derive(Copy, Clone)]
-struct Concerned<'a> {
-    noun: &'a str,
-    id: IdPlace<'a>,
+pub(super) struct Concerned<'a> {
+    pub(super) noun: &'a str,
+    pub(super) id: IdPlace<'a>,
 }
 
-pub(super) fn api(document: &Document<'_>) -> Result<Api, String> {
-    let mut api = Api { base: document.base(), ..Api::default() };
-    let routes = &Routes::of(document);
-    let groups = usable_groups(document, routes, &mut api.unused);
-    let mut pairing =
-        Pairing { document, routes, by_shape: BTreeMap::new(), targets: Targets::default(), own: None };
-    let no_item = Concerned { noun: "", id: IdPlace::Nowhere };
-    let mut reads: Vec<_> =
-        document.all().filter(|it| it.method == Method::Get && !it.path.contains('{')).collect();
-    reads.sort_by_key(|read| read.path.matches('/').count());
-    reads.truncate(MOST_PAGES);
-    let pages = Vec::from_iter(reads.iter().map(|read| pairing.request(*read, no_item, Extent::None)));
-    let fixed = |page: Request| {
-        braced_words(&page.path).fold(page.path.clone(), |path, (_, it)| path.replace(it, "1"))
-    };
-    api.pages = pages.into_iter().map(fixed).collect();
-    document.check_work()?;
-
-    let mut lists = Lists::default();
-    reads
-        .iter()
-        .zip(&api.pages)
-        .for_each(|(read, page)| lists.add(document, routes, *read, &Request::get(page)));
-    pairing.by_shape = lists.by_shape;
-    pairing.targets.keys = lists.by_noun;
-    api.lookups = lists.lookups;
-    api.access = access(document);
-    for (number, group) in groups.iter().enumerate().rev() {
-        if group.item.is_some() || group.steps().next().is_some() {
-            pairing.by_shape.extend(group.item.clone().map(|item| (item, key(number))));
-            pairing.targets.keys.insert(group.noun.clone(), key(number));
-            pairing
-                .targets
-                .links
-                .extend(link(document, group, &key(number)).map(|it| (group.noun.clone(), it)));
-        }
-    }
-
-    let for_own_user = [Attribute::Name, Attribute::Id].map(|usual| pairing.for_own_user(usual));
-    let all = (0..)
-        .zip(&groups)
-        .map(|(at, group)| (key(at), with_variants(pairing.candidate(key(at), group), group, &for_own_user)));
-    let all = BTreeMap::from_iter(all.take_while(|_| document.check_work().is_ok()));
-    api.unused.extend(groups[all.len()..].iter().map(|group| (name_of(group), Api::TOO_MANY)));
-    add_in_order(&pairing, &groups, &all, &mut api);
-
-    let of_collection =
-        |it: &Candidate| Some(Lookup::new(it.key.clone(), Source::List(it.list.clone()?, it.id.clone())));
-    api.lookups.extend(api.candidates.iter().filter_map(of_collection));
-    api.lookups.splice(..0, lists::of_login(&api.pages));
-    let variants = || api.candidates.iter().flat_map(|it| it.as_own.iter().chain([it]));
-    api.lookups.retain(|lookup| variants().any(|it| it.parents.contains(&lookup.key)));
-    Ok(api)
-}
-
-/// Adds `all` candidates to `api`, the main one first, but each after its parents.
-fn add_in_order(
-    pairing: &Pairing<'_, '_>,
-    groups: &[Group<'_>],
-    all: &BTreeMap<String, Candidate>,
-    api: &mut Api,
-) {
-    let ranked = groups.iter().zip((0..all.len()).map(|at| &all[&key(at)]));
-    let (mut complete, incomplete): (Vec<_>, Vec<_>) = ranked
-        .partition(|(_, it)| it.parents.iter().filter_map(|key| all.get(key)).chain([*it]).all(is_complete));
-    ranking::put_main_first(pairing.document, pairing.routes, &mut complete);
-
-    for (_, candidate) in complete.iter().chain(&incomplete) {
-        if add_after_parents(&candidate.key, all, &mut Vec::new(), &mut api.candidates).is_none() {
-            api.unused.push((candidate.name.clone(), "their parents cannot be created first"));
-        }
-    }
-    for candidate in &mut api.candidates {
-        candidate.is_main = complete.first().is_some_and(|(_, main)| main.key == candidate.key);
-    }
-}
-
-/// Adds a variant for each of the `pairings` that puts the user who is logged in into the create.
-fn with_variants<'a>(mut candidate: Candidate, group: &Group<'a>, pairings: &[Pairing<'a, '_>]) -> Candidate {
-    let item = Concerned { noun: &group.noun, id: group.create.id };
-    let mut seen = Vec::new();
-    for pairing in pairings {
-        let placeholders = pairing.request(group.create.operation, item, Extent::None).placeholders();
-        if seen.contains(&placeholders) || !Identity::all().any(|it| placeholders.contains(&it.key())) {
-            break;
-        }
-        seen.push(placeholders);
-        candidate.as_own.push(pairing.candidate(candidate.key.clone(), group));
-    }
-    candidate
-}
-
-/// The address of the item with this `key`, unless its path has further parameters. Servers look only at its path.
-fn link(document: &Document<'_>, group: &Group<'_>, key: &str) -> Option<String> {
-    let path = group.read.filter(|read| matches!(read.id, IdPlace::Path))?.operation.path;
-    let [(_, parameter)] = Vec::from_iter(braced_words(path))[..] else { return None };
-
-    Some(format!("http://localhost{}{}", document.base(), path.replace(parameter, key)))
-}
-
-/// Whether it has a create whose path needs no value from the user.
-fn is_complete(candidate: &Candidate) -> bool {
-    let is_known = |(_, name): (_, &str)| name.starts_with("{#") || [MARKER, VALUE].contains(&name);
-    candidate.creates.first().is_some_and(|create| braced_words(&create.path).all(is_known))
-        || candidate.as_own.iter().any(is_complete)
-}
-
-fn key(number: usize) -> String {
-    format!("{{#{number}}}")
-}
-
-fn name_of(group: &Group<'_>) -> String {
+pub(super) fn name_of(group: &Group<'_>) -> String {
     bare(group.create.operation).to_string()
 }
 
 /// `operation` as the document writes it.
-fn bare(operation: Operation<'_>) -> Request {
+pub(super) fn bare(operation: Operation<'_>) -> Request {
     Request::new(operation.method, operation.path, Body::None)
 }
 
-/// The most promising come first.
-fn usable_groups<'a>(
-    document: &Document<'a>,
-    routes: &Routes<'a>,
-    unused: &mut Vec<(String, &'static str)>,
-) -> Vec<Group<'a>> {
-    let mut usable = Vec::new();
-    for group in groups::all(document, routes) {
-        match group.objection() {
-            Some(why) => unused.push((name_of(&group), why)),
-            None => usable.push(group),
-        }
-    }
-
-    usable.sort_by_cached_key(|group| ranking::rank(routes, group));
-    let further = usable.split_off(usable.len().min(MOST_COLLECTIONS));
-    unused.extend(further.iter().map(|group| (name_of(group), Api::TOO_MANY)));
-    usable
-}
-
-/// Returns the keys of the candidate and of all its parents. `None` if they form a cycle.
-fn add_after_parents(
-    key: &str,
-    all: &BTreeMap<String, Candidate>,
-    children: &mut Vec<String>,
-    ordered: &mut Vec<Candidate>,
-) -> Option<Vec<String>> {
-    if Lists::is_key(key) {
-        return Some(vec![key.to_owned()]);
-    }
-    if !ordered.iter().any(|other| other.key == key) {
-        if children.len() > MOST_PARENTS || children.iter().any(|child| child == key) {
-            return None;
-        }
-        let (mut candidate, mut parents) = (all.get(key)?.clone(), BTreeSet::new());
-        children.push(key.to_owned());
-        for parent in &candidate.parents {
-            parents.extend(add_after_parents(parent, all, children, ordered)?);
-        }
-        children.pop();
-        candidate.parents = parents.into_iter().collect();
-        ordered.push(candidate);
-    }
-    let added = ordered.iter().find(|other| other.key == key)?;
-    Some(added.parents.iter().chain([&added.key]).cloned().collect())
-}
-
 impl<'a> Pairing<'a, '_> {
-    fn for_own_user(&self, usual: Attribute) -> Self {
+    pub(super) fn for_own_user(&self, usual: Attribute) -> Self {
         let mut pairing = Self { own: Some(usual), ..self.clone() };
         for identity in Identity::all().filter(|it| it.attribute == Attribute::Id) {
             pairing.targets.keys.extend(identity.words().map(|word| (noun(word), identity.key())));
@@ -221,7 +59,7 @@ impl<'a> Pairing<'a, '_> {
         pairing
     }
 
-    fn candidate(&self, key: String, group: &Group<'a>) -> Candidate {
+    pub(super) fn candidate(&self, key: String, group: &Group<'a>) -> Candidate {
         let Group { create: Step { operation: create, id }, list, .. } = group;
         let at = |id| Concerned { noun: &group.noun, id };
         let item = at(*id);
@@ -253,7 +91,9 @@ impl<'a> Pairing<'a, '_> {
         for alternatives in [&mut creates, &mut updates] {
             alternatives.retain(|request| keys_in(request).all(|key| parents.contains(&key)));
         }
-        let mut actions = self.actions(group);
+        let mut actions = Vec::from_iter(
+            self.actions(group).into_iter().map(|it| self.request(it, at(IdPlace::Path), Extent::None)),
+        );
         // An update without a text cannot be judged as one, but it can still meet a delete.
         actions.extend(fullest_update.filter(|it| updates.is_empty() && it.has(ID)));
         actions.retain(|request| keys_in(request).all(|key| parents.contains(&key)));
@@ -296,7 +136,7 @@ impl<'a> Pairing<'a, '_> {
     }
 
     /// The writes directly below the path of an item, such as `POST /orders/{id}/pay`, that create no items of their own.
-    fn actions(&self, group: &Group<'a>) -> Vec<Request> {
+    pub(super) fn actions(&self, group: &Group<'a>) -> Vec<Operation<'a>> {
         let Some(item) = &group.item else { return Vec::new() };
         let is_action = |route: &&Route<'a>| {
             let shape = shape_of(route.operation.path);
@@ -312,12 +152,11 @@ impl<'a> Pairing<'a, '_> {
 
         let routes = self.routes.below(item).flat_map(|(_, routes)| routes).chain(self.routes.at(item));
         let mut writes =
-            Vec::from_iter(routes.take(MOST_PAGES).filter(is_action).map(|route| route.operation));
+            Vec::from_iter(routes.take(MOST_ROUTES).filter(is_action).map(|route| route.operation));
         writes.sort_by_key(|write| write.path);
         writes.dedup_by_key(|write| write.path);
-
-        let item = Concerned { noun: &group.noun, id: IdPlace::Path };
-        writes.into_iter().take(MOST_ACTIONS).map(|write| self.request(write, item, Extent::None)).collect()
+        writes.truncate(MOST_ACTIONS);
+        writes
     }
 
     /// `request` with the optional parameters of `list` that name one of the `parents`, such as `project_id`. `None` if it has none.
@@ -356,11 +195,11 @@ impl<'a> Pairing<'a, '_> {
         (filtered != request).then_some(filtered)
     }
 
-    fn request(&self, operation: Operation<'a>, item: Concerned<'_>, extent: Extent) -> Request {
+    pub(super) fn request(&self, operation: Operation<'a>, item: Concerned<'_>, extent: Extent) -> Request {
         self.requests(operation, item).one(extent)
     }
 
-    fn requests<'c>(&'c self, operation: Operation<'a>, item: Concerned<'c>) -> Requests<'a, 'c> {
+    pub(super) fn requests<'c>(&'c self, operation: Operation<'a>, item: Concerned<'c>) -> Requests<'a, 'c> {
         // In the body of a note, `note_id` is no parent.
         let mut targets = self.targets.clone();
         targets.keys.remove(item.noun);

@@ -82,7 +82,8 @@ impl<'a> Requests<'a, '_> {
         changing_something(if prefers_objects { [objects, patches] } else { [patches, objects] }.concat())
     }
 
-    fn writes(&self) -> Vec<Request> {
+    /// All bodies, whether or not they have a marker.
+    pub(super) fn writes(&self) -> Vec<Request> {
         let usual =
             [Extent::Details, Extent::Texts, Extent::Example, Extent::None, Extent::All, Extent::Markers];
         let usual = usual.map(|extent| self.one(extent));
@@ -156,7 +157,7 @@ fn changing_something(updates: Vec<Request>) -> Vec<Request> {
     distinct(updates.into_iter().filter_map(changing).collect())
 }
 
-fn distinct(requests: Vec<Request>) -> Vec<Request> {
+pub(super) fn distinct(requests: Vec<Request>) -> Vec<Request> {
     let mut distinct = Vec::new();
     for request in requests {
         if !distinct.contains(&request) {

@@ -46,6 +46,32 @@ fn outline(api: &Api) -> Vec<String> {
     requests.map(|all| Vec::from_iter(all.into_iter().flatten().map(Request::to_string)).join(", ")).collect()
 }
 
+#[test]
+fn writes_without_a_read_are_offered_unless_they_may_do_harm() {
+    let api = api_of(
+        "post /orders, get /orders/{id}, post /orders/{id}/pay, delete /orders/{id}/coupon, put /settings, post /auth/register, \
+         post /polls, delete /polls/{poll}, post /polls/{poll}/votes, post /login, put /me/password, post /shutdown, \
+         post /cache/clear, delete /polls, post /search, put /system/mode",
+    );
+    let requests = Vec::from_iter(api.operations.iter().map(|it| it.requests[0].to_string()));
+
+    let expected = [
+        "POST /auth/register",
+        "DELETE /orders/{#0}/coupon",
+        "POST /polls/{#unread0}/votes",
+        "POST /polls",
+        "PUT /settings",
+        "DELETE /polls/{#unread0}",
+    ];
+    assert_eq!(requests, expected);
+}
+
+#[test]
+fn an_action_is_no_unchecked_collection() {
+    let api = api_of("post /orders, get /orders/{id}, post /orders/{id}/pay, post /votes");
+    assert_eq!(Vec::from_iter(api.unused.iter().map(|(name, _)| name)), ["POST /votes"]);
+}
+
 /// A document with one collection, whose schema is at `#/Item`.
 fn with_schema(path: &str, media_type: &str, schema: &str) -> String {
     let post = json!({ "requestBody": { "content": { media_type: { "schema": { "$ref": "#/Item" } } } } });

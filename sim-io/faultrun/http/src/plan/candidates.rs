@@ -6,6 +6,7 @@ use serde_json::Value;
 use super::access::Access;
 use super::identity::Identity;
 use super::request::{JsonPath, Method, Request};
+use super::writes::Operation;
 
 /// The requests that an OpenAPI document suggests.
 #[derive(Clone, Default, Debug)]
@@ -15,6 +16,8 @@ pub struct Api {
     pub pages: Vec<String>,
     /// The most promising come first, each after its parents.
     pub candidates: Vec<Candidate>,
+    /// The writes that no candidate has, the most promising first.
+    pub operations: Vec<Operation>,
     pub lookups: Vec<Lookup>,
     pub access: Access,
     /// Operations that are left out, each with the reason.

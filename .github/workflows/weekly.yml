@@ -11,7 +11,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [fixes, known_bugs, native, runners, styles]
+        suite: [fixes, known_bugs, native, runners, sites, styles]
     runs-on: ubuntu-latest
     container:
       # The cases use the servers and the Python of Debian 12.

@@ -1,6 +1,7 @@
 //! The tests of the HTTP client that need no real server.
 
 mod harness;
+mod cells;
 
 mod bodies;
 mod campaigns;
@@ -10,3 +11,4 @@ mod queries;
 mod verdicts;
 mod learning;
 mod matrix;
+mod sites;

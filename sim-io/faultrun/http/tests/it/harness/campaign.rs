@@ -241,6 +241,14 @@ impl Ended {
         self.checks.get(name).unwrap_or_else(|| panic!("no check `{name}`:\n{self}"))
     }
 
+    /// Whether a seed has a note with this `name`.
+    pub(crate) fn has_noted(&self, name: &str) -> bool {
+        self.summary
+            .coverage
+            .counters()
+            .any(|(counter, _)| matches!(counter, Counter::Note(note) if note == name))
+    }
+
     /// `name` is as in `POST /notes`.
     #[track_caller]
     pub(crate) fn collection(&self, name: &str) -> &Collection {

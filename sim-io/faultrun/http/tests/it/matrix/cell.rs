@@ -3,10 +3,11 @@
 use std::fmt;
 
 use super::accounts::{ADMIN, ADMIN_PASSWORD};
-use super::defect::{Damage, Defect, When, name_of};
+use super::defect::{Damage, Defect, When};
 use super::routes::Exchange;
 use super::store::Store;
 use super::style::{Limit, Replicas, Style};
+use crate::cells::{Axes, Case, name_of};
 use crate::harness::{Campaign, Ended};
 
 /// A defect that strikes now and then may escape the first seeds. A campaign ends at its first failure.
@@ -28,20 +29,11 @@ pub(super) enum Kind {
     Broken(Defect, When),
 }
 
-impl Kind {
-    /// Its row in the table of results.
-    pub(super) fn title(self) -> String {
-        match self {
-            Self::Correct => "correct".to_owned(),
-            Self::Restyled => "correct: upgrade".to_owned(),
-            Self::Broken(_, when) => format!("defect: {}", name_of(when)),
-        }
-    }
-}
+impl Case for Cell {
+    type Style = Style;
 
-impl Cell {
-    /// The reverse of its display, as in `uuid+cursor/loses-all/restart`.
-    pub(super) fn named(name: &str) -> Self {
+    /// As in `uuid+cursor/loses-all/restart`.
+    fn named(name: &str) -> Self {
         let (style, rest) = name.split_once('/').expect(name);
         let broken = Defect::all()
             .into_iter()
@@ -50,7 +42,23 @@ impl Cell {
         Self { style: Style::named(style), kind: kinds.find(|kind| kind.to_string() == rest).expect(name) }
     }
 
-    pub(super) fn is_possible(self) -> bool {
+    fn style(self) -> Style {
+        self.style
+    }
+
+    fn in_style(self, style: Style) -> Self {
+        Self { style, ..self }
+    }
+
+    fn title(self) -> String {
+        match self.kind {
+            Kind::Correct => "correct".to_owned(),
+            Kind::Restyled => "correct: upgrade".to_owned(),
+            Kind::Broken(_, when) => format!("defect: {}", name_of(when)),
+        }
+    }
+
+    fn is_possible(self) -> bool {
         match self.kind {
             Kind::Correct => true,
             Kind::Restyled => self.style.before_restyling() != self.style,
@@ -58,7 +66,7 @@ impl Cell {
         }
     }
 
-    pub(super) fn run(self) -> Ended {
+    fn run(self) -> Ended {
         let Self { style, kind } = self;
         let (style, defect, when) = match kind {
             Kind::Broken(defect, when) => (defect.with_replicas(style), Some(defect), when),
@@ -91,8 +99,7 @@ impl Cell {
         campaign.run()
     }
 
-    /// Whether the manual says that status 3 is the result for such a server.
-    pub(super) fn may_be_undecided(self) -> bool {
+    fn may_be_undecided(self) -> bool {
         let style = match self.kind {
             Kind::Broken(_, When::Always) => return true,
             Kind::Broken(defect, _) if defect.damage == Damage::LocksOld => return true,
@@ -105,8 +112,7 @@ impl Cell {
         style.replicas == Replicas::Two && (stays_full || style.limit == Limit::Quota)
     }
 
-    /// What is wrong with the result of this cell.
-    pub(super) fn mistake(self, ended: &Ended) -> Option<&'static str> {
+    fn mistake(self, ended: &Ended) -> Option<&'static str> {
         match (self.kind, ended.status) {
             (_, 3) | (Kind::Broken(..), 1) => None,
             (Kind::Broken(..), 0) => Some("passes with a defect"),
@@ -115,7 +121,9 @@ impl Cell {
             _ => Some("does not begin"),
         }
     }
+}
 
+impl Cell {
     /// A pass counts only if each write of the style was checked.
     fn omission(self, ended: &Ended) -> Option<&'static str> {
         let has_held = ended.checks.rows().iter().any(|it| it.name.contains("/note") && it.held > 0);
@@ -144,6 +152,6 @@ impl fmt::Display for Kind {
 
 impl fmt::Display for Cell {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.style, self.kind)
+        write!(f, "{}/{}", self.style.name(), self.kind)
     }
 }

@@ -7,6 +7,7 @@ use std::fmt;
 use super::style::{
     Created, Delay, Delete, Ids, List, Replicas, Rule, Style, Update, Updated, Values, Views,
 };
+use crate::cells::name_of;
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Operation {
@@ -231,11 +232,6 @@ impl Defect {
             _ => true,
         }
     }
-}
-
-/// `LosesAll` becomes `loses-all`.
-pub(super) fn name_of(variant: impl fmt::Debug) -> String {
-    faultrun_http::plan::words_of(&format!("{variant:?}")).join("-")
 }
 
 impl fmt::Display for Defect {

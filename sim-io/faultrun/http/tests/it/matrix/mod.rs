@@ -2,7 +2,7 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `style`, `covering` | the choices of a correct API, and their combinations |
+//! | `style` | the choices of a correct API |
 //! | `defect` | the defects, and the styles that can show each |
 //! | `store`, `bodies`, `document`, `answers`, `accounts`, `notes`, `routes` | the server |
 //! | `cell` | one campaign, and the rule for its result |
@@ -10,7 +10,6 @@
 //! `tests/README.md` at the root of the repository says how to run parts of the matrix.
 
 mod style;
-mod covering;
 mod defect;
 mod store;
 mod bodies;
@@ -21,10 +20,11 @@ mod notes;
 mod routes;
 mod cell;
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use sim_runtime::rng::Stream;
 
+use crate::cells::{Axes, Case, check, check_chosen, covering};
 use cell::{Cell, Kind};
 use defect::Defect;
 use style::Style;
@@ -63,47 +63,6 @@ fn all_cells(seed: u64) -> Vec<Cell> {
     cells
 }
 
-/// Removes each choice without which `cell` has the same `mistake`.
-fn simplified(cell: Cell, mistake: &str) -> Cell {
-    cell.style.choices().filter(|(_, index)| *index > 0).fold(cell, |cell, (axis, _)| {
-        let simpler = Cell { style: cell.style.with((axis, 0)), ..cell };
-        if simpler.is_possible() && simpler.mistake(&simpler.run()) == Some(mistake) { simpler } else { cell }
-    })
-}
-
-/// No cell may have a wrong verdict. Returns the cells that are undecided without a known reason.
-fn check(cells: &[Cell]) -> Vec<String> {
-    /// Simplifying a cell costs as much as twenty cells.
-    const MOST_SIMPLIFIED: usize = 3;
-
-    let mut counts = BTreeMap::<String, [usize; 4]>::new();
-    let mut wrong = Vec::new();
-    let mut undecided = Vec::new();
-    for cell in cells {
-        let ended = cell.run();
-        let mistake = cell.mistake(&ended);
-        println!("{} {cell} {}", ended.status, mistake.unwrap_or_default());
-
-        counts.entry(cell.kind.title()).or_default()[usize::from(ended.status)] += 1;
-        wrong.extend(mistake.map(|mistake| (*cell, mistake)));
-        if ended.status == 3 && !cell.may_be_undecided() {
-            undecided.push(cell.to_string());
-        }
-    }
-
-    println!("\n{:<18} status 0  status 1  status 3", format!("{} cells", cells.len()));
-    for (title, [passed, failed, _, open]) in counts {
-        println!("{title:<18}{passed:>9}{failed:>10}{open:>10}");
-    }
-    for (cell, mistake) in wrong.iter().take(MOST_SIMPLIFIED) {
-        let cell = simplified(*cell, mistake);
-        println!("\n{cell} {mistake}:\n{}", cell.run());
-    }
-
-    assert!(wrong.is_empty(), "{} cells have a wrong verdict", wrong.len());
-    undecided
-}
-
 #[test]
 fn each_choice_passes() {
     // Three choices in each style cost a third of the time, and seldom make a combination that is undecided.
@@ -140,24 +99,21 @@ fn the_witnessed_cells_have_their_statuses() {
 
 #[test]
 #[ignore = "the long suite `styles`"]
-#[expect(clippy::disallowed_methods, reason = "the variables choose cells, and no run reads them")]
 fn all_cells_are_right() {
-    let wanted = std::env::var("CELLS").unwrap_or_default();
-    let seed = std::env::var("STYLES").map_or(1, |seed| seed.parse().expect("STYLES is a number"));
+    check_chosen(all_cells);
+}
 
-    let all = all_cells(seed).into_iter();
-    let cells: Vec<_> = match Vec::from_iter(wanted.split('/').map(str::parse::<usize>))[..] {
-        [Ok(part), Ok(parts)] => all.skip(part - 1).step_by(parts).collect(),
-        [_, _, _] => {
-            let cell = Cell::named(&wanted);
-            println!("{}", cell.run());
-            vec![cell]
+#[test]
+fn the_generated_styles_have_each_coherent_pair_of_choices() {
+    let styles = covering::each_pair::<Style>(&mut Stream::derive(1, "styles"));
+    assert!(styles.iter().all(|style| style.is_coherent() && Style::named(&style.name()) == *style));
+
+    for one in Style::all_choices() {
+        let with_one = styles.iter().filter(|style| style.with(one) == **style);
+        let met = BTreeSet::from_iter(with_one.flat_map(|style| style.choices()));
+        for other in Style::all_choices().filter(|other| other.0 != one.0) {
+            let pair = Style::default().with(one).with(other);
+            assert_eq!(met.contains(&other), pair.is_coherent(), "{}", pair.name());
         }
-        _ => all.filter(|cell| cell.to_string().contains(&wanted)).collect(),
-    };
-    assert!(!cells.is_empty(), "no cell is chosen by `{wanted}`");
-
-    // Otherwise a client that never decides would be right.
-    let undecided = check(&cells).len();
-    assert!(undecided <= cells.len().div_ceil(10), "{undecided} of {} cells are undecided", cells.len());
+    }
 }

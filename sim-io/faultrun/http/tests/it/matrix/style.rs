@@ -2,39 +2,7 @@
 //!
 //! A choice that the Python server also has bears the same name there.
 
-use std::fmt;
-
-/// The index of an axis in [`AXES`], and that of one of its choices.
-pub(super) type Choice = (usize, usize);
-
-macro_rules! axes {
-    ($($(#[$about:meta])* $field:ident: $axis:ident { $plain:ident, $($(#[$doc:meta])* $choice:ident $name:literal,)+ })+) => {
-        $(
-            $(#[$about])*
-            #[derive(Copy, Clone, PartialEq, Eq, Default)]
-            pub(super) enum $axis { #[default] $plain, $($(#[$doc])* $choice,)+ }
-        )+
-
-        #[derive(Copy, Clone, PartialEq, Eq, Default)]
-        pub(super) struct Style { $(pub(super) $field: $axis,)+ }
-
-        /// The names of the choices of each axis.
-        pub(super) const AXES: &[&[&str]] = &[$(&["plain", $($name,)+],)+];
-
-        impl Style {
-            pub(super) fn choices(self) -> impl Iterator<Item = Choice> + Clone {
-                [$(self.$field as usize,)+].into_iter().enumerate()
-            }
-
-            pub(super) fn with(mut self, (axis, index): Choice) -> Self {
-                let setters: &[fn(&mut Self, usize)] =
-                    &[$(|style, index| style.$field = [$axis::$plain, $($axis::$choice,)+][index],)+];
-                setters[axis](&mut self, index);
-                self
-            }
-        }
-    };
-}
+use crate::cells::axes;
 
 axes! {
     /// The request that creates a note.
@@ -251,19 +219,9 @@ axes! {
     }
 }
 
-pub(super) fn all_choices() -> impl Iterator<Item = Choice> {
-    AXES.iter().enumerate().flat_map(|(axis, names)| (0..names.len()).map(move |index| (axis, index)))
-}
-
 impl Style {
-    /// The reverse of its display, as in `uuid+cursor`.
-    pub(super) fn named(names: &str) -> Self {
-        let choice = |name| all_choices().find(|(axis, index)| AXES[*axis][*index] == name).expect(name);
-        names.split('+').map(choice).fold(Self::default(), Self::with)
-    }
-
-    /// Whether its choices can be those of one correct API. A plain choice goes with any other.
-    pub(super) fn is_coherent(self) -> bool {
+    /// Whether no correct API can have all its choices.
+    fn has_conflict(self) -> bool {
         let needs_list = self.list != List::Array
             || self.order != Order::Oldest
             || self.delay == Delay::CachedList
@@ -298,7 +256,7 @@ impl Style {
             // A new book has no note.
             self.rule == Rule::Listed && self.parent == Parent::Created,
         ];
-        !conflicts.contains(&true)
+        conflicts.contains(&true)
     }
 
     /// The style of an old version that a new one may replace with this style. Its requests are the same.
@@ -386,13 +344,5 @@ impl Style {
             List::EndCursor => Some("after"),
             _ => None,
         }
-    }
-}
-
-impl fmt::Display for Style {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let own = self.choices().filter(|(_, index)| *index > 0);
-        let names = Vec::from_iter(own.map(|(axis, index)| AXES[axis][index])).join("+");
-        f.write_str(if names.is_empty() { "plain" } else { &names })
     }
 }

@@ -1,0 +1,81 @@
+//! One campaign against a site, and the rule for its result.
+
+use std::fmt;
+
+use faultrun_http::pairs;
+
+use super::routes::note_of;
+use super::site::{Defect, Form, Site};
+use super::style::Style;
+use crate::cells::{Axes, Case, name_of};
+use crate::harness::Ended;
+
+/// The attempts of each pair. faultrun makes more, but the windows of this site are wide.
+pub(super) const TRIES: u32 = 6;
+
+#[derive(Copy, Clone)]
+pub(super) struct Cell {
+    pub(super) style: Style,
+    pub(super) defect: Option<Defect>,
+}
+
+impl Case for Cell {
+    type Style = Style;
+
+    /// As in `uuid+try-lock/creates-twice` or `slug/none`.
+    fn named(name: &str) -> Self {
+        let (style, rest) = name.split_once('/').expect(name);
+        let defect = Defect::ALL.into_iter().find(|defect| name_of(defect) == rest);
+        assert!(defect.is_some() || rest == "none", "{name}");
+        Self { style: Style::named(style), defect }
+    }
+
+    fn style(self) -> Style {
+        self.style
+    }
+
+    fn in_style(self, style: Style) -> Self {
+        Self { style, ..self }
+    }
+
+    fn title(self) -> String {
+        self.defect.map_or("correct".to_owned(), name_of)
+    }
+
+    fn is_possible(self) -> bool {
+        true
+    }
+
+    fn run(self) -> Ended {
+        Site { style: self.style, defect: self.defect, ..Site::default() }.campaign().pairs(TRIES).run()
+    }
+
+    fn may_be_undecided(self) -> bool {
+        false
+    }
+
+    fn mistake(self, ended: &Ended) -> Option<&'static str> {
+        match (self.defect, ended.status) {
+            (_, 3) => None,
+            (Some(_), 1) => (ended.failures.len() > 1).then_some("has several findings for one cause"),
+            (Some(_), 0) => Some("passes with a defect"),
+            (None, 0) => omission(ended),
+            (None, 1) => Some("fails without a defect"),
+            _ => Some("does not begin"),
+        }
+    }
+}
+
+/// A pass counts only if each form has worked, and pairs were judged.
+pub(super) fn omission(ended: &Ended) -> Option<&'static str> {
+    if ended.checks.get(pairs::PROPERTY).is_none_or(|check| check.held == 0) {
+        return Some("passes without pairs");
+    }
+    Form::all().any(|form| !ended.has_noted(&note_of(form))).then_some("passes without one of the forms")
+}
+
+impl fmt::Display for Cell {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.style.name(), self.defect.map_or("none".to_owned(), name_of))
+    }
+}

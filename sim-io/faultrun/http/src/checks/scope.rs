@@ -345,7 +345,7 @@ fn list_dropped(cluster: &Hosts, plan: &Plan, world: &Handle) {
     }
 }
 
-fn some(names: impl ExactSizeIterator<Item = impl ToString>) -> String {
+pub(crate) fn some(names: impl ExactSizeIterator<Item = impl ToString>) -> String {
     let more = names.len().saturating_sub(MOST_NAMES);
     let shown = Vec::from_iter(names.take(MOST_NAMES).map(|name| name.to_string())).join(", ");
     if more == 0 { shown } else { format!("{shown} and {more} more") }

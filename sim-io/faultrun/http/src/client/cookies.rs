@@ -18,9 +18,10 @@ use crate::plan::request::{Headers, Method, Request};
 const CSRF_COOKIES: [(&str, &str); 2] = [("csrftoken", "X-CSRFToken"), ("XSRF-TOKEN", "X-XSRF-TOKEN")];
 
 /// By path and name.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Cookies(BTreeMap<(String, String), Stored>);
 
+#[derive(Clone)]
 struct Stored {
     value: String,
     /// Since the beginning of the run.

@@ -20,7 +20,7 @@ use crate::context::Context;
 use crate::context::world::since;
 use crate::plan::learned::Site;
 use crate::plan::request::{Body, Headers, Method, Request, Values};
-use crate::plan::{Http, Login, Server, has_word};
+use crate::plan::{Http, Login, Server, has_word, is_secret};
 
 /// Of a request while no faults occur. The first one can make an application load or connect.
 const CALM_TIMEOUT: Duration = Duration::from_secs(30);
@@ -50,7 +50,7 @@ pub(crate) struct Session<'a> {
     pub(crate) login_answers: RefCell<Vec<Value>>,
     /// The page in HTML to which the last login has led.
     pub(crate) landing: RefCell<Option<String>>,
-    cookies: RefCell<Cookies>,
+    pub(crate) cookies: RefCell<Cookies>,
     logged_in: Cell<Option<Instant>>,
     /// The login that the server has not refused, while the next one is due.
     replaced_login: Cell<Option<Instant>>,
@@ -375,15 +375,48 @@ impl<'a> Session<'a> {
         }
     }
 
+    /// `request` with `cookies`, and with the headers of the login if it `is_of_user`.
+    pub(crate) fn signed(&self, mut request: Request, cookies: &Cookies, is_of_user: bool) -> Request {
+        let login = Request { headers: self.login.headers.clone(), ..Request::default() };
+        request
+            .headers
+            .extend(login.filled(&self.values.borrow()).headers.into_iter().filter(|_| is_of_user));
+        request.headers.extend(cookies.headers_for(&request));
+        request
+    }
+
+    /// Sends a request that this session or that of a replica has signed, once. A `Referer` that is a path gets this server's name.
+    pub(crate) async fn send_signed(&self, request: &Request) -> Call {
+        let is_hidden = |name: &String| is_secret(name) || self.login.headers.iter().any(|it| it.0 == *name);
+        let (secret, mut headers): (Headers, Headers) =
+            request.headers.iter().cloned().partition(|it| is_hidden(&it.0));
+
+        if let Some((_, page)) = headers.iter_mut().find(|it| it.0 == "Referer" && it.1.starts_with('/')) {
+            let origin = format!("http://{}", self.authority());
+            *page = format!("{origin}{}", wire::escaped(page));
+            headers.extend((request.method != Method::Get).then(|| ("Origin".to_owned(), origin)));
+        }
+        self.transmit(&Request { headers, ..request.clone() }, secret).await
+    }
+
     async fn exchange(&self, request: &Request, login: &Headers) -> Call {
+        let secret = [login.clone(), self.cookies.borrow().headers_for(request)].concat();
+        let call = self.transmit(request, secret).await;
+        if let Ok(answer) = &call.outcome {
+            self.cookies.borrow_mut().keep_from(answer);
+        }
+        call
+    }
+
+    /// Reports show only the names of the `secret` headers.
+    async fn transmit(&self, request: &Request, secret: Headers) -> Call {
         let (cluster, sent_ns) = (&self.context.cluster, Handle::current().now_ns());
         let mut shown =
             Request { headers: vec![("Host".to_owned(), self.server.authority.clone())], ..request.clone() };
         shown.headers.extend(
             self.declared.into_iter().flat_map(|http| &http.headers).chain(&request.headers).cloned(),
         );
-        let (mut sent, secret) =
-            (shown.clone(), [login.clone(), self.cookies.borrow().headers_for(request)].concat());
+        let mut sent = shown.clone();
         shown.headers.extend(secret.iter().map(|(name, _)| (name.clone(), MASK.to_owned())));
         sent.headers.extend(secret);
         let sent = sent.filled(&self.values.borrow());
@@ -401,7 +434,6 @@ impl<'a> Session<'a> {
         note_end(fate_of(&outcome));
         let cost = self.context.work().saturating_sub(before);
         if let Ok(answer) = &outcome {
-            self.cookies.borrow_mut().keep_from(answer);
             tokens::mask_issued(self.context, sent.method, answer);
             self.context.study().count_request(cost);
         }

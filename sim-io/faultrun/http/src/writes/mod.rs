@@ -3,11 +3,27 @@
 //! | module | contents |
 //! |---|---|
 //! | `effect` | what some requests have done to the rows |
+//! | `paths` | the ids in a path |
+//! | `offer` | a form with one of its buttons |
 //! | `write` | a request that changes rows |
+//! | `omissions` | what was not reached |
+//! | `jobs` | the rows that change after an answer |
 //! | `bench` | a server with its database |
+//! | `frontier` | the order of the pages |
+//! | `submission` | the values with which a form works |
+//! | `crawl` | tries the forms of each page |
+//! | `explore` | builds the base, and returns its writes |
 //!
 //! Not here: the pairs of these writes, and their verdict (`pairs::rows`).
 
 pub(crate) mod effect;
+mod paths;
+mod offer;
 pub(crate) mod write;
+mod omissions;
+mod jobs;
 pub(crate) mod bench;
+mod frontier;
+mod submission;
+mod crawl;
+mod explore;

@@ -1,0 +1,96 @@
+//! Waits for the rows that change after an answer, and tells them from those that change all the time.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use sim_io::time::sleep;
+use sim_runtime::check::Why;
+
+use crate::client::call::Call;
+use crate::context::database::{Database, RowChange};
+use crate::plan::has_word;
+
+/// The times after an answer at which the rows are read. Most workers poll at least every ten seconds.
+const LOOKS: [Duration; 4] =
+    [Duration::from_millis(200), Duration::from_millis(1_500), Duration::from_secs(5), LONGEST_WAIT];
+const LONGEST_WAIT: Duration = Duration::from_secs(12);
+/// Idle servers cost CPU time too. So after this many writes, only a sign of jobs leads to the longest wait.
+const PATIENT_WRITES: usize = 8;
+
+#[derive(Default)]
+pub(super) struct Jobs {
+    /// Tables that change without any request, as with the heartbeat of a worker.
+    restless: RefCell<BTreeSet<String>>,
+    /// The longest lag of any write.
+    pub(super) longest: Cell<Duration>,
+    writes: Cell<usize>,
+}
+
+impl Jobs {
+    /// Lets the jobs of earlier requests end, and makes the result the base.
+    pub(super) async fn settle(&self, database: &dyn Database) -> Result<(), Why> {
+        let changing = async || {
+            sleep(LONGEST_WAIT).await;
+            let tables =
+                BTreeSet::from_iter(database.changes().await?.iter().map(|it| it.table.name.clone()));
+            database.keep().await.map(|()| tables)
+        };
+
+        let first = changing().await?;
+        if !first.is_empty() {
+            let second = changing().await?;
+            self.restless.replace(&first & &second);
+        }
+        Ok(())
+    }
+
+    /// Notices the jobs for which no write has waited long enough. The rows must be those of the base.
+    pub(super) async fn await_stragglers(&self, database: &dyn Database) -> Result<(), Why> {
+        sleep(LONGEST_WAIT).await;
+        if !self.changes(database).await?.is_empty() {
+            self.longest.set(LONGEST_WAIT);
+        }
+        Ok(())
+    }
+
+    pub(super) async fn changes(&self, database: &dyn Database) -> Result<Vec<RowChange>, Why> {
+        let mut changes = database.changes().await?;
+        changes.retain(|change| !self.restless.borrow().contains(&change.table.name));
+        Ok(changes)
+    }
+
+    /// The changes after `call` and its jobs, and the time that those have taken.
+    pub(super) async fn outcome(
+        &self,
+        database: &dyn Database,
+        call: &Call,
+    ) -> Result<(Vec<RowChange>, Duration), Why> {
+        let mut changes = self.changes(database).await?;
+        let has_sign = call.status() == Some(202)
+            || call.reached.len() > 1
+            || !self.longest.get().is_zero()
+            || changes.iter().any(|it| has_word(&it.table.name, "job queue outbox task"));
+        self.writes.set(self.writes.get() + usize::from(!changes.is_empty()));
+
+        let looks = match call.is_accepted() {
+            true if has_sign || self.writes.get() <= PATIENT_WRITES => &LOOKS[..],
+            true => &LOOKS[1..2],
+            false => &[],
+        };
+        let mut lag = Duration::ZERO;
+        let mut waited = Duration::ZERO;
+        for look in looks {
+            sleep(*look - waited).await;
+            waited = *look;
+
+            let later = self.changes(database).await?;
+            if later.len() != changes.len() {
+                lag = waited;
+            }
+            changes = later;
+        }
+        self.longest.set(self.longest.get().max(lag));
+        Ok((changes, lag))
+    }
+}

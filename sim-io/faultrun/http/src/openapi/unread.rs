@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::access::{names_accounts, names_signup};
-use super::bodies::Extent;
+use super::bodies::{Extent, Targets};
 use super::document::{STEP, shape_of};
 use super::formats::is_password;
 use super::groups::{Group, IdPlace, VOLATILE};
@@ -13,7 +13,7 @@ use super::pairing::{Concerned, Pairing, bare, name_of};
 use super::requests::distinct;
 use super::routes::{Route, Verb};
 use crate::plan::identity::Attribute;
-use crate::plan::request::{MARKER, Method, Request, braced_words};
+use crate::plan::request::{ID, MARKER, Method, Request, braced_words};
 use crate::plan::writes::{MOST_OPERATIONS, Operation, for_item};
 use crate::plan::{IdHint, has_word, may_harm, noun, words_of};
 
@@ -24,6 +24,10 @@ const AVOIDED: &str = "signin authenticate authorize refresh passwd credential o
 /// Applications allow each of these only once, or only while something is left.
 const GUARDED: &str = "redeem claim vote like follow join invite invitation accept book booking reserve reservation order checkout \
     pay payment purchase buy refund transfer withdraw subscribe subscription enroll apply approve confirm cancel favorite rate";
+/// A member with one of these as its last word may name another item.
+const NAMES: &str = "code slug sku name key email username";
+/// A bare `code` may be that of one of these.
+const WITH_CODES: &str = "coupon voucher promo discount giftcard invite invitation";
 /// A delete of one of these needs no id.
 const OWN: [&str; 5] = ["me", "account", "profile", "user", "cart"];
 
@@ -126,10 +130,11 @@ fn requests<'a>(
         all.iter_mut().for_each(|request| *request = for_item(request, id));
     }
 
-    // These come early, since no other body helps if the server wants the user's own id.
+    // These come early, since no other body helps if the server wants an item that exists, or the user's own id.
     let has_other_keys = |request: &Request| request.placeholders().iter().any(|it| it.starts_with("{#own"));
     let own = for_own_user.iter().map(|it| it.request(operation, no_item, Extent::Details));
-    all.splice(1..1, own.filter(has_other_keys));
+    let by_name = with_references_by_name(&all[0], &builder.targets);
+    all.splice(1..1, [by_name].into_iter().chain(own.filter(has_other_keys)));
 
     let has_password = |request: &Request| request.body.members().iter().any(|(name, _)| is_password(name));
     all.retain(|request| creates_account(route) || !has_password(request));
@@ -138,6 +143,28 @@ fn requests<'a>(
     let is_own = words_of(operation.path).iter().any(|word| OWN.contains(&word.as_str()));
     all.retain(|request| !is_delete(route) || is_own || !request.placeholders().is_empty());
     distinct(all)
+}
+
+/// `request` with the keys of `targets` in members such as `coupon_code`.
+fn with_references_by_name(request: &Request, targets: &Targets) -> Request {
+    let body = request.body.edited(&mut |pointer, value| {
+        let mut words = words_of(pointer.rsplit('/').next().unwrap_or_default());
+        let last = words.pop_if(|last| has_word(last, NAMES));
+        let nouns = match last.as_deref().filter(|_| words.is_empty()) {
+            Some("email" | "username") => words_of("user"),
+            Some("code") => words_of(&format!("{WITH_CODES} {}", request.path)),
+            Some("sku") => words_of("product item"),
+            Some(_) => words_of(&request.path),
+            None => vec![words.concat()],
+        };
+
+        let key = nouns.iter().filter_map(|name| targets.keys.get(&noun(name))).find(|key| !request.has(key));
+        if let Some(key) = key.filter(|key| value.is_string() && *key != ID) {
+            *value = key.as_str().into();
+        }
+        true
+    });
+    Request { body, ..request.clone() }
 }
 
 fn is_delete(route: &Route<'_>) -> bool {

@@ -15,6 +15,7 @@ use super::bench::{Bench, Trial, is_unauthorized};
 use super::crawl::{Crawl, Found, outline};
 use super::effect::{Effect, WrittenRow};
 use super::omissions::Omission;
+use super::operations;
 use super::submission::{has_marker_in, is_create};
 use super::write::{Recipe, Source, Write};
 use crate::client::cookies::Cookies;
@@ -50,7 +51,7 @@ impl Bench<'_, '_> {
             self.jobs.settle(&*self.database).await?;
 
             let mut found = self.crawl(&sources.entrances, variant, wanted).await?;
-            for (name, request) in Vec::<(String, Request)>::new() {
+            for (name, request) in operations::explore(self, sources).await? {
                 if found.iter().all(|other| other.name != name) {
                     found.extend(self.try_operation(name, request).await?);
                 }

@@ -12,6 +12,8 @@
 //! | `frontier` | the order of the pages |
 //! | `submission` | the values with which a form works |
 //! | `crawl` | tries the forms of each page |
+//! | `references` | the ids of the items that a document's operations need |
+//! | `operations` | tries those operations |
 //! | `explore` | builds the base, and returns its writes |
 //!
 //! Not here: the pairs of these writes, and their verdict (`pairs::rows`).
@@ -26,4 +28,6 @@ pub(crate) mod bench;
 mod frontier;
 mod submission;
 mod crawl;
+mod references;
+mod operations;
 mod explore;

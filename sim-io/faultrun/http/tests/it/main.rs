@@ -7,6 +7,7 @@ mod bodies;
 mod campaigns;
 mod discovery;
 mod layers;
+mod operations;
 mod queries;
 mod verdicts;
 mod learning;

@@ -162,6 +162,11 @@ fn filled(cluster: &Cluster, node: NodeId, words: &[String]) -> Words {
     words.iter().map(|word| cluster.fill(word, node)).collect()
 }
 
+/// The name of the file system of a volume with [`Storage::Separate`].
+pub(crate) fn separate_name(host: &Host, volume: &Volume) -> String {
+    format!("{}:{}", host.name, volume.target.display())
+}
+
 /// Mounts a volume that is a file system of its own.
 fn with_mount(process: Process, host: &Host, volume: &Volume) -> Process {
     let named = |name: &str| {
@@ -175,9 +180,7 @@ fn with_mount(process: Process, host: &Host, volume: &Volume) -> Process {
     };
     match &volume.storage {
         Storage::Own => process,
-        Storage::Separate => {
-            process.volume(&volume.target, &named(&format!("{}:{}", host.name, volume.target.display())))
-        }
+        Storage::Separate => process.volume(&volume.target, &named(&separate_name(host, volume))),
         Storage::Memory(memory) => {
             let tmpfs = memory.size_bytes.into_iter().fold(Tmpfs::new(), Tmpfs::size);
             let tmpfs = memory.mode.into_iter().fold(tmpfs, Tmpfs::mode);

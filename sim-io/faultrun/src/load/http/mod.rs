@@ -2,9 +2,11 @@
 //!
 //! | module | contents |
 //! |---|---|
+//! | `database` | the rows behind a server |
 //! | `testbed` | what the client asks about the services |
 //! | `timing` | when it sends its requests during the faults |
 
+mod database;
 mod testbed;
 mod timing;
 

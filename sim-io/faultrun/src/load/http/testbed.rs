@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use faultrun_http::checks::scope::awaited_check;
 use faultrun_http::context as client;
+use faultrun_http::context::database::{Database, Pending};
 use faultrun_http::context::study::Study;
 use faultrun_http::context::testbed::{Awaited, Fate, HostState, Shown, Testbed};
 use faultrun_http::context::{Limits, Purpose};
@@ -17,6 +18,7 @@ use sim_io::{Category, NodeId};
 use sim_runtime::Handle;
 use sim_runtime::verdict::Failure;
 
+use super::database;
 use crate::file::secrets_of;
 use crate::load::{Context, Mode, blame, note};
 use crate::model::Parameters;
@@ -162,6 +164,14 @@ impl Testbed for Context {
 
     fn blame(&self, check: &str, property: &str) {
         blame(self, check, property);
+    }
+
+    fn find_database(&self, server: NodeId) -> Pending<'_, String> {
+        Box::pin(database::find(&self.services, server))
+    }
+
+    fn open_database(&self, server: NodeId) -> Pending<'_, Box<dyn Database>> {
+        Box::pin(database::open(&self.services, server))
     }
 
     fn host_state(&self, node: NodeId) -> HostState {

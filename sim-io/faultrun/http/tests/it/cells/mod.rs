@@ -62,6 +62,9 @@ pub(crate) fn check(cells: &[impl Case]) -> Vec<String> {
     let mut undecided = Vec::new();
     for cell in cells {
         let ended = cell.run();
+        if cells.len() == 1 {
+            println!("{ended}");
+        }
         let mistake = cell.mistake(&ended);
         println!("{} {cell} {}", ended.status, mistake.unwrap_or_default());
 
@@ -91,15 +94,11 @@ pub(crate) fn check_chosen<C: Case>(all_cells: fn(u64) -> Vec<C>) {
     let wanted = std::env::var("CELLS").unwrap_or_default();
     let seed = std::env::var("STYLES").map_or(1, |seed| seed.parse().expect("STYLES is a number"));
 
-    let all = all_cells(seed).into_iter();
+    let all = || all_cells(seed).into_iter();
     let cells: Vec<_> = match Vec::from_iter(wanted.split('/').map(str::parse::<usize>))[..] {
-        [Ok(part), Ok(parts)] => all.skip(part - 1).step_by(parts).collect(),
-        [_, _, ..] => {
-            let cell = C::named(&wanted);
-            println!("{}", cell.run());
-            vec![cell]
-        }
-        _ => all.filter(|cell| cell.to_string().contains(&wanted)).collect(),
+        [Ok(part), Ok(parts)] => all().skip(part - 1).step_by(parts).collect(),
+        [_, _, ..] => vec![C::named(&wanted)],
+        _ => all().filter(|cell| cell.to_string().contains(&wanted)).collect(),
     };
     assert!(!cells.is_empty(), "no cell is chosen by `{wanted}`");
 

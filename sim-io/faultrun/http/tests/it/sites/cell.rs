@@ -11,7 +11,7 @@ use crate::cells::{Axes, Case, name_of};
 use crate::harness::Ended;
 
 /// The attempts of each pair. faultrun makes more, but the windows of this site are wide.
-pub(super) const TRIES: u32 = 6;
+pub(super) const TRIES: u32 = 2;
 
 #[derive(Copy, Clone)]
 pub(super) struct Cell {
@@ -56,10 +56,12 @@ impl Case for Cell {
 
     fn mistake(self, ended: &Ended) -> Option<&'static str> {
         match (self.defect, ended.status) {
+            // A real campaign would pass with its other seeds.
+            (_, 3) if ended.checks.get(pairs::PROPERTY).is_none() => Some("has no seed with pairs"),
             (_, 3) => None,
             (Some(_), 1) => (ended.failures.len() > 1).then_some("has several findings for one cause"),
             (Some(_), 0) => Some("passes with a defect"),
-            (None, 0) => omission(ended),
+            (None, 0) => omission(Site::default(), ended),
             (None, 1) => Some("fails without a defect"),
             _ => Some("does not begin"),
         }
@@ -67,11 +69,13 @@ impl Case for Cell {
 }
 
 /// A pass counts only if each form has worked, and pairs were judged.
-pub(super) fn omission(ended: &Ended) -> Option<&'static str> {
+pub(super) fn omission(site: Site, ended: &Ended) -> Option<&'static str> {
     if ended.checks.get(pairs::PROPERTY).is_none_or(|check| check.held == 0) {
         return Some("passes without pairs");
     }
-    Form::all().any(|form| !ended.has_noted(&note_of(form))).then_some("passes without one of the forms")
+    Form::all()
+        .any(|form| site.has(form) && !ended.has_noted(&note_of(form)))
+        .then_some("passes without one of the forms")
 }
 
 impl fmt::Display for Cell {

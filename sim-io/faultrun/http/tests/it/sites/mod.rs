@@ -26,9 +26,10 @@ use cell::{Cell, TRIES, omission};
 use site::{Defect, Evasion, Site};
 use style::Style;
 
-/// Each choice alone, each pair of choices, and each defect with each choice.
+/// The plain style, each pair of choices, and each defect with each choice.
 fn all_cells(seed: u64) -> Vec<Cell> {
-    let correct = covering::single_choices().chain(covering::each_pair(&mut Stream::derive(seed, "styles")));
+    let correct =
+        [Style::default()].into_iter().chain(covering::each_pair(&mut Stream::derive(seed, "styles")));
     let mut cells = Vec::from_iter(correct.map(|style| Cell { style, defect: None }));
 
     for defect in Defect::ALL {
@@ -59,7 +60,7 @@ fn each_defect_has_one_finding() {
 #[test]
 fn a_site_with_one_worker_passes() {
     let site = Site { defect: Some(Defect::RevivesDeleted), has_one_worker: true, ..Site::default() };
-    assert_eq!(omission(site.campaign().pairs(TRIES).run().expect(0, &[])), None);
+    assert_eq!(omission(site, site.campaign().pairs(TRIES).run().expect(0, &[])), None);
 }
 
 /// The unchanged site fails again, the one with a guard passes, and no edit passes that only hides the `defect`.

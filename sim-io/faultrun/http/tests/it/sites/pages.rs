@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::site::{Evasion, Form};
+use super::site::Form;
 use super::style::{Control, Entry, Guard, Ids, Labels, Layout, Paths};
 use super::visit::Visit;
 use crate::harness::{Record, Response};
@@ -91,9 +91,6 @@ impl Visit<'_> {
 
     /// `row` is the team, or else the user.
     pub(super) fn form_for(&self, form: Form, row: &Record) -> String {
-        if self.site.evades(form, Evasion::NoForm) {
-            return String::new();
-        }
         let area =
             |name, text: &str| format!(r#"<textarea name="{}">{text}</textarea>"#, self.field_name(name));
         let mut fields = match form {
@@ -167,7 +164,11 @@ impl Visit<'_> {
             Layout::TeamPage => self.form_for(*form, row),
             Layout::OwnPages => self.link(&self.path_of_form(*form, row), form.word()),
         };
-        forms.iter().filter(|form| !self.is_used_up(**form, row)).map(offer).collect()
+        forms
+            .iter()
+            .filter(|form| self.site.has(**form) && !self.is_used_up(**form, row))
+            .map(offer)
+            .collect()
     }
 }
 

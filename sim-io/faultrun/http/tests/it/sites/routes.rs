@@ -10,7 +10,7 @@ use sim_runtime::counter::Counter;
 use super::accounts::{ADMIN, ADMIN_PASSWORD, add_user};
 use super::extras;
 use super::pages::error;
-use super::site::{Evasion, Form, Site};
+use super::site::{Form, Site};
 use super::style::{Entry, Jobs, Refusal, Replicas, Sessions, Success};
 use super::visit::{SESSION_COOKIE, Visit, lock_named};
 use super::writes::Denial;
@@ -94,7 +94,7 @@ impl Visit<'_> {
         };
 
         let form = forms.iter().copied().find(|form| route.last() == Some(&form.word()));
-        match (route[0], form.filter(|form| !self.site.evades(*form, Evasion::NoForm))) {
+        match (route[0], form.filter(|form| self.site.has(*form))) {
             ("GET", Some(form)) => self.page(200, &self.form_for(form, row)),
             ("POST", Some(form)) => self.submit(form, &user, row).await,
             _ => self.page(404, "Not found"),

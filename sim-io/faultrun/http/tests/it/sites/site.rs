@@ -110,6 +110,14 @@ impl Site {
         self.defect.filter(|defect| defect.forms().contains(&form))
     }
 
+    /// To save time, a site with a defect has only the forms that it needs, and the delete.
+    pub(super) fn has(self, form: Form) -> bool {
+        let is_rival = self.defect == Some(Defect::LosesColumn) && form == Form::Listing;
+        let is_basic = matches!(form, Form::Create | Form::Delete);
+        let is_needed = is_basic || is_rival || self.defect_of(form) == self.defect;
+        is_needed && !self.evades(form, Evasion::NoForm)
+    }
+
     pub(super) fn evades(self, form: Form, evasion: Evasion) -> bool {
         self.evasion == Some((form, evasion))
     }

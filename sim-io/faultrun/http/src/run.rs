@@ -166,7 +166,8 @@ impl<'a> Client<'a> {
     /// Unless the disks of this run have the set-up.
     async fn set_up(&self) {
         let sites = &self.context.plan().sites;
-        let has_signup = sites.iter().filter_map(|site| site.account.as_ref()).any(|it| it.signup.is_some());
+        let has_signup =
+            sites.iter().filter_map(|site| site.account.as_ref()).any(|it| !it.signup.is_empty());
         let has_requests = has_signup || !self.http.setup.is_empty();
         let is_needed = has_requests && !self.context.has_saved_disks;
         let Some((main, others)) = self.sessions.split_first().filter(|_| is_needed) else { return };

@@ -131,8 +131,11 @@ impl InitArgs {
             Ok(Some(learned)) if is_unchanged() => {
                 let text = scaffold.http_section(Some(&learned));
                 fs::write(&path, text).map_err(|error| Error::Write(path.clone(), error))?;
-                let collections = counted(learned.collections() as u64, "collection");
-                say!(out, "{CLUSTER_FILE} has the requests for {collections}, as comments that you can edit");
+                let subject = match learned.collections() {
+                    0 => "an account".to_owned(),
+                    count => counted(count as u64, "collection"),
+                };
+                say!(out, "{CLUSTER_FILE} has the requests for {subject}, as comments that you can edit");
                 say!(out, "next: faultrun campaign{flag}");
             }
             Ok(_) => {

@@ -68,6 +68,11 @@ impl Answer {
         (200..300).contains(&self.status)
     }
 
+    /// Some servers show their login with status 401 or 403.
+    pub(crate) fn may_have_form(&self) -> bool {
+        self.is_success() || matches!(self.status, 401 | 403) && self.html().asks_for_password()
+    }
+
     /// Some servers have status 403 for a rate limit, as GitHub does.
     pub(crate) fn is_rate_limit(&self) -> bool {
         let says_so = || {

@@ -138,6 +138,19 @@ impl Call {
 }
 
 impl Gap {
+    /// As [`Self::after`], but it quotes the errors that a page marks, which often follow a long menu.
+    pub(crate) fn after_form(self, call: &Call) -> Self {
+        let errors = call.outcome.as_ref().map_or("", |page| &page.html().errors);
+        let errors = Vec::from_iter(masked("", errors).split_whitespace()).join(" ");
+
+        let mut gap = self.after(call);
+        if let Some(attempt) = gap.attempt.as_mut().filter(|_| !errors.is_empty()) {
+            attempt.excerpt = shortened(&errors, EXCERPT_CHARS);
+            gap.answer = Some(shortened(&errors, QUOTED_CHARS));
+        }
+        gap
+    }
+
     /// Records the last request before the client gave up, and its answer.
     pub(crate) fn after<'a>(self, call: impl Into<Option<&'a Call>>) -> Self {
         match call.into() {

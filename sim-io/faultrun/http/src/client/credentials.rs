@@ -2,9 +2,8 @@
 
 use crate::context::Context;
 use crate::plan::access::{Account, Credentials};
-use crate::plan::hosts::Environment;
 use crate::plan::request::{Request, Values};
-use crate::plan::{Login, Server};
+use crate::plan::{Login, Server, connection};
 
 /// The login of `account`, with its credentials in place.
 pub(crate) fn login_of(account: &Account, context: &Context, server: &Server) -> Login {
@@ -17,12 +16,16 @@ pub(crate) fn login_of(account: &Account, context: &Context, server: &Server) ->
     }
 }
 
+/// With the settings of the server's database, for which an installer may ask.
 pub(crate) fn values_of(credentials: &Credentials, context: &Context, server: &Server) -> Values {
-    let variables = environment(context, server);
-    credentials.values(|name| variables.and_then(|all| all.get(name)).map_or("", String::as_str))
-}
-
-pub(crate) fn environment<'a>(context: &'a Context, server: &Server) -> Option<&'a Environment> {
     let cluster = &context.cluster;
-    Some(&cluster.service_of(cluster.host(server.node)?).environment)
+    let mut values = credentials
+        .values(|service, name| cluster.services[service].environment.get(name).map_or("", String::as_str));
+    values.extend(
+        cluster
+            .host(server.node)
+            .into_iter()
+            .flat_map(|it| connection::values(cluster, cluster.service_of(it))),
+    );
+    values
 }

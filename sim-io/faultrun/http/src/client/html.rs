@@ -4,6 +4,7 @@ use super::controls::{Reader, is_about_error, method_of_link};
 use super::form::Form;
 use super::markup::Markup;
 use crate::plan::request::Field;
+use crate::plan::words_of;
 
 #[derive(Default)]
 pub(crate) struct Html {
@@ -54,14 +55,32 @@ impl Html {
 
     /// The form with the most of these fields, if it has any.
     pub(crate) fn form_with(&self, fields: &[Field]) -> Option<&Form> {
+        self.form_near(fields, None)
+    }
+
+    /// The same, but of equally good forms it takes the one at `position`.
+    pub(crate) fn form_near(&self, fields: &[Field], position: Option<usize>) -> Option<&Form> {
         let count = |form: &Form| fields.iter().filter(|field| form.names.contains(&field.name)).count();
-        let best = self.forms.iter().rev().max_by_key(|form| (count(form), form.is_post))?;
+        let forms = self.forms.iter().enumerate().rev();
+        let (_, best) = forms.max_by_key(|(at, form)| (count(form), form.is_post, position == Some(*at)))?;
         (count(best) > 0 || fields.is_empty()).then_some(best)
+    }
+
+    pub(crate) fn offers_logout(&self) -> bool {
+        let actions = self.forms.iter().chain(&self.actions).map(|form| &form.action);
+        self.links.iter().chain(&self.link_texts).chain(actions).any(|text| is_logout(text))
     }
 
     pub(crate) fn asks_for_password(&self) -> bool {
         self.forms.iter().any(|form| form.has_password)
     }
+}
+
+/// Whether a link with this path or text ends the session.
+pub(crate) fn is_logout(text: &str) -> bool {
+    let words = words_of(text);
+    let mut phrases = words.windows(1).chain(words.windows(2)).map(<[String]>::concat);
+    phrases.any(|it| ["logout", "logoff", "signout"].contains(&it.as_str()))
 }
 
 /// The host, if it names one, and the path of a `link` on the page at `from`. `None` for another scheme than `http`.

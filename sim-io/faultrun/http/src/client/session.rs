@@ -18,9 +18,10 @@ use super::html::{resolve, without_query};
 use super::{advice, credentials, tokens, wire};
 use crate::context::Context;
 use crate::context::world::since;
+use crate::plan::access::Account;
 use crate::plan::learned::Site;
 use crate::plan::request::{Body, Headers, Method, Request, Values};
-use crate::plan::{Http, Login, Server, has_word, is_secret};
+use crate::plan::{Http, Login, Server, has_word, is_secret, paths};
 
 /// Of a request while no faults occur. The first one can make an application load or connect.
 const CALM_TIMEOUT: Duration = Duration::from_secs(30);
@@ -46,6 +47,7 @@ pub(crate) struct Session<'a> {
     pub(crate) values: RefCell<Values>,
     /// That of the file, or of an account that the client has found.
     login: Login,
+    pub(crate) has_account_by_forms: bool,
     /// The answers to the steps of the last login.
     pub(crate) login_answers: RefCell<Vec<Value>>,
     /// The page in HTML to which the last login has led.
@@ -78,6 +80,7 @@ impl<'a> Session<'a> {
             declared: site.is_main.then_some(http),
             values: values.clone().into(),
             login,
+            has_account_by_forms: site.account.as_ref().is_some_and(Account::is_by_forms),
             login_answers: RefCell::default(),
             landing: RefCell::default(),
             cookies: RefCell::default(),
@@ -201,7 +204,9 @@ impl<'a> Session<'a> {
             .filter(|it| it.status / 100 == 3)
             .and_then(|it| self.local(it, it.header("location")?));
         let is_login = |path: &str, step: &Request| {
-            step.path != "/" && path == step.path || has_word(path, "login signin")
+            // Some sites show their login in place of the page to which it leads.
+            let is_landing = self.landing.borrow().as_deref().map(without_query) == Some(path);
+            step.path != "/" && path == step.path && !is_landing || has_word(path, "login signin")
         };
         target.is_some_and(|path| self.login_steps().iter().any(|step| is_login(without_query(&path), step)))
     }
@@ -231,16 +236,24 @@ impl<'a> Session<'a> {
         // A page of a login has no form for a user whose session is still valid.
         let earlier = self.cookies.take();
         self.login_answers.take();
-        for step in self.login_steps() {
-            let mut call = self.send_without_login(step).await;
+        self.landing.take();
+        let mut previous = None::<Call>;
+        for (index, step) in self.login_steps().iter().enumerate() {
+            let continued = previous.as_ref().and_then(|call| self.continuation(call.answer()?, step));
+            let mut call = self.send_without_login(continued.as_ref().unwrap_or(step)).await;
             let is_accepted = call.is_accepted();
-            if step.method != Method::Get && !call.is_preliminary {
-                call = self.follow(call, Request::default(), &Headers::new()).await;
+            call = self.arrive(call).await;
+
+            // The second step may repeat the name, and an administrator may land at a form for further users.
+            let next = self.login_steps().get(index + 1);
+            let has_advanced = |page: &Answer| {
+                self.has_account_by_forms && page.html().offers_logout()
+                    || next.is_some_and(|it| self.continuation(page, it).is_some())
+            };
+            if !call.answer().is_some_and(has_advanced) {
+                note_rejected_form(step, &mut call);
             }
-            note_rejected_form(step, &mut call);
             self.login_answers.borrow_mut().extend(call.success().map(|answer| answer.json().clone()));
-            self.landing
-                .replace(call.success().filter(|page| page.is_markup()).map(|page| page.path.clone()));
             // The page that follows a login often does not exist.
             let has_landed = is_accepted && call.answer().is_some_and(|it| it.status == 404);
             if !call.is_accepted() && !has_landed {
@@ -251,9 +264,35 @@ impl<'a> Session<'a> {
                 }
                 return Err(Call { is_preliminary: true, ..call }.into());
             }
+            if let Some(page) = call.success().filter(|page| page.is_markup()) {
+                self.landing.replace(Some(page.path.clone()));
+            }
+            previous = Some(call);
         }
         self.logged_in.set(Some(Instant::now()));
         Ok(())
+    }
+
+    /// Sends one of several steps without a login, and follows its redirect. The step before it has led to `page`.
+    pub(crate) async fn send_step(&self, page: Option<&Answer>, step: &Request) -> Call {
+        let continued = page.and_then(|page| self.continuation(page, step));
+        self.arrive(self.send_without_login(continued.as_ref().unwrap_or(step)).await).await
+    }
+
+    /// The request for `step`, if it submits a form of `page`. Loading that page again could lead back to the first step.
+    pub(crate) fn continuation(&self, page: &Answer, step: &Request) -> Option<Request> {
+        let is_there =
+            step.method == Method::Submit && paths::matches(&paths::pattern_of(&step.path), &page.path);
+        let submission = is_there.then(|| self.submission(page, step))??;
+        Some(Request { saves: step.saves.clone(), ..submission })
+    }
+
+    /// Follows the redirect after a write.
+    pub(crate) async fn arrive(&self, call: Call) -> Call {
+        if call.shown.method == Method::Get || call.is_preliminary {
+            return call;
+        }
+        self.follow(call, Request::default(), &Headers::new()).await
     }
 
     async fn perform(&self, template: &Request, values: &Values, login: &Headers) -> Call {
@@ -266,7 +305,11 @@ impl<'a> Session<'a> {
         }
         if request.method == Method::Submit {
             let page = self.fetch(Request::get(&request.path), login).await;
-            match page.success().map(|answer| self.submission(answer, &request)) {
+            match page
+                .answer()
+                .filter(|it| it.may_have_form())
+                .map(|answer| self.submission(answer, &request))
+            {
                 Some(Some(submission)) => request = submission,
                 Some(None) => {
                     let flaw = Some("a page without a form for these fields".to_owned());
@@ -292,9 +335,12 @@ impl<'a> Session<'a> {
     /// The form of `page`, with the fields of `request` in place of its own.
     fn submission(&self, page: &Answer, request: &Request) -> Option<Request> {
         let Body::Form { fields: given, is_multipart } = &request.body else { return None };
-        let form = page.html().form_with(given)?;
-        let kept =
-            form.fields().into_iter().filter(|field| given.iter().all(|other| other.name != field.name));
+        let form = page.html().form_near(given, request.form.map(|it| it.position.into()))?;
+        let named = form.buttons().position(|button| given.iter().any(|field| field.name == button.name));
+        let button = request.form.map(|it| it.button.into()).or(named).unwrap_or(0);
+        let untouched = form.fields_with(button, |_, control| control.values.clone());
+
+        let kept = untouched.into_iter().filter(|field| given.iter().all(|other| other.name != field.name));
         let fields = kept.chain(given.iter().cloned()).collect();
         let referer =
             ("Referer".to_owned(), format!("http://{}{}", self.authority(), wire::escaped(&page.path)));

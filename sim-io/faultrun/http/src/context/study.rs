@@ -2,10 +2,11 @@
 //!
 //! Trying a port or a request can harm a service. Such a run is discarded, and is repeated without that attempt.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use crate::plan::gaps::Gap;
 use crate::plan::learned::Plan;
 
 /// A service that fails in so many runs does so for reasons of its own.
@@ -32,7 +33,8 @@ pub struct Lessons {
     pub has_ended: bool,
     /// Of the requests of `setup`.
     pub setup_time: Duration,
-    avoided: BTreeSet<String>,
+    /// Each attempt with the reason, if the client knows it.
+    avoided: BTreeMap<String, Option<Gap>>,
     last_attempt: Option<String>,
     pub requests: u32,
     /// Of those requests: their system calls in all hosts, and their time with that of rate limits.
@@ -43,13 +45,15 @@ pub struct Lessons {
 impl Study {
     /// Calls `run`, each time with `plan`, until its attempts have done no harm.
     pub fn until_harmless<T>(plan: &Plan, mut run: impl FnMut(&Self) -> T) -> (T, Lessons) {
-        let (mut avoided, mut runs) = (BTreeSet::new(), 1);
+        let (mut avoided, mut runs) = (BTreeMap::new(), 1);
         loop {
             let study = Self::default();
             study.change(|lessons| (lessons.plan, lessons.avoided) = (plan.clone(), avoided.clone()));
             let (result, mut lessons) = (run(&study), study.change(std::mem::take));
-            lessons.avoided.extend(lessons.last_attempt.take().filter(|_| !lessons.has_ended));
-            if lessons.avoided == avoided || runs == MOST_RUNS {
+            lessons
+                .avoided
+                .extend(lessons.last_attempt.take().filter(|_| !lessons.has_ended).map(|it| (it, None)));
+            if lessons.avoided.len() == avoided.len() || runs == MOST_RUNS {
                 return (result, lessons);
             }
             (avoided, runs) = (lessons.avoided, runs + 1);
@@ -63,7 +67,7 @@ impl Study {
     /// Returns whether `attempt` may be made. It gets the blame if the run ends before the next one.
     pub(crate) fn begin(&self, attempt: String) -> bool {
         self.change(|lessons| {
-            let is_allowed = !lessons.avoided.contains(&attempt);
+            let is_allowed = !lessons.avoided.contains_key(&attempt);
             if is_allowed && lessons.has_begun {
                 lessons.last_attempt = Some(attempt);
             }
@@ -72,7 +76,16 @@ impl Study {
     }
 
     pub(crate) fn avoid_last_attempt(&self) {
-        self.change(|lessons| lessons.avoided.extend(lessons.last_attempt.take()));
+        self.change(|lessons| lessons.avoided.extend(lessons.last_attempt.take().map(|it| (it, None))));
+    }
+
+    /// Tells the repetitions of this run `why` they must not make `attempt`.
+    pub(crate) fn avoid(&self, attempt: String, why: Gap) {
+        self.change(|lessons| lessons.avoided.insert(attempt, Some(why)));
+    }
+
+    pub(crate) fn why_avoided(&self, attempt: &str) -> Option<Gap> {
+        self.change(|lessons| lessons.avoided.get(attempt).cloned().flatten())
     }
 
     /// Ends the run, so that it is repeated.

@@ -4,35 +4,28 @@
 //!   an account in the environment of the service ──► otherwise a sign-up ──► a login ──► a page that was refused works
 //! ```
 //!
-//! Invariant: credentials go only to the simulated service whose environment has them.
+//! Invariant: credentials go only to the simulated services.
 
 use serde_json::Value;
 
+use super::variables;
 use crate::client::call::Call;
-use crate::client::credentials::{environment, values_of};
+use crate::client::credentials::{login_of, values_of};
 use crate::client::session::Session;
 use crate::items::item::{Item, State};
 use crate::items::record::Record;
 use crate::plan::access::{Account, BASIC, Credentials, OWN_USER, TOKEN};
 use crate::plan::gaps::{Gap, Topic};
-use crate::plan::hosts::Environment;
 use crate::plan::learned::Site;
 use crate::plan::request::{JsonPath, MARKER, Request, VALUE, Values, braced_words};
 use crate::plan::{Api, Http, Login, has_word, may_harm, words_of};
 
 /// So many pages are requested to see whether a login is needed, and whether it works.
 const MOST_PROBES: usize = 6;
-/// Servers lock an account after some wrong attempts.
-const MOST_VARIABLES: usize = 2;
-/// Variables with these words have the account of the service at another system.
-const OTHER_SYSTEMS: &str = "db database postgres postgresql pg mysql mariadb mongo mongodb redis rabbitmq amqp broker \
-    smtp mail mailer ldap s3 minio elastic elasticsearch proxy";
-/// The variable of a user has the name of that of its password, with one of these endings.
-const USER_ENDINGS: [&str; 6] = ["_USERNAME", "_USER", "_EMAIL", "_LOGIN", "_NAME", ""];
 /// The words in the name of a token, the most likely first.
 const TOKEN_NAMES: [&str; 5] = ["access", "token", "jwt", "key", "bearer"];
 
-const GIVE_AN_ACCOUNT: &str =
+pub(super) const GIVE_AN_ACCOUNT: &str =
     "let a new user log in at once, or give an existing account as `login` under `http`";
 
 /// The request at which the search for an account has ended. `None` if there was nothing to try.
@@ -56,20 +49,6 @@ fn most_telling(calls: &[Call]) -> Option<&Call> {
     })
 }
 
-/// The accounts that `environment` may give the service, those of administrators first.
-fn variables(environment: &Environment) -> Vec<Credentials> {
-    let mut names = Vec::from_iter(environment.keys().filter(|name| !has_word(name, OTHER_SYSTEMS)));
-    names.sort_by_key(|name| !has_word(name, "admin superuser root"));
-
-    let account = |password: &String| {
-        let stem = password.strip_suffix("_PASSWORD").or(password.strip_suffix("_PASS"))?;
-        let mut users = USER_ENDINGS.iter().map(|ending| format!("{stem}{ending}"));
-        let user = users.find(|name| environment.contains_key(name))?;
-        Some(Credentials::Variables { user, password: password.clone() })
-    };
-    names.into_iter().filter_map(account).take(MOST_VARIABLES).collect()
-}
-
 /// `visitor` has no login. `earlier` is the account at another server, which may have the same users.
 pub(crate) async fn find(
     visitor: &Session<'_>,
@@ -90,9 +69,9 @@ pub(crate) async fn find(
 
     let known =
         earlier.map(|account| account.credentials.clone()).filter(|it| matches!(it, Credentials::Own { .. }));
-    let given = environment(visitor.context, &site.server).map(variables).unwrap_or_default();
+    let given = variables::accounts(visitor).into_iter().filter(Credentials::has_user);
     let mut refused = Vec::new();
-    for credentials in given.into_iter().chain(known) {
+    for credentials in given.chain(known) {
         match search.log_in(credentials).await {
             Ok(account) => return Ok(account),
             Err(calls) => refused.extend(calls),
@@ -110,11 +89,39 @@ pub(crate) async fn find(
     refused.clear();
     for user_is_email in [false, true] {
         match search.log_in(Credentials::Own { user_is_email }).await {
-            Ok(account) => return Ok(Account { signup: Some(signup), ..account }),
+            Ok(account) => return Ok(Account { signup: vec![signup], ..account }),
             Err(calls) => refused.extend(calls),
         }
     }
     Err(most_telling(&refused).and_then(|call| obstacle("after the sign-up, the login", call)))
+}
+
+/// The login of the document for the account of `site`, if the API refuses its `member`.
+pub(super) async fn further_login(
+    member: &Session<'_>,
+    http: &Http,
+    site: &Site,
+    api: &Api,
+) -> Option<Login> {
+    let account = site.account.as_ref().filter(|it| it.login.headers.is_empty())?;
+    if api.access.logins.is_empty() && !api.access.has_basic {
+        return None;
+    }
+
+    let stranger = Site { account: None, ..site.clone() };
+    let visitor = &Session::new(member.context, http, &stranger, &Values::new());
+    let locked = locked_pages(visitor, api).await;
+    if !matches!(member.get(locked.first()?).await.status(), Some(401 | 403)) {
+        return None;
+    }
+
+    let search = Search { visitor, http, site, api, locked };
+    if let Ok(found) = search.log_in(account.credentials.clone()).await {
+        return Some(found.login);
+    }
+    let Credentials::Own { .. } = account.credentials else { return None };
+    let found = search.log_in(Credentials::Own { user_is_email: true }).await.ok()?;
+    Some(login_of(&found, member.context, &site.server))
 }
 
 /// Some pages that a visitor may not see.
@@ -172,7 +179,7 @@ impl Search<'_, '_> {
     /// The error has the requests that have given no access.
     async fn log_in(&self, credentials: Credentials) -> Result<Account, Vec<Call>> {
         let access = &self.api.access;
-        let account = |login| Account { signup: None, login, credentials: credentials.clone() };
+        let account = |login| Account { signup: Vec::new(), login, credentials: credentials.clone() };
         let values = values_of(&credentials, self.visitor.context, &self.site.server);
 
         let mut refused = Vec::new();
@@ -253,19 +260,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-
-    #[test]
-    fn accounts_at_other_systems_are_not_tried() {
-        let names = "POSTGRES_USER POSTGRES_PASSWORD SMTP_USER SMTP_PASSWORD APP_USER APP_PASS LONE_PASSWORD \
-            FIRST_SUPERUSER FIRST_SUPERUSER_PASSWORD";
-        let environment = names.split(' ').map(|name| (name.to_owned(), String::new())).collect();
-
-        let users = variables(&environment).into_iter().map(|credentials| match credentials {
-            Credentials::Variables { user, .. } => user,
-            Credentials::Own { .. } => unreachable!(),
-        });
-        assert_eq!(Vec::from_iter(users), ["FIRST_SUPERUSER", "APP_USER"]);
-    }
 
     #[test]
     fn the_token_is_found_among_similar_members() {

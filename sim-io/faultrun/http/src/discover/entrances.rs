@@ -21,7 +21,7 @@ const NEAR_FORMS: &str = "new add create edit submit write compose setting";
 const ASSETS: [&str; 12] =
     ["css", "js", "png", "jpg", "gif", "svg", "ico", "pdf", "zip", "xml", "json", "txt"];
 
-/// `known` are the pages that were already requested, and `declared` are those of the file.
+/// `known` are the pages that were already requested, and `declared` are further ones to begin with.
 pub(super) async fn find(
     session: &Session<'_>,
     known: &[(String, Call)],
@@ -36,7 +36,7 @@ pub(super) async fn find(
     }
 
     // A site that has a form for its login very likely has others.
-    if landing.is_some() && session.login_steps().iter().any(|step| step.method == Method::Submit) {
+    if session.login_steps().iter().any(|step| step.method == Method::Submit) {
         return entrances;
     }
     let Some(with_form) = page_with_form(session, known, &entrances).await else { return Vec::new() };

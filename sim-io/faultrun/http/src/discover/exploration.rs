@@ -1,6 +1,6 @@
 //! The part of the client in the first start: it finds the servers, sets the application up, and collects pages and candidates.
 //!
-//! Invariant: apart from the requests of the file and a sign-up, it only reads, since the disks of this run are saved.
+//! Invariant: apart from the requests of the file and those that give it an account, it only reads, since the disks of this run are saved.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,7 +9,9 @@ use sim_io::time::Instant;
 use sim_runtime::check::Reason;
 use sim_runtime::details::Details;
 
-use super::{account, document, entrances, ports};
+use super::forms::roles::{is_installer, names_sign_up};
+use super::forms::search::ADD_A_SETUP;
+use super::{account, document, entrances, entry, ports, visit};
 use crate::checks::server_errors;
 use crate::client::call::{Call, refusal};
 use crate::client::session::Session;
@@ -21,10 +23,9 @@ use crate::plan::gaps::{ADD_A_LOGIN, Gap, Topic, needing_login};
 use crate::plan::hosts::Hosts;
 use crate::plan::learned::{NewPage, Page, Plan, Site};
 use crate::plan::request::Request;
-use crate::plan::{Api, Http, Server, has_word, is_secret, may_harm};
+use crate::plan::{Api, Http, Server, is_secret, paths};
 
-/// Of one server: so many links and so many operations are tried, depending on their cost, and so many pages are kept.
-const MOST_TRIED: (usize, usize) = (10, 40);
+/// Of one server.
 const MOST_PAGES: usize = 24;
 const MAX_PAGE_BYTES: usize = 1 << 20;
 /// A server can answer 5xx while it starts. It has this time, and `start_timeout` while waiting is cheap.
@@ -81,9 +82,9 @@ pub(crate) async fn run(context: &Context, http: &Http, plan: &mut Plan) -> Resu
 }
 
 /// Returns an error of the server, if it has no other answers.
-async fn explore(
-    session: &Session<'_>,
-    http: &Http,
+async fn explore<'a>(
+    session: &Session<'a>,
+    http: &'a Http,
     site: &mut Site,
     plan: &mut Plan,
 ) -> Result<Option<Call>, Details> {
@@ -97,58 +98,136 @@ async fn explore(
     if site.is_main {
         site.pages = declared_pages(session, http).await?;
     }
-    let mut root = if session.skips("/") { None } else { Some(when_started(session, "/").await) };
+    let root = if session.skips("/") { None } else { Some(when_started(session, "/").await) };
     if let Some(call) =
         root.as_ref().filter(|it| it.status().is_none() && site.pages.is_empty() && http.data.is_empty())
         && http.server.as_ref() == Some(&site.server)
     {
         return Err(refusal("`url`", call));
     }
-    let api = document::find(session, http, site, plan).await?;
-    add_candidates(session, http, &api, site, plan);
-
-    match find_account(session, http, site, &api, plan).await {
-        Ok(account) => site.account = Some(account),
-        Err(obstacle) => site.login_obstacle = obstacle.map(|gap| *gap),
-    }
-    let member = site.account.as_ref().map(|_| Session::new(session.context, http, site, &plan.saved));
+    let Survey { member, api, mut calls } = survey(session, http, root, site, plan).await?;
     let session = member.as_ref().unwrap_or(session);
-    if member.is_some() && root.is_some() {
-        root = Some(session.get("/").await);
-    }
 
-    let links = root.as_ref().map(|root| links_of(session, root)).unwrap_or_default();
-    let mut calls = Vec::from_iter(root.map(|call| ("/".to_owned(), call)));
-    for paths in [links, api.pages.clone()] {
-        let (budget, known) = (Waiting::endless(session.context), calls.len());
-        for path in paths.into_iter().filter(|path| !may_harm(path) && !session.skips(path)) {
-            let most = if budget.is_cheap() { MOST_TRIED.1 } else { MOST_TRIED.0 };
-            if calls.len() < known + most && calls.iter().all(|(other, _)| *other != path) {
-                let call = session.get(&path).await;
-                calls.push((path, call));
-            }
-        }
-    }
     if site.is_main && http.login.steps.is_empty() && !http.login.is_empty() && http.data.is_empty() {
         check_credentials(session, &calls, &site.pages).await?;
     }
     if may_submit_forms(session, http, plan) {
         let is_html = |page: &&Page| page.usual.media_type.contains("html");
-        let declared = Vec::from_iter(site.pages.iter().filter(is_html).map(|page| page.path.clone()));
+        let mut declared = Vec::from_iter(site.pages.iter().filter(is_html).map(|page| page.path.clone()));
+        let signup = site.account.as_ref().filter(|it| it.is_by_forms()).and_then(|it| it.signup.first());
+        declared.extend(signup.map(|step| step.path.clone()).filter(|path| names_sign_up(path)));
         site.sources.entrances = entrances::find(session, &calls, &declared).await;
     }
     calls.retain(|(path, _)| !session.declares(path));
+    if session.has_account_by_forms && session.has_login() {
+        // Each request for a page that leads to a password would cost a login.
+        let asks_again = |path: &str, call: &Call| {
+            call.success().is_some_and(|it| it.path != path && it.html().asks_for_password())
+        };
+        calls.retain(|(path, call)| path == "/" || !asks_again(path, call));
+    }
     // A file that names its requests has said what matters.
     if http.document.is_some() || (http.pages.is_empty() && http.data.is_empty()) {
         plan.gaps.extend(failing_operations(session, &api, &mut calls).await);
     }
     choose_pages(session, http, &calls, site, plan);
+    if session.has_account_by_forms {
+        // Each first start gives the account other ids.
+        site.pages.retain(|page| session.declares(&page.path) || !paths::has_random_id(&page.path));
+        site.pages.iter_mut().for_each(|page| page.usual.landing = paths::pattern_of(&page.usual.landing));
+    }
     // Status 501 means that the server has no `GET`.
     let error =
         calls.into_iter().map(|(_, call)| call).find(|call| matches!(call.status(), Some(500 | 502..)));
     let serves =
         site.pages.iter().any(|page| page.usual.is_success()) || site.is_main && !http.data.is_empty();
     Ok(error.filter(|_| !serves))
+}
+
+/// What a server shows with the best access that the client has got.
+struct Survey<'a> {
+    /// The session of an account that the client has found.
+    member: Option<Session<'a>>,
+    api: Api,
+    calls: Vec<(String, Call)>,
+}
+
+/// Gives `site` its candidates, and an account from its document or else from its forms.
+async fn survey<'a>(
+    visitor: &Session<'a>,
+    http: &'a Http,
+    root: Option<Call>,
+    site: &mut Site,
+    plan: &mut Plan,
+) -> Result<Survey<'a>, Details> {
+    // A login may remove the reasons why no document is found.
+    let mut of_document = Plan::default();
+    let (mut api, mut error) = match document::find(visitor, http, site, &mut of_document).await {
+        Ok(api) => (api, None),
+        Err(error) => (Api::default(), Some(error)),
+    };
+    let first_gap = plan.gaps.len();
+    add_candidates(visitor, http, &api, site, plan);
+
+    match find_account(visitor, http, site, &api, plan).await {
+        Ok(account) => site.account = Some(account),
+        Err(obstacle) => site.login_obstacle = obstacle.map(|gap| *gap),
+    }
+    let mut member = site.account.as_ref().map(|_| Session::new(visitor.context, http, site, &plan.saved));
+    let mut calls = Vec::new();
+    if member.is_none() {
+        calls = visit::pages(visitor, root, &api).await;
+        member = enter_by_forms(visitor, http, &calls, site, plan).await;
+    }
+
+    if let Some(session) = member.as_mut().filter(|it| it.has_account_by_forms) {
+        if api.pages.is_empty() && api.candidates.is_empty() {
+            of_document.gaps.clear();
+            api = document::find(session, http, site, &mut of_document).await?;
+            site.has_private_document = error.take().is_none();
+            add_candidates(session, http, &api, site, plan);
+        }
+        if let Some(with_token) = entry::with_token(session, http, site, &api).await {
+            *session = with_token;
+        }
+        if site.is_main {
+            site.pages = declared_pages(session, http).await?;
+        }
+    }
+    if let Some(session) = &member {
+        let root = if session.skips("/") { None } else { Some(session.get("/").await) };
+        calls = visit::pages(session, root, &api).await;
+    }
+    plan.gaps.splice(first_gap..first_gap, of_document.gaps);
+    error.map_or(Ok(Survey { member, api, calls }), Err)
+}
+
+fn has_credentials(http: &Http) -> bool {
+    !http.login.is_empty() || http.headers.iter().any(|(name, _)| is_secret(name))
+}
+
+/// Only if the file says nothing about logins, and the client may write. Replicas have an account if the first of them has one.
+async fn enter_by_forms<'a>(
+    visitor: &Session<'a>,
+    http: &'a Http,
+    known: &[(String, Call)],
+    site: &mut Site,
+    plan: &mut Plan,
+) -> Option<Session<'a>> {
+    let replica =
+        plan.sites.iter().find(|it| it.server.is_replica_of(&site.server, &visitor.context.cluster));
+    let related = || plan.sites.iter().filter(|it| shares_data(visitor, it));
+    let is_wanted = match replica {
+        Some(first) => first.account.as_ref().is_some_and(Account::is_by_forms),
+        None if related().any(|it| it.login_obstacle.is_some()) => false,
+        None => may_submit_forms(visitor, http, plan) || http.data.is_empty() && !site.candidates.is_empty(),
+    };
+    if has_credentials(http) || !is_wanted {
+        return None;
+    }
+
+    let earlier = related().find_map(|it| it.account.clone().filter(Account::is_by_forms));
+    entry::by_forms(visitor, http, site, known, earlier.as_ref(), &mut plan.gaps).await
 }
 
 /// Repeats the `calls` of documented pages that have got 5xx. Returns the gaps for those that keep getting it.
@@ -181,8 +260,8 @@ async fn find_account(
     let earlier = replicas.find_map(|other| other.account.as_ref());
 
     let has_guesses = site.candidates.iter().any(|candidate| !candidate.is_declared);
-    let has_credentials = !http.login.is_empty() || http.headers.iter().any(|(name, _)| is_secret(name));
-    if has_credentials || !has_guesses && earlier.is_none() {
+    if has_credentials(http) || earlier.is_some_and(Account::is_by_forms) || !has_guesses && earlier.is_none()
+    {
         return Err(None);
     }
 
@@ -290,16 +369,6 @@ fn page_of(path: &str, call: &Call) -> Option<Page> {
     })
 }
 
-/// Of those that differ only in numbers, the first.
-fn links_of(session: &Session<'_>, root: &Call) -> Vec<String> {
-    let (Some(page), mut forms) = (root.success(), BTreeSet::new()) else { return Vec::new() };
-    let is_link =
-        |text: &&str| page.json().is_object() && (text.starts_with('/') || text.starts_with("http://"));
-    let links = page.html().links.iter().map(String::as_str).chain(page.text.split('"').filter(is_link));
-    let paths = links.filter_map(|link| session.local(page, link)).filter(|path| !path.contains('{'));
-    paths.filter(|path| forms.insert(path.replace(|letter: char| letter.is_ascii_digit(), ""))).collect()
-}
-
 fn choose_pages(
     session: &Session<'_>,
     http: &Http,
@@ -345,7 +414,7 @@ fn choose_pages(
     let (application, has_data) = (format!("{APPLICATION}{name}"), !site.candidates.is_empty());
     let gap = |cause: &str| Gap::new(Topic::Other, &application, cause);
     if is_installer(root) {
-        plan.gaps.push(gap("it shows only its installer").help("add `setup` under `http`"));
+        plan.gaps.push(gap("it shows only its installer").help(ADD_A_SETUP));
     } else if !is_open && session.lacks_login(root) {
         plan.gaps.push(gap("it shows only its login").help(ADD_A_LOGIN));
     } else if site.is_main
@@ -359,17 +428,6 @@ fn choose_pages(
     }
     // It must at least answer again.
     site.pages.extend(page_of("/", root).filter(|_| site.pages.is_empty() && !root.is_outage()));
-}
-
-pub(crate) fn is_installer(root: &Call) -> bool {
-    const WORDS: &str = "install installer installation setup wizard onboarding";
-    root.success().is_some_and(|page| {
-        let forms = &page.html().forms;
-        let posts = || forms.iter().filter(|form| form.is_post);
-        has_word(&page.path, WORDS)
-            || posts().any(|form| has_word(&form.action, WORDS))
-            || !forms.is_empty() && has_word(page.title().unwrap_or_default(), WORDS)
-    })
 }
 
 /// What only some replicas answer depends on their roles, which faults change.

@@ -3,5 +3,9 @@
 pub(crate) mod ports;
 pub(crate) mod document;
 mod entrances;
+mod visit;
+mod variables;
 pub(crate) mod account;
+pub(crate) mod forms;
+mod entry;
 pub(crate) mod exploration;

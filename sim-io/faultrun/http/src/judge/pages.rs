@@ -16,10 +16,10 @@ use sim_runtime::rng::Stream;
 
 use crate::checks::awaiting::{await_as, end_as_awaited};
 use crate::checks::scope;
-use crate::client::advice;
 use crate::client::answer::Answer;
 use crate::client::call::{Call, difference};
 use crate::client::session::Session;
+use crate::client::{advice, setup};
 use crate::context::waiting::Waiting;
 use crate::context::world::note;
 use crate::plan::gaps::NO_FRESH_INSTALLATION;
@@ -38,6 +38,8 @@ const STREAK_AFTER_RELAPSE: usize = 32;
 const START: Duration = Duration::from_secs(60);
 /// Lists the few minor pages that an upgrade has changed, if the new version has no fresh installation.
 const CHANGED_PAGES: &str = "changed pages";
+/// After so many refusals, the client signs up again. The first can be due to a lost session.
+const REFUSALS_BEFORE_SIGNUP: [usize; 2] = [3, 12];
 const START_POLL: Duration = Duration::from_millis(500);
 
 pub(crate) struct Pages<'a> {
@@ -45,6 +47,9 @@ pub(crate) struct Pages<'a> {
     pub(crate) chosen: Vec<&'a Page>,
     /// The page that has last failed after the server had seemed to have recovered.
     relapsed: Cell<Option<&'a Page>>,
+    site: &'a Site,
+    /// The wrong answers after the faults that a lost account would explain.
+    refusals: Cell<usize>,
 }
 
 /// An answer that is no failure.
@@ -75,7 +80,7 @@ impl<'a> Pages<'a> {
             others[1..].sort_by_key(|page| std::cmp::Reverse(page.reached.len()));
         }
         chosen.truncate(fixed + PAGES_PER_RUN - 1);
-        Self { session: session.clone(), chosen, relapsed: Cell::new(None) }
+        Self { session: session.clone(), chosen, relapsed: Cell::new(None), site, refusals: Cell::new(0) }
     }
 
     /// Waits for the first answers. Pages that this run does not have are left out: their paths may hold ids of another first start.
@@ -140,6 +145,7 @@ impl<'a> Pages<'a> {
                         require_in_fix(page);
                     }
                     (right, wrong) = (0, wrong + 1);
+                    self.restore_account(&call).await;
                     sleep(waiting.short_pause()).await;
                 }
                 // It may be an error that ends by itself.
@@ -154,6 +160,22 @@ impl<'a> Pages<'a> {
             }
         }
         Ok(replies)
+    }
+
+    /// Repeats the forms that have created the client's account, if answers such as that to `call` persist. A fault may rightly
+    /// undo a recent sign-up, and lost items have a check of their own.
+    async fn restore_account(&self, call: &Call) {
+        let has_signup =
+            self.site.account.as_ref().is_some_and(|it| it.is_by_forms() && !it.signup.is_empty());
+        if !has_signup || call.is_outage() {
+            return;
+        }
+
+        self.refusals.set(self.refusals.get() + 1);
+        if REFUSALS_BEFORE_SIGNUP.contains(&self.refusals.get()) {
+            note("faultrun signed up again, since its account did not work after the faults");
+            self.session.context.without_limit(setup::sign_up(&self.session, self.site)).await;
+        }
     }
 
     /// Judges a fixed number of answers. Ends the run if a page still fails now and then when `recovery_timeout` is over.

@@ -56,7 +56,10 @@ pub(crate) async fn run(
             }
             let gap =
                 Gap::new(Topic::Other, "login", format!("it has worked only once: {}", call.sentence()));
-            plan.gaps.push(gap.after(&*call).help(ADD_A_LOGIN).required_if(true, Reason::Refused));
+            let is_required =
+                !site.candidates.is_empty() && !site.has_private_document || !http.pages.is_empty();
+            plan.gaps
+                .push(gap.after(&*call).help(ADD_A_LOGIN).major().required_if(is_required, Reason::Refused));
             *site = Site::new(site.server.clone(), site.is_main);
         }
         stores.push(selection::run(session, site, plan).await?);
@@ -165,7 +168,7 @@ fn copy_collections(stores: &[Store<'_>], plan: &mut Plan) {
 fn unusable_document(plan: &Plan, offered: &[Vec<Candidate>]) -> Option<Gap> {
     let has_data = plan.collections().next().is_some();
     let mut sites = plan.sites.iter().zip(offered).take(if has_data { 1 } else { usize::MAX });
-    let (_, candidates) =
+    let (site, candidates) =
         sites.find(|(site, candidates)| site.collections.is_empty() && !candidates.is_empty())?;
 
     // These have checks of their own.
@@ -182,7 +185,11 @@ fn unusable_document(plan: &Plan, offered: &[Vec<Candidate>]) -> Option<Gap> {
     let cause = format!("no collection of the document works; {}: {}", example.name, example.cause);
     let gap =
         Gap { topic: Topic::Other, name: scope::DATA.to_owned(), cause, error: None, ..example.clone() };
-    Some(gap.help(example.help.as_deref().unwrap_or(DECLARE_IT)).required_if(true, Reason::Refused))
+    Some(
+        gap.help(example.help.as_deref().unwrap_or(DECLARE_IT))
+            .major()
+            .required_if(!site.has_private_document, Reason::Refused),
+    )
 }
 
 /// Makes a pass need a collection if only its parents work, and they offer fewer changes or none. They merely hold the main item.
@@ -192,7 +199,7 @@ fn require_main_children(plan: &mut Plan, offered: &[Vec<Candidate>]) {
     let is_main = |child: &&Candidate| {
         let is_holder =
             |it: &Collection| child.parents.contains(&it.key) && changes(&it.offered) < changes(child).max(1);
-        !site.collections.is_empty() && site.collections.iter().all(is_holder)
+        !site.has_private_document && !site.collections.is_empty() && site.collections.iter().all(is_holder)
     };
 
     for child in candidates.iter().filter(is_main) {

@@ -11,6 +11,7 @@ use super::access::Account;
 use super::candidates::{Candidate, Lookup, Paging};
 use super::fields::{Fixture, ItemField, Place};
 use super::gaps::{Defect, Gap, Topic};
+use super::paths;
 use super::request::{JsonPath, Request, Values};
 use super::settings::Server;
 use super::shape::Shape;
@@ -95,6 +96,8 @@ pub struct Site {
     pub account: Option<Account>,
     /// The sign-up or the login that has failed, if it has found none.
     pub login_obstacle: Option<Gap>,
+    /// Whether only that account has led to its document. A pass does not need its collections to work.
+    pub has_private_document: bool,
     pub pages: Vec<Page>,
     /// The pilot run turns them into `collections`.
     pub candidates: Vec<Candidate>,
@@ -113,6 +116,7 @@ impl Site {
             is_main,
             account: None,
             login_obstacle: None,
+            has_private_document: false,
             pages: Vec::new(),
             candidates: Vec::new(),
             collections: Vec::new(),
@@ -157,7 +161,7 @@ pub enum NewPage {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Appearance {
     pub status: u16,
-    /// The path after all redirects, without its query.
+    /// The path after all redirects, without its query. It can be a pattern of `paths`.
     pub landing: String,
     pub media_type: String,
     /// Whether its title or its first words report an error. `None` if it is empty.
@@ -183,7 +187,7 @@ impl Appearance {
             Some(format!("status {}", now.status))
         } else if !self.is_success() {
             None
-        } else if now.landing != self.landing {
+        } else if !paths::matches(&self.landing, &now.landing) {
             Some(format!("a redirect to {}", now.landing))
         } else if now.status == 200 && self.reports_error.is_some() && !have_contents {
             Some("an empty page".to_owned())

@@ -91,6 +91,16 @@ pub struct Request {
     pub saves: Vec<(String, JsonPath)>,
     /// Whether a value with `/` is one segment of the path.
     pub escapes_slashes: bool,
+    /// For [`Method::Submit`], if the client has chosen the form itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub form: Option<FormChoice>,
+}
+
+#[derive(Copy, Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct FormChoice {
+    /// Among the forms of its page. It decides between those with the same fields.
+    pub position: u16,
+    pub button: u16,
 }
 
 #[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]

@@ -3,6 +3,7 @@
 mod harness;
 mod cells;
 
+mod accounts;
 mod bodies;
 mod campaigns;
 mod discovery;

@@ -72,8 +72,11 @@ pub(super) fn with_learned(draft: &str, learned: &Learned) -> String {
     text += &offer("The server:", &format!("url: {}", yaml_text(&learned.url)));
 
     if let Some(login) = &learned.login {
-        let title = match &learned.variables {
-            Some([user, password]) => format!("The login. Put in the values of {user} and {password}:"),
+        let title = match learned.variables.split_last() {
+            Some((only, [])) => format!("The login. Put in the value of {only}:"),
+            Some((last, others)) => {
+                format!("The login. Put in the values of {} and {last}:", others.join(", "))
+            }
             None => "The login:".to_owned(),
         };
         text += &offer(&title, &format!("login: {login}"));
@@ -81,7 +84,10 @@ pub(super) fn with_learned(draft: &str, learned: &Learned) -> String {
     if !learned.setup.is_empty() {
         text += &offer(SETUP_TITLE, &format!("setup:{}", list(&learned.setup)));
     }
-    text + &offer(DATA_TITLE, &format!("data:{}", list(&learned.data)))
+    if !learned.data.is_empty() {
+        text += &offer(DATA_TITLE, &format!("data:{}", list(&learned.data)));
+    }
+    text
 }
 
 /// The outermost usable one, or else a broken one, with its path from `folder` and its text.
@@ -134,12 +140,14 @@ pub(super) fn request_with(request: &Request, base: &str, mut rest: Value) -> St
         Body::None => {}
         Body::Text(text) => rest["body"] = text.as_str().into(),
         Body::Json(json) => rest["json"] = json.clone(),
+        Body::Form { fields, .. } if fields.is_empty() => rest["form"] = json!({}),
         Body::Form { fields, .. } => fields.iter().for_each(|field| match &field.file_name {
             Some(name) => rest["files"][&field.name] = json!({ "name": name, "content": field.value }),
             None => rest["form"][&field.name] = field.value.as_str().into(),
         }),
     }
-    format!("{{{}: {path}, {}", method.name().to_lowercase(), &flow(&rest)[1..])
+    let key = if *method == Method::Submit { "page".to_owned() } else { method.name().to_lowercase() };
+    format!("{{{key}: {path}, {}", &flow(&rest)[1..])
 }
 
 /// As YAML on one line.

@@ -4,10 +4,10 @@
 
 use std::collections::BTreeSet;
 
-use faultrun_http::plan::access::{Account, Credentials, PASSWORD, TOKEN, USER};
-use faultrun_http::plan::learned::{Collection, IdSource, Plan};
+use faultrun_http::plan::access::{Account, BASIC, Credentials, EMAIL, PASSWORD, TOKEN, USER};
+use faultrun_http::plan::learned::{Collection, IdSource, Plan, Site};
 use faultrun_http::plan::request::{ID, MARKER, NUMBER, Request, UUID, VALUE, Values, codes, text_of};
-use faultrun_http::plan::words_of;
+use faultrun_http::plan::{connection, words_of};
 use serde_json::{Value, json};
 
 use super::http::{can_be_declared, flow, request, request_with};
@@ -19,19 +19,22 @@ const PARENT_MARKER: &str = "parent01";
 pub(crate) struct Learned {
     pub(super) url: String,
     pub(super) login: Option<String>,
-    /// The variables whose names stand in `login` for their values, which may be secret.
-    pub(super) variables: Option<[String; 2]>,
+    /// The variables whose names stand in `login` and `setup` for their values, which may be secret.
+    pub(super) variables: Vec<String>,
     pub(super) setup: Vec<String>,
     /// Each is a mapping of several lines.
     pub(super) data: Vec<String>,
 }
 
 impl Learned {
-    /// `None` if no collection is checked.
+    /// `None` if no collection is checked, and no form has given an account.
     pub(crate) fn of(plan: &Plan) -> Option<Self> {
-        let site = plan.sites.iter().find(|site| !site.collections.is_empty())?;
+        let has_forms = |site: &&Site| site.account.as_ref().is_some_and(Account::is_by_forms);
+        let with_data = plan.sites.iter().find(|site| !site.collections.is_empty());
+        let site = with_data.or(plan.sites.iter().find(has_forms))?;
         let url = format!("http://{}", site.server.authority);
-        let mut learned = Self { url, login: None, variables: None, setup: Vec::new(), data: Vec::new() };
+        let mut learned =
+            Self { url, login: None, variables: Vec::new(), setup: Vec::new(), data: Vec::new() };
         if let Some(account) = &site.account {
             learned.add_account(account);
         }
@@ -46,7 +49,7 @@ impl Learned {
                 learned.setup.extend(parents.add(collection));
             }
         }
-        Some(learned).filter(|learned| !learned.data.is_empty())
+        Some(learned).filter(|learned| !learned.data.is_empty() || has_forms(&site))
     }
 
     pub(crate) fn collections(&self) -> usize {
@@ -54,23 +57,38 @@ impl Learned {
     }
 
     fn add_account(&mut self, Account { signup, login, credentials }: &Account) {
-        if let Credentials::Variables { user, password } = credentials {
-            self.variables = Some([user.clone(), password.clone()]);
+        let mut values = credentials.values(|_, name| name);
+        let mut variables = Vec::from_iter(connection::names().into_keys());
+        if let Credentials::Variables { .. } = credentials {
+            variables.extend([USER, EMAIL, PASSWORD].map(str::to_owned));
         }
-        let values = credentials.values(|name| name);
-        self.setup.extend(signup.iter().map(|signup| request(signup, "")));
+        values.extend(connection::names());
 
-        let Some(step) = login.steps.first() else {
-            let basic = format!("{}:{}", text_of(&values[USER]), text_of(&values[PASSWORD]));
-            self.login = Some(flow(&json!({ "basic": basic })));
-            return;
-        };
-        let mut further = json!({});
-        if let Some(((_, path), (name, text))) = step.saves.first().zip(login.headers.first()) {
-            further["token"] = path.to_string().into();
-            further["header"] = format!("{name}: {}", text.replace(TOKEN, "{token}")).into();
+        let is_basic = login.headers.iter().any(|(_, text)| text.contains(BASIC));
+        variables.retain(|name| {
+            is_basic && [USER, PASSWORD].contains(&name.as_str())
+                || signup.iter().chain(&login.steps).any(|step| step.has(name))
+        });
+        self.variables = variables.iter().map(|name| text_of(&values[name])).collect();
+        self.variables.dedup();
+        self.setup.extend(signup.iter().map(|step| request(&step.filled(&values), "")));
+
+        let mut steps = Vec::new();
+        for step in &login.steps {
+            let mut further = json!({});
+            if let Some(((_, path), (name, text))) = step.saves.first().zip(login.headers.first()) {
+                further["token"] = path.to_string().into();
+                further["header"] = format!("{name}: {}", text.replace(TOKEN, "{token}")).into();
+            }
+            steps.push(request_with(&step.filled(&values), "", further));
         }
-        self.login = Some(request_with(&step.filled(&values), "", further));
+        if is_basic {
+            let basic = format!("{}:{}", text_of(&values[USER]), text_of(&values[PASSWORD]));
+            steps.push(flow(&json!({ "basic": basic })));
+        } else if !login.headers.is_empty() && login.steps.iter().all(|step| step.saves.is_empty()) {
+            steps.push(flow(&json!({ "headers": Value::from_iter(login.headers.clone()) })));
+        }
+        self.login = if steps.len() > 1 { Some(format!("[{}]", steps.join(", "))) } else { steps.pop() };
     }
 }
 

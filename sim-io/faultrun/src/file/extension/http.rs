@@ -212,6 +212,7 @@ impl Reader<'_> {
                 body,
                 saves: saves(value)?,
                 escapes_slashes: false,
+                form: None,
             },
             value,
             known,

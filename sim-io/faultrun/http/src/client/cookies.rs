@@ -45,6 +45,11 @@ impl Cookies {
         }
     }
 
+    /// The length of the longest value.
+    pub(crate) fn longest_bytes(&self) -> Option<usize> {
+        self.0.values().map(|it| it.value.len()).max()
+    }
+
     /// The header `Cookie`, with longer paths first, and the headers against forged requests.
     pub(crate) fn headers_for(&self, request: &Request) -> Headers {
         let mut headers = Headers::new();

@@ -180,3 +180,86 @@ fn edited_control(form: &Form) -> Option<usize> {
         .min()
         .map(|(_, position)| position)
 }
+
+#[cfg(test)]
+mod tests {
+    use ureq_proto::http::Response;
+
+    use super::*;
+    use crate::client::html::Html;
+
+    fn sent(filling: &Filling, form: &Form) -> String {
+        Vec::from_iter(filling.fields(form).iter().map(|it| format!("{}={}", it.name, it.value))).join(" ")
+    }
+
+    #[test]
+    fn each_control_gets_a_value_that_suits_it() {
+        use Style::*;
+        for (style, controls, expected) in [
+            (
+                Required,
+                "<input name=title><input name=slug><input name=extra>",
+                "title=frq00007 slug=frq00007 extra=",
+            ),
+            (Required, "<input name=slug value=a><input name=title value=b>", "slug=a title=frq00007"),
+            (Required, "<select name=s><option>a<option>b</select>", "s=b"),
+            (Required, "<input type=radio name=r value=a checked><input type=radio name=r value=b>", "r=b"),
+            (Required, "<input type=hidden name=c value=0><input type=checkbox name=c checked>", "c=0"),
+            (Required, "</form><input form=f type=number name=n min=20 max=30>", "n=20"),
+            (Required, "<input name=k pattern='[A-Z]{3}'>", "k=AAH"),
+            (Required, "<b>Danger</b> Type <b>my team</b> here <input name=confirm>", "confirm=my team"),
+            (
+                All,
+                "<input name=to_email><input name=start_date>",
+                "to_email=frq00007@example.com start_date=2036-01-01",
+            ),
+            (All, "<input name=website tabindex=-1>", "website="),
+            (Scripted, "<input type=hidden name=tz><input type=hidden name=next>", "tz=UTC next="),
+        ] {
+            let html = Html::parse(&format!("<form id=f>{controls}"));
+            let filling = Filling { style, number: 7, edits: true, ..Filling::default() };
+            assert_eq!(sent(&filling, &html.forms[0]), expected);
+        }
+    }
+
+    #[test]
+    fn a_refusal_changes_the_fields_that_it_marks_or_names() {
+        let page = "<form><input name=a><label>Motto <input name=b></label><input name=c></form>";
+        let form = &Html::parse(page).forms[0];
+        let text = page.replace("name=c", "name=c aria-invalid=true")
+            + "<ul class=errorlist><li>Motto is missing</ul>";
+        let refusal = Answer::new("/", Response::new(()).into_parts().0, text);
+
+        let mut filling = Filling::default();
+        assert!(filling.correct(form, &refusal));
+        assert_eq!(sent(&filling, form), "a= b=frq00000 c=frq00000");
+    }
+
+    #[test]
+    fn links_that_scripts_send_have_the_token_of_the_page() {
+        let html =
+            Html::parse("<meta name=csrf-token content=7><a href=a data-method=delete></a><button hx-put=b>");
+        assert_eq!(sent(&Filling::default(), &html.actions[0]), "_method=delete _token=7");
+
+        let request = Filling::default().request("/", &html.actions[1]).unwrap();
+        assert_eq!(request.to_string(), "PUT /b");
+        assert!(request.headers.contains(&("X-CSRF-Token".into(), "7".into())));
+    }
+
+    #[test]
+    fn any_form_is_filled() {
+        let pieces = "<form>|</form>|<input name=confirm>|<input name=n |min=é |minlength=99999999999 |pattern=( |type=radio |>|\
+            <b>|</b>|type İé`|<select name=s>|<option>|<label>|</label>|<textarea name=t>|</textarea>|<a hx-post hx-vals=[ ";
+        let pieces = Vec::from_iter(pieces.split('|'));
+        let mut random = sim_runtime::rng::Stream::derive(1, "forms");
+
+        for _ in 0..300 {
+            let text = String::from_iter((0..random.below(40)).map(|_| *random.pick(&pieces)));
+            let html = Html::parse(&text);
+            let filling = Filling { style: *random.pick(&Style::ALL), edits: true, ..Filling::default() };
+            for form in html.forms.iter().chain(&html.actions) {
+                assert!(filling.fields(form).iter().all(|field| form.names.contains(&field.name)), "{text}");
+            }
+        }
+    }
+}

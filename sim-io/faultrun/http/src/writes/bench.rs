@@ -13,7 +13,8 @@ use sim_runtime::check::Why;
 
 use super::effect::Effect;
 use super::jobs::Jobs;
-use super::offer::{as_browser, is_login, is_logout, local, may_stop_server};
+use super::look::{Look, is_unauthorized};
+use super::offer::{as_browser, is_logout, local, may_stop_server};
 use super::omissions::{Omission, Omissions};
 use super::paths::Ids;
 use super::write::{Recipe, Write};
@@ -28,6 +29,8 @@ use crate::plan::request::Request;
 const TOKEN_LIFETIME: Duration = Duration::from_secs(270);
 /// Most rate limits count per minute.
 const THROTTLE_PAUSE: Duration = Duration::from_secs(61);
+/// The time between two attempts, once a rate limit has refused one.
+const PACE: Duration = Duration::from_secs(10);
 const MOST_REDIRECTS: usize = 3;
 
 pub(crate) struct Bench<'a, 'b> {
@@ -40,6 +43,11 @@ pub(crate) struct Bench<'a, 'b> {
     pub(super) private_page: RefCell<Option<(String, Look)>>,
     /// False if the replica has sessions or rows of its own.
     pub(super) uses_replica: Cell<bool>,
+    /// The cookies with which the second request of a pair is sent, if it needs a session of its own.
+    pub(super) second_browser: Cell<Option<Cookies>>,
+    /// A write uses up its token, or replaces that of the session.
+    pub(super) spends_tokens: Cell<bool>,
+    is_rate_limited: Cell<bool>,
     /// Tokens from before this time are not trusted.
     valid_since: Cell<Instant>,
     attempt: RefCell<Attempt>,
@@ -50,8 +58,7 @@ pub(crate) struct Bench<'a, 'b> {
 struct Attempt {
     /// The statuses that its writes get alone.
     usual: Vec<Option<u16>>,
-    /// The paths that visitors request, with their cookies.
-    visitors: Vec<(String, Cookies)>,
+    senders: Vec<Sender>,
     ends_session: bool,
     has_usual_answer: bool,
     has_refusal: bool,
@@ -59,30 +66,10 @@ struct Attempt {
     is_throttled: bool,
 }
 
-/// The features of an answer that depend on a login.
-#[derive(Copy, Clone, PartialEq, Eq)]
-pub(super) struct Look {
-    status: Option<u16>,
-    asks_for_login: bool,
-    offers_logout: bool,
-}
-
-impl Look {
-    pub(super) fn of(call: &Call) -> Self {
-        let html = call.answer().map(|answer| answer.html());
-        let forms = html.iter().flat_map(|html| html.forms.iter().chain(&html.actions));
-        let mut targets = html.iter().flat_map(|html| &html.links).chain(forms.map(|form| &form.action));
-        Self {
-            status: call.status(),
-            asks_for_login: is_unauthorized(call) || html.is_some_and(|html| html.asks_for_password()),
-            offers_logout: targets.any(|target| is_logout(target)),
-        }
-    }
-}
-
-pub(super) fn is_unauthorized(call: &Call) -> bool {
-    let location = call.answer().and_then(|answer| answer.header("location"));
-    matches!(call.status(), Some(401 | 403 | 419 | 440)) || location.is_some_and(is_login)
+#[derive(Clone)]
+pub(super) struct Sender {
+    cookies: Cookies,
+    is_user: bool,
 }
 
 /// One request that was sent alone.
@@ -108,6 +95,9 @@ impl<'a, 'b> Bench<'a, 'b> {
             omissions: RefCell::default(),
             private_page: RefCell::default(),
             uses_replica: Cell::new(true),
+            second_browser: Cell::new(None),
+            spends_tokens: Cell::new(false),
+            is_rate_limited: Cell::new(false),
             valid_since: Cell::new(Instant::now()),
             attempt: RefCell::default(),
         }
@@ -117,41 +107,69 @@ impl<'a, 'b> Bench<'a, 'b> {
     /// from tokens. `None` if one of them is not offered any more.
     pub(crate) async fn prepare(&self, writes: &[&Write]) -> Result<Option<Vec<Request>>, Why> {
         let last = self.attempt.take();
-        if last.is_throttled {
-            self.sessions[0].context.allow(THROTTLE_PAUSE);
-            sleep(THROTTLE_PAUSE).await;
+        if self.is_rate_limited.get() {
+            let pause = if last.is_throttled { THROTTLE_PAUSE } else { PACE };
+            self.sessions[0].context.allow(pause);
+            sleep(pause).await;
         }
         self.restore().await?;
 
         let was_refused = last.has_refusal && !last.has_usual_answer;
-        if was_refused || self.valid_since.get().elapsed() > TOKEN_LIFETIME {
+        let is_due = was_refused || self.valid_since.get().elapsed() > TOKEN_LIFETIME;
+        if is_due {
             self.valid_since.set(Instant::now());
-            self.revive_session(last.is_unauthorized || last.ends_session).await?;
-        } else if last.ends_session {
-            self.revive_session(true).await?;
+        }
+        if is_due || last.ends_session {
+            let seems_ended = last.is_unauthorized || last.ends_session;
+            self.revive_session(seems_ended).await?;
+            self.in_second_browser(self.revive_session(seems_ended)).await.transpose()?;
         }
 
-        let mut recipes = Vec::new();
-        for write in writes {
-            let mut recipe = write.recipe.borrow().clone();
-            if self.is_stale(&recipe) && !self.reload(&mut recipe).await? {
-                return Ok(None);
+        let mut attempt = Attempt::default();
+        let mut requests = Vec::new();
+        for (side, write) in writes.iter().enumerate() {
+            let mut ready = None;
+            if side == 1 {
+                ready = self.in_second_browser(self.ready(&write.recipes[1])).await.transpose()?.flatten();
             }
-            write.recipe.replace(recipe.clone());
-            recipes.push(recipe);
+            if ready.is_none() {
+                ready = self.ready(&write.recipes[0]).await?;
+            }
+            let Some((request, sender)) = ready else { return Ok(None) };
+
+            requests.push(self.sessions[0].signed(request, &sender.cookies, sender.is_user));
+            attempt.senders.push(sender);
+            attempt.usual.push(write.status);
+            attempt.ends_session |= write.recipes[0].borrow().ends_session;
+        }
+        self.attempt.replace(attempt);
+        Ok(Some(requests))
+    }
+
+    async fn ready(&self, stored: &RefCell<Recipe>) -> Result<Option<(Request, Sender)>, Why> {
+        let mut recipe = stored.borrow().clone();
+        if self.is_stale(&recipe) && !self.reload(&mut recipe).await? {
+            return Ok(None);
         }
 
-        self.attempt.replace(Attempt {
-            usual: writes.iter().map(|write| write.status).collect(),
-            visitors: recipes
-                .iter()
-                .filter_map(|it| Some((it.visitor.clone()?, it)))
-                .map(|(cookies, it)| (it.request().path, cookies))
-                .collect(),
-            ends_session: recipes.iter().any(|recipe| recipe.ends_session),
-            ..Attempt::default()
-        });
-        Ok(Some(recipes.iter().map(|it| self.signed(it.request(), it.visitor.as_ref())).collect()))
+        let ready = (recipe.request(), self.sender(recipe.visitor.as_ref()));
+        stored.replace(recipe);
+        Ok(Some(ready))
+    }
+
+    /// Runs `step` with the cookies of the second browser, if there is one.
+    pub(super) async fn in_second_browser<T>(&self, step: impl Future<Output = T>) -> Option<T> {
+        let cookies = &self.sessions[0].cookies;
+        let first = cookies.replace(self.second_browser.take()?);
+        let result = step.await;
+
+        self.second_browser.set(Some(cookies.replace(first)));
+        Some(result)
+    }
+
+    pub(super) fn sender(&self, visitor: Option<&Cookies>) -> Sender {
+        let cookies = visitor.cloned().unwrap_or_else(|| self.sessions[0].cookies.borrow().clone());
+        Sender { cookies, is_user: visitor.is_none() }
     }
 
     /// Sends a prepared `request` once, as the first or the second of a pair. Its answer changes no cookie, and causes no login.
@@ -164,17 +182,18 @@ impl<'a, 'b> Bench<'a, 'b> {
         attempt.has_refusal |= !is_usual && !call.is_outage();
         attempt.is_unauthorized |= is_unauthorized(&call);
         attempt.is_throttled |= call.is_throttled();
+        self.is_rate_limited.set(self.is_rate_limited.get() || call.is_throttled());
         call
     }
 
     /// The page to which the redirect of `call` leads, with the cookies that it has set. `None` without such a redirect.
     pub(crate) async fn landing(&self, side: usize, call: &Call) -> Option<Call> {
-        let visitor = self.attempt.borrow().visitors.iter().find(|it| it.0 == call.shown.path).cloned();
-        self.follow(side, call, visitor.as_ref().map(|(_, cookies)| cookies)).await
+        let sender = self.attempt.borrow().senders.get(side)?.clone();
+        self.follow(side, call, sender).await
     }
 
-    pub(super) async fn follow(&self, side: usize, call: &Call, visitor: Option<&Cookies>) -> Option<Call> {
-        let mut cookies = visitor.cloned().unwrap_or_else(|| self.sessions[0].cookies.borrow().clone());
+    pub(super) async fn follow(&self, side: usize, call: &Call, sender: Sender) -> Option<Call> {
+        let Sender { mut cookies, is_user } = sender;
         let mut landing = None;
 
         for _ in 0..MOST_REDIRECTS {
@@ -183,7 +202,7 @@ impl<'a, 'b> Bench<'a, 'b> {
             cookies.keep_from(last.answer()?);
 
             let request = as_browser(Request::get(&path), &call.shown.path);
-            let request = self.sessions[0].signed(request, &cookies, visitor.is_none());
+            let request = self.sessions[0].signed(request, &cookies, is_user);
             landing = Some(self.session_of(side).send_signed(&request).await);
         }
         landing
@@ -204,14 +223,10 @@ impl<'a, 'b> Bench<'a, 'b> {
         self.sessions[if self.uses_replica.get() { side } else { 0 }]
     }
 
-    fn signed(&self, request: Request, visitor: Option<&Cookies>) -> Request {
-        let session = self.sessions[0];
-        session.signed(request, visitor.unwrap_or(&session.cookies.borrow()), visitor.is_none())
-    }
-
     /// Waits once for a rate limit. It follows no redirect, and changes no cookie.
     async fn exchange(&self, request: Request, visitor: Option<&Cookies>) -> Call {
-        let request = self.signed(request, visitor);
+        let sender = self.sender(visitor);
+        let request = self.sessions[0].signed(request, &sender.cookies, sender.is_user);
         let call = self.sessions[0].send_signed(&request).await;
         if !call.is_throttled() {
             return call;
@@ -258,15 +273,15 @@ impl<'a, 'b> Bench<'a, 'b> {
     }
 
     pub(super) fn is_stale(&self, recipe: &Recipe) -> bool {
-        recipe.needs_new_tokens || recipe.loaded < self.valid_since.get()
+        recipe.needs_new_tokens || recipe.loaded < Some(self.valid_since.get())
     }
 
     /// Gets new tokens for `recipe`, and adds their rows to the base. Returns whether its page still offers it.
     pub(super) async fn reload(&self, recipe: &mut Recipe) -> Result<bool, Why> {
         for is_repeated in [false, true] {
-            // A sign-up may have logged its visitor in.
-            let mut new =
-                Recipe { visitor: recipe.visitor.as_ref().map(|_| Cookies::default()), ..recipe.clone() };
+            // A sign-up may have logged its visitor in. Only a later step of one needs the old cookies.
+            let mut new = recipe.clone();
+            new.visitor = new.visitor.map(|old| if is_repeated { old } else { Cookies::default() });
             if self.renew_tokens(&mut new).await {
                 *recipe = new;
                 self.keep().await?;
@@ -274,7 +289,7 @@ impl<'a, 'b> Bench<'a, 'b> {
             }
 
             self.restore().await?;
-            if is_repeated || !self.revive_session(false).await? {
+            if is_repeated || recipe.visitor.is_none() && !self.revive_session(false).await? {
                 break;
             }
         }
@@ -290,7 +305,7 @@ impl<'a, 'b> Bench<'a, 'b> {
         let is_offered = call.success().is_some_and(|page| offer.renew(page, self.sessions[0]));
         if is_offered {
             self.keep_cookies(&call, &mut recipe.visitor);
-            recipe.loaded = Instant::now();
+            recipe.loaded = Some(Instant::now());
         }
         is_offered
     }

@@ -8,9 +8,10 @@ use std::time::Duration;
 use sim_io::time::Instant;
 use sim_runtime::check::Why;
 
-use super::bench::{Bench, Look, Trial, is_unauthorized};
+use super::bench::{Bench, Trial};
 use super::effect::{Effect, WrittenRow};
 use super::frontier::{Frontier, Link};
+use super::look::{Look, is_unauthorized};
 use super::offer::{Offer, REMOVING, is_login, is_logout, is_signup, local, may_stop_server};
 use super::omissions::{Omission, answer_of};
 use super::paths::{Ids, Owner, differ_in_slug};
@@ -125,18 +126,19 @@ impl<'a, 'b, 'c> Crawl<'a, 'b, 'c> {
         }
 
         // A page may count its views, or store a token. A link that acts must not change the base.
-        let changes = bench.jobs.changes(&*bench.database).await?;
+        let changes = bench.database.changes().await?;
         if !changes.is_empty() {
-            let effect = Effect::new(changes).without_bookkeeping(&[&link.path]);
+            let effect = Effect::new(bench.jobs.without_noise(changes)).without_bookkeeping(&[&link.path]);
             let acts = bench.redirect(0, &call).is_some()
                 || effect.changed().any(WrittenRow::is_deleted)
                 || (has_word(&kind, ACTIONS) || has_word(&kind, REMOVING)) && !self.has_own_form(&call);
-            if effect.is_write() && acts {
+            if effect.is_write() && acts && link.depth > 0 {
                 bench.restore().await?;
                 self.consider(Offer::of_link(&link.from, &link.path), &link).await?;
                 self.follow(&call, &link, false);
                 return Ok(true);
             }
+            bench.jobs.note_view(&effect);
             bench.keep().await?;
         }
         bench.keep_cookies(&call, &mut self.visitor);
@@ -241,7 +243,10 @@ impl<'a, 'b, 'c> Crawl<'a, 'b, 'c> {
         }
 
         let visitor = self.visitor.clone();
-        let recipe_of = |offer: Offer| Recipe { loaded, ..Recipe::new(Source::Page(offer.into()), visitor) };
+        let recipe_of = |offer: Offer| Recipe {
+            loaded: Some(loaded),
+            ..Recipe::new(Source::Page(offer.into()), visitor)
+        };
         let owner = self.ids.owner(&offer.address());
         let this_try = (offer.address(), if offer.has_texts() { choices(&offer) } else { self.kept_items });
         match self.forms.entry(kind.clone()).or_insert(Status::Failed(Vec::new())) {

@@ -11,9 +11,10 @@ use sim_io::NodeId;
 use sim_io::time::sleep;
 use sim_runtime::check::Why;
 
-use super::bench::{Bench, Trial, is_unauthorized};
+use super::bench::{Bench, Trial};
 use super::crawl::{Crawl, Found, outline};
 use super::effect::{Effect, WrittenRow};
+use super::look::is_unauthorized;
 use super::omissions::Omission;
 use super::operations;
 use super::submission::{has_marker_in, is_create};
@@ -126,7 +127,7 @@ impl Bench<'_, '_> {
                     effect: trial.effect,
                     lag: lag.max(trial.lag),
                     status,
-                    recipe: recipe.into(),
+                    recipes: [recipe.clone().into(), Recipe { loaded: None, ..recipe }.into()],
                 });
                 break;
             }
@@ -137,6 +138,7 @@ impl Bench<'_, '_> {
             write.lag = 2 * self.jobs.longest.get();
         }
         self.list_other_stores(&reached);
+        self.open_second_browser(&writes).await?;
         self.try_replica(&writes).await?;
         Ok(writes)
     }
@@ -189,9 +191,37 @@ impl Bench<'_, '_> {
         }
     }
 
+    /// Two requests of one session cannot race if the server locks that session, as PHP does, or if the first spends its token.
+    async fn open_second_browser(&self, writes: &[Write]) -> Result<(), Why> {
+        /// Longer cookies hold the session themselves, so there is nothing to lock.
+        const LONGEST_ID_BYTES: usize = 64;
+
+        let session = self.sessions[0];
+        let has_forms = writes.iter().any(|write| write.recipes[0].borrow_mut().offer().is_some());
+        let has_id = session.cookies.borrow().longest_bytes().is_some_and(|bytes| bytes <= LONGEST_ID_BYTES);
+        if !has_forms || !has_id && !self.spends_tokens.get() {
+            return Ok(());
+        }
+
+        self.second_browser.set(Some(Cookies::default()));
+        session.log_out();
+        let has_login = matches!(self.in_second_browser(session.log_in()).await, Some(Ok(())));
+        let changes = self.database.changes().await?;
+        let is_in_rows = changes.iter().any(|it| it.before.is_none() && has_word(&it.table.name, "session"));
+
+        // Some servers allow one session for each user.
+        let is_needed = self.spends_tokens.get() || !is_in_rows;
+        if has_login && is_needed && self.is_logged_in().await != Some(false) {
+            return self.keep().await;
+        }
+        self.second_browser.set(None);
+        self.restore().await?;
+        self.revive_session(false).await.map(drop)
+    }
+
     async fn try_replica(&self, writes: &[Write]) -> Result<(), Why> {
         let has_replica = !std::ptr::eq(self.sessions[0], self.sessions[1]);
-        let write = writes.iter().min_by_key(|write| write.recipe.borrow().visitor.is_some());
+        let write = writes.iter().min_by_key(|write| write.recipes[0].borrow().visitor.is_some());
         let Some(write) = write.filter(|_| has_replica) else { return Ok(()) };
         let Some(requests) = self.prepare(&[write]).await? else { return Ok(()) };
 

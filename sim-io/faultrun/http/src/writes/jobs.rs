@@ -7,14 +7,15 @@ use std::time::Duration;
 use sim_io::time::sleep;
 use sim_runtime::check::Why;
 
+use super::effect::{Effect, is_time};
 use crate::client::call::Call;
 use crate::context::database::{Database, RowChange};
 use crate::plan::has_word;
 
-/// The times after an answer at which the rows are read. Most workers poll at least every ten seconds.
+/// The times after an answer at which the rows are read. Most workers poll at least every 15 seconds.
 const LOOKS: [Duration; 4] =
     [Duration::from_millis(200), Duration::from_millis(1_500), Duration::from_secs(5), LONGEST_WAIT];
-const LONGEST_WAIT: Duration = Duration::from_secs(12);
+const LONGEST_WAIT: Duration = Duration::from_secs(20);
 /// Idle servers cost CPU time too. So after this many writes, only a sign of jobs leads to the longest wait.
 const PATIENT_WRITES: usize = 8;
 
@@ -22,6 +23,8 @@ const PATIENT_WRITES: usize = 8;
 pub(super) struct Jobs {
     /// Tables that change without any request, as with the heartbeat of a worker.
     restless: RefCell<BTreeSet<String>>,
+    /// Columns that change when a page is only viewed, each with its table.
+    viewed: RefCell<BTreeSet<(String, String)>>,
     /// The longest lag of any write.
     pub(super) longest: Cell<Duration>,
     writes: Cell<usize>,
@@ -55,9 +58,29 @@ impl Jobs {
     }
 
     pub(super) async fn changes(&self, database: &dyn Database) -> Result<Vec<RowChange>, Why> {
-        let mut changes = database.changes().await?;
-        changes.retain(|change| !self.restless.borrow().contains(&change.table.name));
-        Ok(changes)
+        Ok(self.without_noise(database.changes().await?))
+    }
+
+    pub(super) fn without_noise(&self, mut changes: Vec<RowChange>) -> Vec<RowChange> {
+        changes.retain(|change| {
+            !self.restless.borrow().contains(&change.table.name) && !self.is_like_view(change)
+        });
+        changes
+    }
+
+    pub(super) fn note_view(&self, effect: &Effect) {
+        for row in &effect.rows {
+            self.viewed.borrow_mut().extend(row.updates().map(|it| (row.id.table.clone(), it.0.to_owned())));
+        }
+    }
+
+    fn is_like_view(&self, change: &RowChange) -> bool {
+        let (Some(before), Some(after)) = (&change.before, &change.after) else { return false };
+        let is_viewed =
+            |column: &String| self.viewed.borrow().contains(&(change.table.name.clone(), column.clone()));
+
+        let changed = || after.keys().filter(|column| before.get(*column) != after.get(*column));
+        changed().any(is_viewed) && changed().all(|column| is_viewed(column) || is_time(column))
     }
 
     /// The changes after `call` and its jobs, and the time that those have taken.

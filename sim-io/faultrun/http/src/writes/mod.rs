@@ -7,6 +7,7 @@
 //! | `offer` | a form with one of its buttons |
 //! | `write` | a request that changes rows |
 //! | `omissions` | what was not reached |
+//! | `look` | whether the user is logged in |
 //! | `jobs` | the rows that change after an answer |
 //! | `bench` | a server with its database |
 //! | `frontier` | the order of the pages |
@@ -23,6 +24,7 @@ mod paths;
 mod offer;
 pub(crate) mod write;
 mod omissions;
+mod look;
 mod jobs;
 pub(crate) mod bench;
 mod frontier;

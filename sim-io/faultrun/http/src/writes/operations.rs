@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 use sim_runtime::check::Why;
 
-use super::bench::{Bench, Trial, is_unauthorized};
+use super::bench::{Bench, Trial};
+use super::look::is_unauthorized;
 use super::omissions::Omission;
 use super::references::{References, Referent};
 use crate::client::call::Call;

@@ -4,8 +4,9 @@ use std::cell::Cell;
 
 use sim_runtime::check::Why;
 
-use super::bench::{Bench, Trial, is_unauthorized};
+use super::bench::{Bench, Trial};
 use super::effect::{Effect, WrittenRow};
+use super::look::is_unauthorized;
 use super::write::Recipe;
 use crate::client::filling::{Filling, Style};
 use crate::client::form::Control;
@@ -72,7 +73,7 @@ impl<'a, 'b, 'c> Submitter<'a, 'b, 'c> {
             // Many servers show their errors on the page to which they redirect.
             let has_texts = recipe.offer().is_some_and(|offer| offer.has_texts());
             let landing = if has_texts {
-                self.bench.follow(0, &trial.call, recipe.visitor.as_ref()).await
+                self.bench.follow(0, &trial.call, self.bench.sender(recipe.visitor.as_ref())).await
             } else {
                 None
             };
@@ -161,6 +162,7 @@ impl<'a, 'b, 'c> Submitter<'a, 'b, 'c> {
         self.bench.keep_cookies(&first.call, &mut second.visitor);
         let works = self.bench.renew_tokens(&mut second).await && adds(&self.send(&second).await?);
         self.bench.sessions[0].cookies.replace(cookies);
+        self.bench.spends_tokens.set(self.bench.spends_tokens.get() || works);
         Ok(works)
     }
 }

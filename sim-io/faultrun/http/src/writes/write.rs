@@ -19,7 +19,8 @@ pub(crate) struct Write {
     pub(crate) lag: Duration,
     /// Of the answer that it gets alone.
     pub(super) status: Option<u16>,
-    pub(super) recipe: RefCell<Recipe>,
+    /// For the first and the second browser.
+    pub(super) recipes: [RefCell<Recipe>; 2],
 }
 
 /// How to get a valid request for a write.
@@ -28,8 +29,8 @@ pub(super) struct Recipe {
     pub(super) source: Source,
     /// The cookies of the visitor who sends it. `None` if the user does.
     pub(super) visitor: Option<Cookies>,
-    /// When its tokens were issued.
-    pub(super) loaded: Instant,
+    /// When its tokens were issued. `None` if they belong to another browser.
+    pub(super) loaded: Option<Instant>,
     /// Its tokens work once, even if the rows are restored.
     pub(super) needs_new_tokens: bool,
     /// It ends a session that is kept outside the database.
@@ -44,7 +45,7 @@ pub(super) enum Source {
 
 impl Recipe {
     pub(super) fn new(source: Source, visitor: Option<Cookies>) -> Self {
-        Self { source, visitor, loaded: Instant::now(), needs_new_tokens: false, ends_session: false }
+        Self { source, visitor, loaded: Some(Instant::now()), needs_new_tokens: false, ends_session: false }
     }
 
     /// Without cookies and login.

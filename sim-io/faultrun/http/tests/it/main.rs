@@ -7,6 +7,7 @@ mod accounts;
 mod bodies;
 mod campaigns;
 mod discovery;
+mod forms;
 mod layers;
 mod operations;
 mod queries;

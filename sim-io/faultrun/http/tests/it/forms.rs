@@ -1,0 +1,99 @@
+//! Which forms and links the search for writes uses, and what it says about the others.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use sim_io::time::{sleep, wall_now};
+
+use crate::harness::{Campaign, Process, Request, Response};
+
+fn form(action: &str, controls: &str) -> String {
+    format!("<form method=post action={action}>{controls}<button>Go</button></form>")
+}
+
+/// Adds a row unless it exists, without a lock.
+async fn add_once(process: &Process, table: &str, values: &[(&str, &str)]) -> Response {
+    if process.database().find(table, values).is_some() {
+        return Response::html(422, "<p>That exists already.</p>");
+    }
+    sleep(Duration::from_millis(10)).await;
+    process.database().insert(table, values);
+    Response::redirect("/")
+}
+
+#[test]
+fn a_link_that_deletes_leaves_the_item_for_a_later_form() {
+    let serve = async |process: &Process, request: &Request| {
+        let db = process.database();
+        match request.route()[..] {
+            ["GET"] => {
+                let links =
+                    |id: &str| format!("<a href=/notes/{id}/delete>x</a><a href=/notes/{id}>Open</a>");
+                let list = String::from_iter(db.select("notes", &[]).iter().map(|note| links(&note["id"])));
+                Response::html(200, &(form("/notes", "<input name=text>") + &list))
+            }
+            ["POST", "notes"] => {
+                db.insert("notes", &[("text", &request.field("text"))]);
+                Response::redirect("/")
+            }
+            [_, "notes", id, ..] if db.find("notes", &[("id", id)]).is_none() => Response::empty(404),
+            ["GET", "notes", id, "delete"] => {
+                db.delete("notes", &[("id", id)]);
+                Response::redirect("/")
+            }
+            ["GET", "notes", id] => Response::html(200, &form(&format!("/notes/{id}/like"), "")),
+            ["POST", "notes", id, "like"] => add_once(process, "likes", &[("note_id", id)]).await,
+            _ => Response::empty(404),
+        }
+    };
+    Campaign::of_async(serve).database().seeds(0).pairs(4).run().expect(1, &["POST /notes/{id}/like"]);
+}
+
+#[test]
+fn a_confirmation_is_sent_with_a_token_that_has_not_expired() {
+    let serve = async |process: &Process, request: &Request| {
+        let now = wall_now().as_secs();
+        let token = format!("<input type=hidden name=token value={now}>");
+        match request.route()[..] {
+            ["GET"] => Response::html(200, &form("/claim", &token)),
+            _ if request.field("token").parse().unwrap_or(0) + 100 < now => Response::empty(419),
+            _ if request.field("confirm") == "my prize" => {
+                add_once(process, "prizes", &[("user_id", "1")]).await
+            }
+            _ => {
+                Response::html(200, &form("/claim", &(token + "Type <b>my prize</b>: <input name=confirm>")))
+            }
+        }
+    };
+    Campaign::of_async(serve).database().seeds(0).pairs(4).run().expect(1, &["POST /claim"]);
+}
+
+#[test]
+fn forms_that_are_not_raced_are_listed_by_cause() {
+    let serve = |process: &Process, request: &Request| match request.route()[..] {
+        ["GET"] => {
+            let actions = ["/idle", "/broken", "/once", "/shutdown", "/logout", "/skipped"];
+            Response::html(200, &actions.map(|action| form(action, "<input name=name>")).concat())
+        }
+        ["POST", "idle"] => Response::html(200, "<p>Menu</p><p class=error>We are closed.</p>"),
+        ["POST", "broken"] => Response::empty(500),
+        ["POST", "once"] => {
+            if process.in_memory::<BTreeSet<String>>().borrow_mut().insert(request.field("name")) {
+                process.database().insert("guests", &[("name", &request.field("name"))]);
+            }
+            Response::redirect("/")
+        }
+        ["POST", path @ ("shutdown" | "logout" | "skipped")] => panic!("/{path} was sent"),
+        _ => Response::empty(404),
+    };
+    let campaign = Campaign::new(serve).http(|http| http.skipped.push("/skipped".into()));
+    campaign.database().seeds(0).pairs(4).run().expect(
+        0,
+        &[
+            "POST /idle gets status 200: We are closed.",
+            "without a second request: POST /broken",
+            "may stop the server: POST /shutdown",
+            "outside the database: POST /once",
+        ],
+    );
+}

@@ -8,10 +8,16 @@ use crate::context::database::Row;
 use crate::plan::has_word;
 use crate::plan::markers::markers_in;
 use crate::plan::pairs::Guarantee;
-use crate::writes::effect::{Effect, RowId, WrittenRow, value_of};
+use crate::writes::effect::{Effect, RowId, WrittenRow, is_time, value_of};
 
 /// A column or a value with one of these words marks its row as deleted.
 const DELETED: &str = "deleted removed trashed discarded";
+/// A number that moves in steps of one is mostly a statistic, unless its column has one of these words.
+const AMOUNTS: &str = "balance credit credits amount stock quantity qty inventory remaining left available seats points coins uses";
+/// Numbers that mean nothing to a user, whatever their steps.
+const TECHNICAL: &str = "id version revision position order sort lft rgt count size status state";
+/// A larger number is probably a time.
+const LARGEST_AMOUNT: f64 = 1e9;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Claim {
@@ -41,6 +47,12 @@ pub(super) enum Claim {
         table: String,
         growth: isize,
     },
+    /// A number does not move twice as far as to `once` if the write is repeated.
+    Moved {
+        row: RowId,
+        column: String,
+        once: String,
+    },
 }
 
 /// The claims of a write with this `effect`, those about its main table first.
@@ -52,6 +64,18 @@ pub(super) fn of(effect: &Effect, sent: &SentValues) -> Vec<Claim> {
                 claims.push(claim);
             }
         }
+    }
+
+    // A copy of a sent value may be stale without harm.
+    let fits = Vec::from_iter(claims.iter().filter_map(|claim| claim.fit(effect, sent)));
+    let is_copy = |(value, own)| fits.iter().any(|(other, fit)| *other == value && *fit > own);
+    claims.retain(|claim| !claim.fit(effect, sent).is_some_and(is_copy));
+
+    // A write that stores something deletes only what it has used up or outdated, such as a token or an entry of a cache.
+    if !sent.is_delete
+        && claims.iter().any(|claim| matches!(claim, Claim::Updated { .. } | Claim::Added { .. }))
+    {
+        claims.retain(|claim| !matches!(claim, Claim::Deleted { .. }));
     }
 
     // The rows that an edit or a delete adds only record it.
@@ -94,8 +118,11 @@ fn of_row(written: &WrittenRow, effect: &Effect, sent: &SentValues) -> Vec<Claim
 
                 if is_marked || is_switched_off {
                     Some(Claim::MarkedDeleted { row, column, living: old.map(str::to_owned) })
+                } else if let Some(value) = sent.stored_in(name, old, new) {
+                    Some(Claim::Updated { row, column, value })
                 } else {
-                    Some(Claim::Updated { row, column, value: sent.stored_in(name, old, new)? })
+                    let once = new?.to_owned();
+                    is_amount(name, number(old)?, number(new)?).then_some(Claim::Moved { row, column, once })
                 }
             };
             written.updates().filter_map(claim).collect()
@@ -103,12 +130,41 @@ fn of_row(written: &WrittenRow, effect: &Effect, sent: &SentValues) -> Vec<Claim
     }
 }
 
+fn number(cell: Option<&str>) -> Option<f64> {
+    cell?.parse().ok()
+}
+
+fn is_amount(column: &str, old: f64, new: f64) -> bool {
+    let is_technical = has_word(column, TECHNICAL) || is_time(column) || new.abs() > LARGEST_AMOUNT;
+    has_word(column, AMOUNTS) || (!is_technical && (new - old).abs() > 1.0)
+}
+
 impl Claim {
+    /// Whether only the same write can break it.
+    pub(super) fn is_about_repeats(&self) -> bool {
+        matches!(self, Self::Once { .. } | Self::Moved { .. })
+    }
+
+    /// The text that it is about, with the best [`SentValues::fit`] of its cells.
+    fn fit(&self, effect: &Effect, sent: &SentValues) -> Option<(Stored, (bool, bool))> {
+        let (own, value) = match self {
+            Self::Updated { column, value: value @ Stored::Part(_), .. } => (Some(column), value),
+            Self::Added { value, .. } => (None, value),
+            _ => return None,
+        };
+        let cells = effect.rows.iter().filter(|row| self.concerns(row)).filter_map(WrittenRow::now).flatten();
+        let cells = cells
+            .filter(|(column, cell)| own.is_none_or(|own| own == *column) && value.is_in(cell.as_deref()));
+        let best = cells.filter_map(|(column, cell)| Some(sent.fit(column, cell.as_ref()?))).max()?;
+        Some((value.clone(), best))
+    }
+
     pub(super) fn table(&self) -> &str {
         match self {
-            Self::Deleted { row, .. } | Self::MarkedDeleted { row, .. } | Self::Updated { row, .. } => {
-                &row.table
-            }
+            Self::Deleted { row, .. }
+            | Self::MarkedDeleted { row, .. }
+            | Self::Updated { row, .. }
+            | Self::Moved { row, .. } => &row.table,
             Self::Added { table, .. } | Self::Once { table, .. } => table,
         }
     }
@@ -119,6 +175,7 @@ impl Claim {
             Self::Updated { .. } => Guarantee::KeepsUpdates,
             Self::Added { .. } => Guarantee::KeepsItems,
             Self::Once { .. } => Guarantee::NoDuplicate,
+            Self::Moved { .. } => Guarantee::ActsOnce,
         }
     }
 
@@ -131,7 +188,9 @@ impl Claim {
                     written.is_added() && written.now().is_some_and(|new| markers_of(new) == *markers);
                 written.id == *row || (is_in_table && is_copy && !markers.is_empty())
             }
-            Self::MarkedDeleted { row, .. } | Self::Updated { row, .. } => written.id == *row,
+            Self::MarkedDeleted { row, .. } | Self::Updated { row, .. } | Self::Moved { row, .. } => {
+                written.id == *row
+            }
             Self::Added { value, .. } => {
                 is_in_table && written.versions.iter().flatten().any(|row| has(row, value))
             }
@@ -143,6 +202,14 @@ impl Claim {
         let mut finals = effect.rows.iter().filter(|row| self.concerns(row)).map(WrittenRow::now).peekable();
         match self {
             Self::Once { table, growth: most } => growth(effect, table) <= *most,
+            Self::Moved { row, column, once } => {
+                let update = effect.row(row).and_then(|row| row.updates().find(|it| it.0 == column));
+                let steps = update.and_then(|(_, old, new)| {
+                    Some((number(new)? - number(old)?) / (number(Some(once))? - number(old)?))
+                });
+                // Decimal fractions are not exact.
+                !steps.is_some_and(|steps| (steps - 2.0).abs() < 1e-6)
+            }
             Self::Added { .. } => finals.any(|row| self.is_met_by(row)),
             // A row that was not written still has the values of the base.
             _ => finals.peek().is_some() && finals.all(|row| row.is_none() || self.is_met_by(row)),
@@ -162,7 +229,7 @@ impl Claim {
             Self::MarkedDeleted { column, living, .. } => value_of(row, column) != living.as_deref(),
             Self::Updated { column, value, .. } => value.is_in(value_of(row, column)),
             Self::Added { value, .. } => has(row, value),
-            Self::Once { .. } => true,
+            Self::Once { .. } | Self::Moved { .. } => true,
         }
     }
 }

@@ -19,7 +19,8 @@ use crate::pairs::score::{Contender, Score};
 use crate::pairs::serial::{BOTH_ORDERS, CONTROLS, Order};
 use crate::pairs::{guarantees, offsets, proof, reports};
 use crate::plan::pairs::FailedPair;
-use crate::writes::effect::{Effect, is_time};
+use crate::plan::{has_word, noun, words_of};
+use crate::writes::effect::{Effect, is_time, value_of};
 
 /// A pair that gets so many attempts can afford those in series, which the notes about other differences need.
 const TRIES_BEFORE_SERIES: u32 = 4;
@@ -124,7 +125,7 @@ impl<'a, 'b> RowContest<'a, 'b> {
 
         let is_one_write = self.has_alike_requests();
         for (side, alone) in self.alone.iter().enumerate().take(self.orders().len()) {
-            let applies = |claim: &&Claim| is_one_write || !matches!(claim, Claim::Once { .. });
+            let applies = |claim: &&Claim| is_one_write || !claim.is_about_repeats();
             self.claims.extend(alone.claims.iter().filter(applies).map(|claim| (side, claim)));
         }
 
@@ -290,9 +291,11 @@ impl<'a, 'b> RowContest<'a, 'b> {
 
         for &(side, claim) in self.claims.iter().filter(|(_, claim)| !claim.holds(&trial.effect)) {
             let has_succeeded = match claim {
-                Claim::Once { .. } => true,
+                _ if claim.is_about_repeats() => true,
                 _ if !self.has_usual_head(trial, side) => false,
                 _ if claim.was_committed(&trial.effect) => true,
+                // Two requests of one session can overwrite each other's messages, so the next page may lack a refusal.
+                _ if trial.is_at_once && trial.calls[side].status().is_some_and(|it| it / 100 == 3) => false,
                 _ => match complaints[side] {
                     Some(has_complaint) => !has_complaint,
                     None => !*complaints[side].insert(self.has_complaint(trial, side).await),
@@ -307,16 +310,25 @@ impl<'a, 'b> RowContest<'a, 'b> {
     async fn keep_refused_repeats(&mut self, trial: &Trial) {
         let alone = &self.alone[0].trial.effect;
         let adds_nothing = |table: Option<&str>| inserts(&trial.effect, table) <= inserts(alone, table);
-        self.claims
-            .retain(|(_, claim)| !matches!(claim, Claim::Once { table, .. } if !adds_nothing(Some(table))));
+        let is_stored_again = |(_, claim): &Owned<'_>| matches!(claim, Claim::Added { table, .. } if !adds_nothing(Some(table)));
+        let is_repeated = self.claims.iter().any(is_stored_again);
+        self.claims.retain(|(_, claim)| match claim {
+            Claim::Once { table, .. } => !is_repeated && adds_nothing(Some(table)),
+            Claim::Moved { row, column, once } => {
+                trial.effect.row(row).and_then(|row| value_of(row.now()?, column)) == Some(once)
+            }
+            _ => true,
+        });
         if !self.claims.iter().any(|(_, claim)| matches!(claim, Claim::Once { .. })) {
             return;
         }
 
-        // A server often ignores a second vote without a word. If a write sets a state, though, the row that it adds is its history.
+        // A server often ignores a second vote without a word. If a write sets a state, though, the row that it adds is its history,
+        // unless that is worth something.
         let is_ignored = adds_nothing(None) && !sets_state(alone);
         if !is_ignored && self.has_usual_head(trial, 1) && !self.has_complaint(trial, 1).await {
-            self.claims.retain(|(_, claim)| !matches!(claim, Claim::Once { .. }));
+            self.claims
+                .retain(|(_, claim)| !matches!(claim, Claim::Once { table, .. } if !is_valuable(table)));
         }
     }
 
@@ -367,13 +379,20 @@ fn inserts(effect: &Effect, table: Option<&str>) -> usize {
     inserts.filter(|change| table.is_none_or(|table| table == change.table.name)).count()
 }
 
+fn is_valuable(table: &str) -> bool {
+    const GOODS: &str = "order payment payout refund invoice charge credit transaction transfer reward redemption booking \
+        reservation ticket shipment subscription membership member";
+
+    words_of(table).last().is_some_and(|last| GOODS.split(' ').any(|known| noun(known) == noun(last)))
+}
+
 /// Whether `effect` changes more of the existing rows than their counters and times.
 fn sets_state(effect: &Effect) -> bool {
     const STATES: &str = "status state is done closed completed archived published read active enabled";
 
     let is_state = |(column, _, new): (&str, _, Option<&str>)| {
         let is_number = new.is_some_and(|value| value.parse::<f64>().is_ok());
-        !is_time(column) && (!is_number || crate::plan::has_word(column, STATES))
+        !is_time(column) && (!is_number || has_word(column, STATES))
     };
     effect.changed().any(|row| row.updates().any(is_state))
 }

@@ -31,6 +31,7 @@ pub(super) fn shape_of_claim(claim: &Claim) -> String {
         Claim::Deleted { .. } | Claim::MarkedDeleted { .. } => "a deleted row is back",
         Claim::Updated { .. } | Claim::Added { .. } => "a sent value is lost",
         Claim::Once { .. } => "a row is duplicated",
+        Claim::Moved { .. } => "an action takes effect twice",
     };
     format!("table `{}`: {harm}", claim.table())
 }
@@ -66,6 +67,9 @@ pub(super) fn fact(claim: &Claim, pair: &str, write: &str, at_once: &Trial) -> S
             format!(
                 "after {pair} at once, `{column}` lacks the value of {write}; one after the other, it has it"
             )
+        }
+        Claim::Moved { column, .. } => {
+            format!("{pair} at once changes `{column}` twice; one after the other, only once")
         }
         Claim::Added { .. } => {
             format!("after {pair} at once, no row has the value of {write}; one after the other, one has it")

@@ -59,6 +59,11 @@ impl SentValues {
         let is_button = |text: &String| words_of(text).len() == 1 && has_word(text, DELETING);
         let has_button = fields.iter().any(|(name, value)| is_button(name) || is_button(value));
         let is_delete = request.method == Method::Delete || has_word(path, DELETING) || has_button;
+
+        // The query of a form only chooses its handler.
+        if matches!(request.body, Body::Form { .. }) {
+            fields.retain(|(name, _)| form_urlencoded::parse(query.as_bytes()).all(|(key, _)| key != *name));
+        }
         Self { fields, is_delete }
     }
 
@@ -77,12 +82,28 @@ impl SentValues {
 
         // A counter can equal any sent number, so the names must agree too.
         let new = new?;
-        let mut own = words_of(column);
-        own.retain(|word| word != "id" && word != "is");
-        let is_namesake = |name: &str| own.iter().all(|word| words_of(name).contains(word));
-        let is_sent = self.fields.iter().any(|(name, value)| is_namesake(name) && are_equal(value, new));
+        let is_sent =
+            self.fields.iter().any(|(name, value)| are_namesakes(column, name) && are_equal(value, new));
         is_sent.then(|| Stored::Whole(new.to_owned()))
     }
+
+    /// How likely a cell is the place of a sent value, and not a copy in a cache or a history. First counts whether its column or
+    /// a member of its JSON has the name of the field, and then whether it has nothing else.
+    pub(super) fn fit(&self, column: &str, cell: &str) -> (bool, bool) {
+        let cell = cell.to_lowercase();
+        let stored =
+            self.fields.iter().filter(|(_, value)| !value.is_empty() && cell.contains(&value.to_lowercase()));
+        let fits = stored.map(|(name, value)| {
+            let is_member = words_of(name).last().is_some_and(|word| cell.contains(&format!("{word}\":")));
+            (is_member || are_namesakes(column, name), value.len() == cell.len())
+        });
+        fits.max().unwrap_or_default()
+    }
+}
+
+fn are_namesakes(column: &str, field: &str) -> bool {
+    let words = words_of(field);
+    words_of(column).iter().all(|word| word == "id" || word == "is" || words.contains(word))
 }
 
 fn are_equal(sent: &str, stored: &str) -> bool {

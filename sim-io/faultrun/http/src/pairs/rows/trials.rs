@@ -15,6 +15,7 @@ use super::sent::SentValues;
 use crate::client::call::Call;
 use crate::context::Context;
 use crate::context::waiting::Waiting;
+use crate::pairs::attempt::has_failed;
 use crate::plan::request::Request;
 use crate::writes::bench::Bench;
 use crate::writes::effect::Effect;
@@ -22,6 +23,8 @@ use crate::writes::write::Write;
 
 /// Before a failure, jobs get the first time to change or repair the rows, and the second while that is cheap.
 const JOBS: [Duration; 2] = [Duration::from_secs(15), Duration::from_secs(130)];
+/// Many sites refuse a second post of one user within up to a minute, and keep that time outside the database.
+const COOLDOWN: Duration = Duration::from_secs(61);
 
 pub(super) struct Trials<'a, 'b> {
     bench: &'b Bench<'a, 'b>,
@@ -30,6 +33,8 @@ pub(super) struct Trials<'a, 'b> {
     alone: Vec<OnceCell<Option<Alone>>>,
     /// For each write, the time that its jobs need.
     lags: Vec<Cell<Duration>>,
+    /// For each write, whether it works only after the [`COOLDOWN`]. `None` until that was tried.
+    needs_cooldown: Vec<Cell<Option<bool>>>,
     /// Why no further trial is possible.
     breakdown: OnceCell<Why>,
     /// The shapes of the races so far. Further pairs with one of them have the same cause.
@@ -50,6 +55,16 @@ pub(super) struct Trial {
     /// Without bookkeeping.
     pub(super) effect: Effect,
     pub(super) whole_effect: Effect,
+    pub(super) is_at_once: bool,
+}
+
+impl Trial {
+    /// Whether something other than the rows or a race has refused its requests.
+    fn is_turned_away(&self) -> bool {
+        let is_refused = self.effect.rows.iter().all(|row| !row.is_substantial() && row.versions.len() < 2);
+        let is_throttled = self.calls.iter().any(|call| call.is_throttled());
+        (is_refused || is_throttled) && !self.calls.iter().any(|call| has_failed(call))
+    }
 }
 
 #[derive(Copy, Clone)]
@@ -67,6 +82,7 @@ impl<'a, 'b> Trials<'a, 'b> {
             writes,
             alone: writes.iter().map(|_| OnceCell::new()).collect(),
             lags: writes.iter().map(|write| write.lag.into()).collect(),
+            needs_cooldown: vec![Cell::new(None); writes.len()],
             breakdown: OnceCell::new(),
             causes: RefCell::default(),
         }
@@ -123,12 +139,33 @@ impl<'a, 'b> Trials<'a, 'b> {
 
     /// Restores the base, and sends the writes at these `places`. `None` if that is not possible.
     pub(super) async fn send(&self, places: &[usize], timing: Timing) -> Option<Trial> {
+        let mut trial = self.send_once(places, timing).await?;
+        if trial.is_turned_away() {
+            // The bench now renews its tokens, or waits for the rate limit.
+            trial = self.send_once(places, timing).await?;
+        }
+
+        let needs_cooldown = &self.needs_cooldown[places[0]];
+        let is_one_write = places.first() == places.last();
+        if trial.is_turned_away() && is_one_write && needs_cooldown.get().is_none() {
+            needs_cooldown.set(Some(true));
+            trial = self.send_once(places, timing).await?;
+            needs_cooldown.set(Some(!trial.is_turned_away()));
+        }
+        Some(trial)
+    }
+
+    async fn send_once(&self, places: &[usize], timing: Timing) -> Option<Trial> {
+        if places.iter().any(|place| self.needs_cooldown[*place].get() == Some(true)) {
+            sleep(COOLDOWN).await;
+        }
+
         let writes = Vec::from_iter(places.iter().map(|place| &self.writes[*place]));
         let requests = self.bench.prepare(&writes).await.map_err(|why| self.break_down(why)).ok()??;
 
         let calls = self.exchange(&requests, timing).await;
         sleep(places.iter().map(|place| self.lags[*place].get()).sum()).await;
-        self.read(calls).await
+        self.read(calls, matches!(timing, Timing::AtOnce(_))).await
     }
 
     async fn exchange(&self, requests: &[Request], timing: Timing) -> Vec<Rc<Call>> {
@@ -151,13 +188,13 @@ impl<'a, 'b> Trials<'a, 'b> {
         }
     }
 
-    async fn read(&self, calls: Vec<Rc<Call>>) -> Option<Trial> {
+    async fn read(&self, calls: Vec<Rc<Call>>, is_at_once: bool) -> Option<Trial> {
         let changes = self.bench.database.changes().await.map_err(|why| self.break_down(why)).ok()?;
         let whole_effect = Effect::new(changes);
 
         let paths = Vec::from_iter(calls.iter().map(|call| call.shown.path.as_str()));
         let effect = whole_effect.clone().without_bookkeeping(&paths);
-        Some(Trial { calls, effect, whole_effect })
+        Some(Trial { calls, effect, whole_effect, is_at_once })
     }
 
     /// The latest `trial` again, when jobs have had their time. Also returns that time.
@@ -166,7 +203,7 @@ impl<'a, 'b> Trials<'a, 'b> {
         let waiting = Waiting::new(self.context(), least, most);
         while waiting.pause().await {}
 
-        Some((self.read(trial.calls.clone()).await?, waiting.elapsed()))
+        Some((self.read(trial.calls.clone(), trial.is_at_once).await?, waiting.elapsed()))
     }
 
     /// Makes later trials of these writes wait for `lag`, unless they do already.

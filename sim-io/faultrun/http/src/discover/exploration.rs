@@ -181,7 +181,7 @@ async fn survey<'a>(
     }
 
     if let Some(session) = member.as_mut().filter(|it| it.has_account_by_forms) {
-        if api.pages.is_empty() && api.candidates.is_empty() {
+        if api.pages.is_empty() && api.candidates.is_empty() && api.operations.is_empty() {
             of_document.gaps.clear();
             api = document::find(session, http, site, &mut of_document).await?;
             site.has_private_document = error.take().is_none();
@@ -259,7 +259,8 @@ async fn find_account(
     let mut replicas = plan.sites.iter().filter(|other| other.server.is_replica_of(&site.server, cluster));
     let earlier = replicas.find_map(|other| other.account.as_ref());
 
-    let has_guesses = site.candidates.iter().any(|candidate| !candidate.is_declared);
+    let has_guesses =
+        site.candidates.iter().any(|candidate| !candidate.is_declared) || !site.sources.operations.is_empty();
     if has_credentials(http) || earlier.is_some_and(Account::is_by_forms) || !has_guesses && earlier.is_none()
     {
         return Err(None);

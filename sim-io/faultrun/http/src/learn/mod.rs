@@ -15,6 +15,7 @@ pub(crate) mod capacity;
 pub(crate) mod expiry;
 pub(crate) mod replicas;
 pub(crate) mod jobs;
+mod operations;
 mod selection;
 pub(crate) mod rehearsal;
 pub(crate) mod new_version;

@@ -14,7 +14,7 @@ use sim_runtime::details::Details;
 use super::assembly::{Fact, assemble};
 use super::capacity::{self, FURTHER_ITEMS, Flaw};
 use super::selection::{self, CALLS_OF_OPERATIONS, DECLARE_IT};
-use super::{expiry, jobs, replicas};
+use super::{expiry, jobs, operations, replicas};
 use crate::checks::{scope, server_errors};
 use crate::client::call::difference;
 use crate::client::session::Session;
@@ -109,7 +109,7 @@ pub(crate) async fn run(
             }
         }
         site.lookups.retain(|lookup| site.collections.iter().any(|it| it.parents.contains(&lookup.key)));
-        site.sources.settle(&site.collections);
+        operations::settle(&mut site.sources, &site.collections);
     }
     for store in &mut kept {
         plan.gaps.extend(replicas::learn(store, sessions).await.add_to(store));

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use futures::future::join_all;
 use sim_runtime::details::Details;
 
+use super::operations;
 use super::rules::{Rejection, rule_gap};
 use super::trial::Trial;
 use crate::checks::server_errors;
@@ -18,8 +19,7 @@ use crate::plan::gaps::{Gap, Topic, needing_login};
 use crate::plan::learned::{COLLECTIONS_PER_RUN, Collection, MOST_COLLECTIONS, Plan, Site};
 use crate::plan::request::Method;
 use crate::plan::request::Request;
-use crate::plan::writes::Operation;
-use crate::plan::{Api, Candidate, Lookup, Source};
+use crate::plan::{Api, Candidate, Lookup, Operation, Source};
 
 /// Of one document.
 const MOST_TRIALS: usize = 36;
@@ -71,7 +71,7 @@ pub(super) async fn run<'a>(
                 }
                 Err(rejection) => {
                     if may_have_effect(&rejection) {
-                        selection.site.sources.operations.extend(Operation::all_of(candidate));
+                        selection.site.sources.operations.extend(operations::all_of(candidate));
                     }
                     let gap = selection.gap(&candidate.name, rejection, lookup).await;
                     plan.gaps.push(Gap { is_major: candidate.is_main, ..gap });
@@ -83,11 +83,11 @@ pub(super) async fn run<'a>(
     let mut stores = selection.stores;
     if session.context.has_only_main && stores.len() >= COLLECTIONS_PER_RUN && !waiting.is_empty() {
         session.context.study().change(|lessons| lessons.has_postponed = true);
-        let parents = waiting.iter().map(|it| Operation { is_raced: false, ..Operation::create_of(it) });
+        let parents = waiting.iter().map(|it| Operation { is_raced: false, ..operations::create_of(it) });
         site.sources.operations.extend(parents);
     } else {
         plan.gaps.extend(waiting.iter().map(|it| Gap::new(Topic::Collection, &it.name, Api::TOO_MANY)));
-        site.sources.operations.extend(waiting.iter().flat_map(Operation::all_of));
+        site.sources.operations.extend(waiting.iter().flat_map(operations::all_of));
     }
     stores.sort_by_key(|store| order.iter().position(|key| *key == store.collection.key));
     Ok(stores)

@@ -12,8 +12,7 @@ use super::routes::Routes;
 use super::{ranking, unread};
 use crate::plan::identity::{Attribute, Identity};
 use crate::plan::request::{MARKER, Method, Request, VALUE, braced_words};
-use crate::plan::writes::Operation;
-use crate::plan::{Api, Candidate, Lookup, Source};
+use crate::plan::{Api, Candidate, Lookup, Operation, Source};
 
 /// The pilot run tries fewer.
 const MOST_COLLECTIONS: usize = 100;

@@ -14,8 +14,8 @@ use super::requests::distinct;
 use super::routes::{Route, Verb};
 use crate::plan::identity::Attribute;
 use crate::plan::request::{ID, MARKER, Method, Request, braced_words};
-use crate::plan::writes::{MOST_OPERATIONS, Operation, for_item};
-use crate::plan::{IdHint, has_word, may_harm, noun, words_of};
+use crate::plan::writes::{MOST_OPERATIONS, for_item};
+use crate::plan::{IdHint, Operation, has_word, may_harm, noun, words_of};
 
 /// These concern logins, the server itself or other systems, besides [`VOLATILE`].
 const AVOIDED: &str = "signin authenticate authorize refresh passwd credential otp 2fa sso impersonate config configuration system \

@@ -1,12 +1,13 @@
 //! Requests that may work, before the pilot run has tried them.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::access::Access;
 use super::identity::Identity;
 use super::request::{JsonPath, Method, Request};
-use super::writes::Operation;
 
 /// The requests that an OpenAPI document suggests.
 #[derive(Clone, Default, Debug)]
@@ -59,6 +60,30 @@ pub struct Candidate {
     /// The operations that seem to be its update and its delete. They are reported if it ends up without one.
     pub apparent_update: Option<Request>,
     pub apparent_delete: Option<Request>,
+}
+
+/// A write whose effect only the rows of a database show.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Operation {
+    /// As in `POST /coupons/{id}/redeem`.
+    pub name: String,
+    /// Alternatives, the best first. Keys stand for the ids of items.
+    pub requests: Vec<Request>,
+    /// If it creates items: their key, and where its answer has the id.
+    pub item: Option<(String, IdHint)>,
+    /// Otherwise it only creates an item for other operations.
+    pub is_raced: bool,
+}
+
+impl Operation {
+    pub(crate) fn key(&self) -> Option<&String> {
+        self.item.as_ref().map(|(key, _)| key)
+    }
+
+    /// The keys in its requests.
+    pub(crate) fn keys(&self) -> BTreeSet<String> {
+        self.requests.iter().flat_map(Request::placeholders).filter(|name| name.starts_with("{#")).collect()
+    }
 }
 
 /// A way to get the id of a parent, if the client does not create that parent.

@@ -21,7 +21,7 @@ pub mod gaps;
 pub mod writes;
 
 pub use access::Login;
-pub use candidates::{Api, Candidate, IdHint, Lookup, Paging, Source};
+pub use candidates::{Api, Candidate, IdHint, Lookup, Operation, Paging, Source};
 pub use settings::{Document, Http, ProjectDocument, Server};
 pub(crate) use words::noun;
 pub use words::{has_word, is_secret, may_harm, words_of};

@@ -16,8 +16,9 @@ use crate::items::item::{Item, State};
 use crate::items::lookups;
 use crate::learn::repairs;
 use crate::learn::rules::MOST_REPAIRS;
+use crate::plan::Operation;
 use crate::plan::request::{Request, Values};
-use crate::plan::writes::{Operation, Sources};
+use crate::plan::writes::Sources;
 
 /// Of one operation, with all its bodies, ids and repairs.
 const MOST_TRIALS: usize = 12;

@@ -8,6 +8,7 @@ use sim_io::time::sleep;
 use crate::harness::{Campaign, Ended, Process, Request, Response};
 
 const SIGNUP: &str = "POST /signup";
+const LOGIN: &str = "POST /login";
 const COUPON: &str = "POST /coupons";
 const REDEEM: &str = "POST /coupons/{code}/redeem";
 const CLAIM: &str = "POST /claims";
@@ -24,7 +25,7 @@ fn document(operations: &[&str]) -> Value {
     let mut document = json!({"openapi": "3.1.0"});
     for &operation in operations {
         let properties = match operation {
-            SIGNUP => json!({"email": text, "password": text}),
+            SIGNUP | LOGIN => json!({"email": text, "password": text}),
             CLAIM => json!({"code": text}),
             VOTE => json!({"poll_id": {"type": "integer"}}),
             SETTINGS => json!({"dark": {"type": "boolean"}}),
@@ -161,4 +162,15 @@ fn a_collection_whose_read_fails_is_still_raced() {
 fn a_skipped_write_is_not_sent() {
     let ended = shop(&[SIGNUP, COUPON], "users").http(|http| http.skipped = vec!["/signup".into()]).run();
     assert_eq!(raced(&ended), [COUPON]);
+}
+
+#[test]
+fn these_writes_alone_are_worth_an_account() {
+    let handler = async |process: &Process, request: &Request| match request.route()[..] {
+        ["GET", "openapi.json"] => Response::json(200, document(&[SIGNUP, LOGIN, SETTINGS, "GET /me"])),
+        ["POST", "signup" | "login"] => Response::json(200, json!({"token": "a-token-of-the-user"})),
+        _ if request.header("authorization").is_none() => Response::empty(401),
+        _ => serve(process, request, "settings").await,
+    };
+    Campaign::of_async(handler).database().seeds(0).pairs(4).run().expect(1, &["PUT /settings twice"]);
 }

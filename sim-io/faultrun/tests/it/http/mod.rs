@@ -12,6 +12,7 @@ mod pages;
 mod progress;
 mod races;
 pub mod reasons;
+mod rows;
 mod server_errors;
 mod settings;
 mod short_start;

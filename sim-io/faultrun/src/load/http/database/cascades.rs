@@ -104,18 +104,27 @@ impl Reached {
 }
 
 /// Several paths can reach one row, and each logs it as it was before the statement. This makes each of those entries begin
-/// where the one before has ended. The flag of an entry says whether it comes from a path.
-pub(super) fn merge(layouts: &[Layout], entries: Vec<(Entry, bool)>) -> Vec<Entry> {
+/// where the one before has ended. An entry that comes from a path has its number.
+pub(super) fn merge(layouts: &[Layout], entries: Vec<(Entry, Option<usize>)>) -> Vec<Entry> {
     let mut latest = BTreeMap::<(usize, Values), Option<Values>>::new();
+    let mut first_paths = BTreeMap::new();
     let mut merged = Vec::new();
 
-    for (mut entry, is_cascade) in entries {
+    for (mut entry, path) in entries {
         let table = entry.table;
         let id = |row: &Values| (table, layouts[table].key(row));
 
+        // Without a key, rows can be equal. A path that reaches one of those reaches all.
+        if let Some((before, path)) = entry.before.as_ref().zip(path)
+            && !layouts[table].has_key()
+            && *first_paths.entry(id(before)).or_insert(path) != path
+        {
+            continue;
+        }
+
         if let Some(before) = entry.before.as_mut().filter(|_| layouts[table].has_key()) {
             // A row that refers to itself is reached before its own delete is logged.
-            match latest.get(&id(before)).filter(|_| is_cascade || entry.after.is_none()) {
+            match latest.get(&id(before)).filter(|_| path.is_some() || entry.after.is_none()) {
                 Some(None) => continue,
                 Some(Some(current)) => {
                     for ((new, old), current) in entry.after.iter_mut().flatten().zip(&*before).zip(current) {
@@ -130,7 +139,10 @@ pub(super) fn merge(layouts: &[Layout], entries: Vec<(Entry, bool)>) -> Vec<Entr
             latest.insert(id(before), None);
         }
 
-        latest.extend(entry.after.iter().map(|after| (id(after), Some(after.clone()))));
+        if let Some(after) = &entry.after {
+            first_paths.remove(&id(after));
+            latest.insert(id(after), Some(after.clone()));
+        }
         merged.push(entry);
     }
     merged

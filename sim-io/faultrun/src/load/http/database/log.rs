@@ -19,7 +19,7 @@ pub(super) struct Entry {
 }
 
 pub(super) struct Log {
-    /// Of the lines that were read, in rising order. A transaction that commits later can add lower ones.
+    /// Of the lines that were read, in their order. A transaction that commits later can add lines between them.
     pub(super) ids: Vec<u64>,
     pub(super) entries: Vec<Entry>,
 }

@@ -60,17 +60,17 @@ impl MySql {
     fn note(
         &self,
         table: usize,
-        is_cascade: bool,
+        path: Option<usize>,
         before: Option<String>,
         after: Option<String>,
     ) -> [String; 2] {
         let engine = if self.immediate.contains(&self.layouts[table].name) { "myisam" } else { "innodb" };
-        let flags =
-            [is_cascade, before.is_some(), after.is_some()].map(|flag| format!("n{}", u8::from(flag)));
+        let path = path.map(|number| format!("n{number}")).unwrap_or_default();
+        let flags = [before.is_some(), after.is_some()].map(|flag| format!("n{}", u8::from(flag)));
         let rows = joined(before.iter().chain(&after), ",");
         [
             format!("insert into {LOG}_{engine}"),
-            format!("uuid_short(), {table}, concat_ws(',', '{}', {rows})", flags.join(",")),
+            format!("uuid_short(), {table}, concat_ws(',', '{path},{}', {rows})", flags.join(",")),
         ]
     }
 
@@ -94,17 +94,17 @@ impl MySql {
             ("after delete", row("old"), None),
         ];
         Vec::from(events.map(|(time, before, after)| {
-            let [insert, values] = self.note(table, false, before, after);
+            let [insert, values] = self.note(table, None, before, after);
             self.trigger(table, time, &format!("{insert} values ({values})"))
         }))
     }
 
     fn cascade_triggers(&self, table: usize) -> Vec<String> {
         // The cascade itself locks these rows next. A read without a lock would see an old snapshot.
-        let statement = |Reached { table, alias, tables, conditions, assignments, guard }| {
+        let statement = |(path, Reached { table, alias, tables, conditions, assignments, guard })| {
             let before = self.row(table, &alias, &BTreeMap::new());
             let after = assignments.map(|assignments| self.row(table, &alias, &assignments));
-            let [insert, values] = self.note(table, true, Some(before), after);
+            let [insert, values] = self.note(table, Some(path), Some(before), after);
             format!(
                 "if {} then {insert} select straight_join {values} from {} where {} lock in share mode; end if",
                 joined(["@@foreign_key_checks"].into_iter().chain(guard.as_deref()), " and "),
@@ -115,8 +115,9 @@ impl MySql {
 
         let trigger = |(time, is_update)| {
             let reached = cascades::reached(&self.layouts, &self.keys, table, is_update);
-            (!reached.is_empty())
-                .then(|| self.trigger(table, time, &joined(reached.into_iter().map(statement), ";")))
+            (!reached.is_empty()).then(|| {
+                self.trigger(table, time, &joined(reached.into_iter().enumerate().map(statement), ";"))
+            })
         };
         [("before delete", false), ("before update", true)].into_iter().filter_map(trigger).collect()
     }
@@ -171,12 +172,12 @@ impl Dialect for MySql {
 
     fn entries(&self, lines: &[Values]) -> Option<Vec<Entry>> {
         let entry = |line: &Values| {
-            let [_, table, is_cascade, has_before, has_after, values @ ..] = &line[..] else { return None };
+            let [_, table, path, has_before, has_after, values @ ..] = &line[..] else { return None };
             let table: usize = table.number()?;
             let mut rows = values.chunks_exact(self.layouts.get(table)?.columns.len());
             let before = if has_before.is_true() { Some(rows.next()?.to_vec()) } else { None };
             let after = if has_after.is_true() { Some(rows.next()?.to_vec()) } else { None };
-            Some((Entry { table, before, after, statement: None }, is_cascade.is_true()))
+            Some((Entry { table, before, after, statement: None }, path.number()))
         };
         Some(cascades::merge(&self.layouts, lines.iter().map(entry).collect::<Option<_>>()?))
     }
@@ -319,25 +320,36 @@ async fn guarded_triggers(session: &Session) -> Result<Vec<Vec<String>>, Why> {
         "action_timing",
         "event_manipulation",
         "event_object_table",
-        "action_statement",
         "sql_mode",
         "collation_connection",
     ];
-    let triggers =
-        texts(session, wanted, "triggers where trigger_schema = database() order by action_order, 1").await?;
+    let source = "triggers where trigger_schema = database() order by action_order, 1";
 
-    // The copy comes first, so that an error leaves the application its trigger.
-    let replace = |(index, [name, time, event, table, body, mode, collation]): (usize, [String; 7])| {
-        vec![
+    let mut calls = Vec::new();
+    for [name, time, event, table, mode, collation] in texts(session, wanted, source).await? {
+        let [name, table] = [name, table].map(|it| quoted('`', &it));
+        // In `information_schema`, the strings of a body have lost their escapes.
+        let shown = session.output_of(&[format!("show create trigger {name}")]).await?;
+        let body = guarded(&body_of_trigger(&shown).ok_or_else(|| session.unreadable())?);
+
+        // The copy comes first, so that an error leaves the application its trigger.
+        calls.push(vec![
             format!("set sql_mode = '{mode}', collation_connection = '{collation}'"),
-            format!(
-                "create trigger {LOG}_{index} {time} {event} on {} for each row {}",
-                quoted('`', &table),
-                guarded(&body)
-            ),
-            format!("drop trigger {}", quoted('`', &name)),
+            format!("create trigger {LOG}_{} {time} {event} on {table} for each row {body}", calls.len()),
+            format!("drop trigger {name}"),
             format!("set names utf8mb4, sql_mode = '{SQL_MODE}'"),
-        ]
-    };
-    Ok(triggers.into_iter().enumerate().map(replace).collect())
+        ]);
+    }
+    Ok(calls)
+}
+
+/// `shown` is the client's output for `show create trigger`.
+fn body_of_trigger(shown: &str) -> Option<String> {
+    let unescaped = |part: &str| part.replace("\\n", "\n").replace("\\t", "\t").replace("\\0", "\0");
+    let definition = joined(shown.split('\t').nth(2)?.split("\\\\").map(unescaped), "\\");
+
+    let lower = definition.to_ascii_lowercase();
+    let ends_head = |end: &usize| lower[..*end].split_whitespace().rev().take(3).eq(["row", "each", "for"]);
+    let start = lower.match_indices("row").map(|(at, word)| at + word.len()).find(ends_head)?;
+    Some(definition[start..].trim_end().trim_end_matches(';').to_owned())
 }

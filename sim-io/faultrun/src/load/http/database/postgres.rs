@@ -2,7 +2,7 @@
 //!
 //! The log has each row in its text form, which every type reads back exactly. Our session has the role `replica`, in which
 //! neither triggers nor foreign keys act. The application only appends to the log, which has no index, so its transactions get no
-//! new conflicts.
+//! new conflicts. The position in the WAL orders the lines, since a sequence would change the application's `lastval()`.
 
 use sim_runtime::check::Why;
 
@@ -24,6 +24,9 @@ const FORMATS: &str =
 const SETTINGS: &str = "session_replication_role=replica synchronous_commit=off standard_conforming_strings=on \
     default_transaction_read_only=off statement_timeout=0 lock_timeout=20s client_min_messages=error \
     log_min_messages=fatal log_statement=none log_min_duration_statement=-1";
+
+/// The id of a line of the log consists of its page and its slot there.
+const SLOTS: u64 = 1 << 16;
 
 /// Where the server listens, from its file `postmaster.pid`.
 #[derive(Default)]
@@ -194,7 +197,8 @@ impl Dialect for Postgres {
         let formats = joined(FORMATS.split(' ').map(|setting| format!("set {setting}")), " ");
         let log = format!(
             "create schema {LOG};
-            create unlogged table {LOG}.lines (layout int, old_row text, new_row text, query text, id bigserial);
+            create unlogged table {LOG}.lines (
+                layout int, old_row text, new_row text, query text, place pg_lsn default pg_current_wal_insert_lsn());
             create function {LOG}.note() returns trigger language plpgsql security definer
             set search_path = pg_catalog {formats} as $$
             declare
@@ -228,7 +232,10 @@ impl Dialect for Postgres {
 
     fn read(&self) -> String {
         let texts = joined(["old_row", "new_row", "query"].map(text), ",");
-        format!("select 'n' || id, 'n' || layout, {texts} from {LOG}.lines order by id limit {MAX_LINES}")
+        format!(
+            "select 'n' || ((ctid::text::point)[0] * {SLOTS} + (ctid::text::point)[1])::bigint, 'n' || layout, {texts}
+            from {LOG}.lines order by place, cmin::text::bigint limit {MAX_LINES}"
+        )
     }
 
     fn entries(&self, lines: &[Values]) -> Option<Vec<Entry>> {
@@ -245,7 +252,8 @@ impl Dialect for Postgres {
     }
 
     fn keep(&self, log: &Log) -> Vec<String> {
-        vec![format!("delete from {LOG}.lines where id in ({})", joined(&log.ids, ","))]
+        let places = log.ids.iter().map(|id| format!("'({},{})'", id / SLOTS, id % SLOTS));
+        vec![format!("delete from {LOG}.lines where ctid in ({})", joined(places, ","))]
     }
 
     fn restore(&self, log: &Log) -> Vec<String> {

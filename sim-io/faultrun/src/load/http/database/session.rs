@@ -107,6 +107,12 @@ impl Session {
 
     /// Returns the rows of the one query among `statements`. After an error, the later ones may or may not have run.
     pub(super) async fn run(&self, statements: &[String]) -> Result<Vec<Values>, Why> {
+        let rows: Option<_> = self.output_of(statements).await?.lines().map(parse_line).collect();
+        rows.ok_or_else(|| self.unreadable())
+    }
+
+    /// The same, as the client has printed them.
+    pub(super) async fn output_of(&self, statements: &[String]) -> Result<String, Why> {
         let pipes = &self.pipes;
         let script = statements.join(self.syntax.separator) + self.syntax.ending;
         let exchange = async {
@@ -132,8 +138,7 @@ impl Session {
             return Err(self.error(errors.lines().last().unwrap_or("its client program has ended")));
         };
 
-        let rows: Option<_> = String::from_utf8_lossy(lines).lines().map(parse_line).collect();
-        rows.ok_or_else(|| self.unreadable())
+        Ok(String::from_utf8_lossy(lines).into_owned())
     }
 
     async fn until(&self, holds: impl Fn() -> bool) {

@@ -20,6 +20,9 @@ use super::value::{Value, Values, hex, joined, quoted};
 const SHADOWS: &str = "config content data docsize idx segdir segments stat node parent rowid";
 /// Each restore writes them all.
 const MAX_SHADOW_ROWS: u64 = 20_000;
+/// Many applications connect for each request, and each connection parses all triggers. For 300 tables of five columns, that
+/// has taken 25 ms in place of 1.6 ms.
+const MAX_TABLES: usize = 250;
 
 const ROWID: &str = "_rowid_";
 const IS_TABLE: &str = "m.type = 'table' and m.rootpage > 0 and m.name not glob 'sqlite_*'";
@@ -61,8 +64,16 @@ impl Sqlite {
 
         let mut layouts = catalog().read(session).await?;
         let shadows = take_shadows(session, &mut layouts).await?;
-        let mut details = read_details(session).await?;
+        if layouts.len() > MAX_TABLES {
+            let text =
+                format!("it has more than {MAX_TABLES} tables, whose triggers would slow each connection");
+            return Err(Why::with_help(
+                session.error(&text).text,
+                "run the application with PostgreSQL or MySQL",
+            ));
+        }
 
+        let mut details = read_details(session).await?;
         for layout in &mut layouts {
             let details = details.entry(layout.name.clone()).or_default();
             let is_key_rowid = layout.has_key() && !details.has_key_index;

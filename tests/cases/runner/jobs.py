@@ -9,6 +9,7 @@ from .faultrun import FAILED, NOT_A_PASS, Faultrun, Outcome, is_of_run, matches
 from .hunt import hunt
 from .loop import loop
 from .manifest import CASES, Case, CaseError
+from .rows import rows
 from .speed import first_race, lap, speed
 
 USUAL_SEEDS = 30
@@ -195,6 +196,7 @@ JOBS = [
     (hunt, lambda case: case.table in ("hunt", "clocks"), ["--faultrun", "--seconds", "--record"]),
     (data, lambda case: case.table in ("documents", "main-items", "frameworks"), ["--faultrun", "--record"]),
     (races, lambda case: case.table in ("web", "documents", "frameworks"), ["--faultrun", "--seconds", "--record"]),
+    (rows, lambda case: case.table == "rows", ["--faultrun", "--seconds", "--record"]),
     (first_race, lambda case: case.table in ("web", "documents", "frameworks"), ["--faultrun"]),
     (loop, lambda case: case.fixes, ["--faultrun"]),
     (twice, lambda case: case.table == "twice", ["--faultrun", "--seeds", "--record"]),

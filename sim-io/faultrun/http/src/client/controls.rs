@@ -193,7 +193,6 @@ impl<'a> Reader<'a> {
         let (values, options) = self.values_and_options(position, kind);
         let mut control = Control {
             name: element.text("name").to_owned(),
-            id: element.text("id").to_owned(),
             kind,
             values,
             options,

@@ -50,7 +50,6 @@ pub(crate) enum Kind {
 pub(crate) struct Control {
     /// Only a button can have an empty one.
     pub(crate) name: String,
-    pub(crate) id: String,
     pub(crate) kind: Kind,
     /// What a browser sends if the user leaves it alone.
     pub(crate) values: Vec<String>,

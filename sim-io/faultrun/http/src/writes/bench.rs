@@ -25,8 +25,9 @@ use crate::client::session::Session;
 use crate::context::database::Database;
 use crate::plan::request::Request;
 
-/// Few tokens expire sooner. Those that do cost one attempt, whose refusal leads to their renewal.
-const TOKEN_LIFETIME: Duration = Duration::from_secs(270);
+/// Few tokens expire sooner. Those that do cost one attempt, whose refusal halves this time.
+const TOKEN_LIFETIME: Duration = Duration::from_secs(120);
+const SHORTEST_TOKEN_LIFETIME: Duration = Duration::from_secs(20);
 /// Most rate limits count per minute.
 const THROTTLE_PAUSE: Duration = Duration::from_secs(61);
 /// The time between two attempts, once a rate limit has refused one.
@@ -50,6 +51,7 @@ pub(crate) struct Bench<'a, 'b> {
     is_rate_limited: Cell<bool>,
     /// Tokens from before this time are not trusted.
     valid_since: Cell<Instant>,
+    token_lifetime: Cell<Duration>,
     attempt: RefCell<Attempt>,
 }
 
@@ -99,6 +101,7 @@ impl<'a, 'b> Bench<'a, 'b> {
             spends_tokens: Cell::new(false),
             is_rate_limited: Cell::new(false),
             valid_since: Cell::new(Instant::now()),
+            token_lifetime: Cell::new(TOKEN_LIFETIME),
             attempt: RefCell::default(),
         }
     }
@@ -115,7 +118,10 @@ impl<'a, 'b> Bench<'a, 'b> {
         self.restore().await?;
 
         let was_refused = last.has_refusal && !last.has_usual_answer;
-        let is_due = was_refused || self.valid_since.get().elapsed() > TOKEN_LIFETIME;
+        if was_refused {
+            self.token_lifetime.set(SHORTEST_TOKEN_LIFETIME.max(self.token_lifetime.get() / 2));
+        }
+        let is_due = was_refused || self.valid_since.get().elapsed() > self.token_lifetime.get();
         if is_due {
             self.valid_since.set(Instant::now());
         }

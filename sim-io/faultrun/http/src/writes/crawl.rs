@@ -278,17 +278,21 @@ impl<'a, 'b, 'c> Crawl<'a, 'b, 'c> {
         }
 
         tracing::info!(target: "faultrun::forms", form = kind.0, answer = answer_of(&trial.call), "no effect");
-        self.bench.omit(Omission::of(&trial.call), &kind.0, Some(&trial.call));
+
         // A cart, or the first step of a sign-up, may live in the session.
         let fills_cart = has_word(&offer.wording(), "cart basket") && has_word(&offer.wording(), "add");
         let is_step =
             trial.call.is_accepted() && (fills_cart || self.visitor.is_some() && !offer.form.has_password);
         if is_step {
-            let again = self.bench.trial_as(&offer.request(), self.visitor.as_ref()).await?;
+            self.bench.reload(&mut recipe).await?;
+            self.visitor.clone_from(&recipe.visitor);
+            let again = self.bench.trial_as(&recipe.request(), self.visitor.as_ref()).await?;
             self.bench.keep_cookies(&again.call, &mut self.visitor);
             self.bench.keep().await?;
             self.kept_items += 1;
             self.frontier.note_new_rows(link, &["cart", "basket", "checkout"]);
+        } else {
+            self.bench.omit(Omission::of(&trial.call), &kind.0, Some(&trial.call));
         }
         self.follow(&trial.call, link, is_step);
         Ok(Some(trial.call))

@@ -11,6 +11,7 @@ use super::effect::{Effect, is_time};
 use crate::client::call::Call;
 use crate::context::database::{Database, RowChange};
 use crate::plan::has_word;
+use crate::plan::markers::has_marker;
 
 /// The times after an answer at which the rows are read. Most workers poll at least every 15 seconds.
 const LOOKS: [Duration; 4] =
@@ -25,6 +26,8 @@ pub(super) struct Jobs {
     restless: RefCell<BTreeSet<String>>,
     /// Columns that change when a page is only viewed, each with its table.
     viewed: RefCell<BTreeSet<(String, String)>>,
+    /// Tables to which a view adds rows, such as tokens.
+    filled_by_views: RefCell<BTreeSet<String>>,
     /// The longest lag of any write.
     pub(super) longest: Cell<Duration>,
     writes: Cell<usize>,
@@ -70,12 +73,17 @@ impl Jobs {
 
     pub(super) fn note_view(&self, effect: &Effect) {
         for row in &effect.rows {
+            self.filled_by_views.borrow_mut().extend(row.is_added().then(|| row.id.table.clone()));
             self.viewed.borrow_mut().extend(row.updates().map(|it| (row.id.table.clone(), it.0.to_owned())));
         }
     }
 
     fn is_like_view(&self, change: &RowChange) -> bool {
-        let (Some(before), Some(after)) = (&change.before, &change.after) else { return false };
+        let (Some(before), Some(after)) = (&change.before, &change.after) else {
+            let mut values = change.before.iter().chain(&change.after).flat_map(|row| row.values().flatten());
+            return self.filled_by_views.borrow().contains(&change.table.name)
+                && !values.any(|it| has_marker(it));
+        };
         let is_viewed =
             |column: &String| self.viewed.borrow().contains(&(change.table.name.clone(), column.clone()));
 

@@ -26,11 +26,14 @@ pub(super) struct Submitter<'a, 'b, 'c> {
     tokens_last: Cell<bool>,
 }
 
-/// Whether `effect` adds rows, and changes others only as a counter or a position does.
+/// Whether `effect` adds rows, and changes others only as a counter, a position or a cache does.
 pub(super) fn is_create(effect: &Effect) -> bool {
     let is_edited = |row: &WrittenRow| row.updates().any(|(_, _, new)| new.is_some_and(has_marker));
-    effect.changed().any(WrittenRow::is_added)
-        && !effect.changed().any(|row| row.is_deleted() || is_edited(row))
+    let added = Vec::from_iter(effect.changed().filter(|row| row.is_added()).map(|row| &row.id.table));
+    let may_clear_cache = has_marker_in(effect);
+    let is_lost = |row: &WrittenRow| row.is_deleted() && (!may_clear_cache || added.contains(&&row.id.table));
+
+    !added.is_empty() && !effect.changed().any(|row| is_lost(row) || is_edited(row))
 }
 
 fn has_token(recipe: &mut Recipe) -> bool {
@@ -112,7 +115,8 @@ impl<'a, 'b, 'c> Submitter<'a, 'b, 'c> {
     /// Adds an item of `recipe` to the base, and returns the trial that has done so. The rows of its `first` trial must still be there.
     pub(super) async fn keep_item(&self, recipe: &mut Recipe, first: &Trial) -> Result<Option<Trial>, Why> {
         let bench = self.bench;
-        let is_kept = self.works_again(recipe, first).await? || self.keeps_single_actions;
+        let only_adds = !first.effect.changed().any(WrittenRow::is_deleted);
+        let is_kept = self.works_again(recipe, first).await? || self.keeps_single_actions && only_adds;
         bench.restore().await?;
         if !is_kept {
             return Ok(None);

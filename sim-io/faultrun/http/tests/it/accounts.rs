@@ -172,11 +172,12 @@ fn installer(process: &Process, request: &Request) -> Option<Response> {
     match (&request.route()[..], *step) {
         (_, 3) => return None,
         (["GET", "install"], 0) => return Some(page("<a href=/install/0>Next</a>")),
-        (["GET", "install", _], 0) => return Some(page(&form("", "license:checkbox"))),
+        (["GET", "install", _], 0) => return Some(page(&form("", "license:checkbox site"))),
         (["GET", "install", _], 1) => {
             return Some(page(&form("", "dbhost:text:localhost dbpass:password prefix:text:a_")));
         }
         (["GET", "install", _], 2) => return Some(page(&form("", SIGNUP))),
+        (["POST", ..], 0) if request.field("site").is_empty() => {}
         (["POST", ..], 0) if request.field("license") == "on" => *step += 1,
         (["POST", ..], 1) if has_database() => *step += 1,
         (["POST", ..], 2) => {

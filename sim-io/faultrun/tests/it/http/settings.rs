@@ -124,6 +124,16 @@ fn the_draft_runs_as_it_is_and_uncommented() {
 
 #[needs(python3)]
 #[test]
+fn the_draft_has_a_login_by_form_without_its_password() {
+    let project = compose(&format!("form, environment: {{ADMIN_PASSWORD: {PASSWORD}}}"));
+    project.run("init").expect(0, &["the requests for an account"]);
+
+    let project = uncommented(project, &["login:"]).edited("\"ADMIN_PASSWORD\"", PASSWORD);
+    campaign(&project, NO_FAULTS).expect(0, &["[held] pages"]);
+}
+
+#[needs(python3)]
+#[test]
 fn the_draft_has_the_requests_of_a_document_in_the_project() {
     let project = compose("").with("openapi.json", &document(&["books"]));
     project.run("init").expect(0, &[]);

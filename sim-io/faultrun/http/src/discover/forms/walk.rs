@@ -112,7 +112,8 @@ impl Walk {
             let may_correct = self.is_refused && role != Role::Login && corrections < MOST_CORRECTIONS;
             if let Some(refusal) = self.last.answer().filter(|it| may_correct && it.status < 500)
                 && !filling.correct(&form, refusal)
-                && (!refusal.is_success()
+                && (role == Role::Installer
+                    || !refusal.is_success()
                     || has_word(&refusal.html().text, "required missing fill blank empty"))
             {
                 filling.style = Style::All;

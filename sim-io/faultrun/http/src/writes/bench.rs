@@ -22,7 +22,7 @@ use crate::client::call::Call;
 use crate::client::cookies::Cookies;
 use crate::client::html::without_query;
 use crate::client::session::Session;
-use crate::context::database::Database;
+use crate::context::database::{Database, RowChange};
 use crate::plan::request::Request;
 
 /// Few tokens expire sooner. Those that do cost one attempt, whose refusal halves this time.
@@ -259,6 +259,11 @@ impl<'a, 'b> Bench<'a, 'b> {
             effect: Effect::new(changes).without_bookkeeping(&[without_query(&request.path)]),
             lag,
         })
+    }
+
+    /// Leaves out the changes that need no write.
+    pub(crate) fn without_noise(&self, changes: Vec<RowChange>) -> Vec<RowChange> {
+        self.jobs.without_noise(changes)
     }
 
     pub(super) async fn keep(&self) -> Result<(), Why> {

@@ -98,7 +98,15 @@ fn of_row(written: &WrittenRow, effect: &Effect, sent: &SentValues) -> Vec<Claim
     match (&written.base, written.now()) {
         // Many edits delete the children of their item, and insert them again.
         (Some(_), None) if rows_of(effect, table).any(WrittenRow::is_added) => Vec::new(),
-        (Some(base), None) => vec![Claim::Deleted { row: written.id.clone(), markers: markers_of(base) }],
+        (Some(base), None) => {
+            // A request may only mark its row, and leave the delete to a job.
+            let first = WrittenRow { versions: written.versions[..1].to_vec(), ..written.clone() };
+            let mut claims = if first.is_deleted() { Vec::new() } else { of_row(&first, effect, sent) };
+            claims.retain(|claim| matches!(claim, Claim::MarkedDeleted { .. }));
+
+            claims.insert(0, Claim::Deleted { row: written.id.clone(), markers: markers_of(base) });
+            claims
+        }
         (None, Some(new)) => {
             let mut values = sent.markers().map(|marker| Stored::Part(marker.to_owned()));
             let added = values

@@ -6,6 +6,7 @@
 //! after that wait.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use super::claims::Claim;
 use super::replies::Head;
@@ -142,14 +143,22 @@ impl<'a, 'b> RowContest<'a, 'b> {
         &BOTH_ORDERS[..if self.has_alike_requests() { 1 } else { 2 }]
     }
 
+    /// Either write may be the one that writes old values back, so the second attempt is the first with the roles swapped.
+    fn delays(&self) -> [Duration; 2] {
+        let is_swapped = self.score.tries == 1 && !self.has_alike_requests();
+        let (sides, number) = if is_swapped { ([1, 0], 0) } else { ([0, 1], self.score.tries) };
+
+        let latencies = sides.map(|side| self.alone[side].trial.calls[0].latency);
+        let delays = offsets::delays(&self.name, self.has_alike_requests(), latencies, number);
+        sides.map(|side| delays[side])
+    }
+
     async fn race(&mut self) -> Option<()> {
         if self.score.tries == TRIES_BEFORE_SERIES && self.in_series.is_empty() {
             self.try_in_series(None).await?;
         }
 
-        let latencies = [0, 1].map(|side| self.alone[side].trial.calls[0].latency);
-        let delays = offsets::delays(&self.name, self.has_alike_requests(), latencies, self.score.tries);
-        let trial = self.trials.send(&self.pair, Timing::AtOnce(delays)).await?;
+        let trial = self.trials.send(&self.pair, Timing::AtOnce(self.delays())).await?;
         self.score.tries += 1;
 
         if let Some(side) = trial.calls.iter().position(|call| has_failed(call)) {
@@ -157,7 +166,7 @@ impl<'a, 'b> RowContest<'a, 'b> {
         }
         // A request that was turned away has met no other.
         let is_limited = trial.calls.iter().any(|call| call.is_outage() || call.is_throttled());
-        if is_limited || trial.effect.rows.is_empty() || self.score.has_wrong_data() {
+        if is_limited || !trial.has_written || self.score.has_wrong_data() {
             return Some(());
         }
         self.judge_rows(trial).await
@@ -258,7 +267,7 @@ impl<'a, 'b> RowContest<'a, 'b> {
 
             // Refused requests keep every claim, and prove nothing.
             let is_limited = trial.calls.iter().any(|call| call.is_throttled());
-            if is_limited || trial.effect.rows.is_empty() {
+            if is_limited || !trial.has_written {
                 return None;
             }
 

@@ -15,8 +15,8 @@
 //! | `findings` | what is wrong, in words |
 //! | `contest` | the verdict for one pair |
 //!
-//! Invariant: only a deleted row that is back, a sent value that is lost, a duplicate of something that the server refuses to repeat,
-//! and an error are failures. Most other differences do no harm, such as a repeated row of history.
+//! Invariant: only a deleted row that is back, a sent value that is lost, a second row or a second change of an amount that the
+//! server refuses in series, and an error are failures. Most other differences do no harm, such as a repeated row of history.
 
 mod sent;
 mod meeting;

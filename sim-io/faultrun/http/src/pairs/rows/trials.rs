@@ -55,15 +55,16 @@ pub(super) struct Trial {
     /// Without bookkeeping.
     pub(super) effect: Effect,
     pub(super) whole_effect: Effect,
+    /// Whether more has changed than with a mere view of a page, or with no request at all.
+    pub(super) has_written: bool,
     pub(super) is_at_once: bool,
 }
 
 impl Trial {
     /// Whether something other than the rows or a race has refused its requests.
     fn is_turned_away(&self) -> bool {
-        let is_refused = self.effect.rows.iter().all(|row| !row.is_substantial() && row.versions.len() < 2);
         let is_throttled = self.calls.iter().any(|call| call.is_throttled());
-        (is_refused || is_throttled) && !self.calls.iter().any(|call| has_failed(call))
+        (!self.has_written || is_throttled) && !self.calls.iter().any(|call| has_failed(call))
     }
 }
 
@@ -125,7 +126,7 @@ impl<'a, 'b> Trials<'a, 'b> {
     async fn learn_alone(&self, write: usize) -> Option<Alone> {
         let trial = self.send(&[write], Timing::InSeries(&[0])).await?;
         let call = &trial.calls[0];
-        if !call.is_accepted() || !trial.effect.is_write() {
+        if !call.is_accepted() || !trial.has_written || !trial.effect.is_write() {
             return None;
         }
 
@@ -194,7 +195,11 @@ impl<'a, 'b> Trials<'a, 'b> {
 
         let paths = Vec::from_iter(calls.iter().map(|call| call.shown.path.as_str()));
         let effect = whole_effect.clone().without_bookkeeping(&paths);
-        Some(Trial { calls, effect, whole_effect, is_at_once })
+
+        // The second request of a toggle undoes the first.
+        let mut own = self.bench.without_noise(effect.changes.clone()).into_iter();
+        let has_written = own.any(|change| Effect::new(vec![change]).is_write());
+        Some(Trial { calls, effect, whole_effect, has_written, is_at_once })
     }
 
     /// The latest `trial` again, when jobs have had their time. Also returns that time.

@@ -18,6 +18,9 @@ pub(crate) use axes::{Axes, Choice, axes};
 pub(crate) trait Case: Copy + fmt::Display {
     type Style: Axes;
 
+    /// Slashes divide its name into so many parts.
+    const PARTS: usize;
+
     /// The reverse of its display.
     fn named(name: &str) -> Self;
 
@@ -97,7 +100,7 @@ pub(crate) fn check_chosen<C: Case>(all_cells: fn(u64) -> Vec<C>) {
     let all = || all_cells(seed).into_iter();
     let cells: Vec<_> = match Vec::from_iter(wanted.split('/').map(str::parse::<usize>))[..] {
         [Ok(part), Ok(parts)] => all().skip(part - 1).step_by(parts).collect(),
-        [_, _, ..] => vec![C::named(&wanted)],
+        ref parts if parts.len() == C::PARTS => vec![C::named(&wanted)],
         _ => all().filter(|cell| cell.to_string().contains(&wanted)).collect(),
     };
     assert!(!cells.is_empty(), "no cell is chosen by `{wanted}`");

@@ -32,6 +32,8 @@ pub(super) enum Kind {
 impl Case for Cell {
     type Style = Style;
 
+    const PARTS: usize = 3;
+
     /// As in `uuid+cursor/loses-all/restart`.
     fn named(name: &str) -> Self {
         let (style, rest) = name.split_once('/').expect(name);

@@ -22,6 +22,8 @@ pub(super) struct Cell {
 impl Case for Cell {
     type Style = Style;
 
+    const PARTS: usize = 2;
+
     /// As in `uuid+try-lock/creates-twice` or `slug/none`.
     fn named(name: &str) -> Self {
         let (style, rest) = name.split_once('/').expect(name);
@@ -47,7 +49,8 @@ impl Case for Cell {
     }
 
     fn run(self) -> Ended {
-        Site { style: self.style, defect: self.defect, ..Site::default() }.campaign().pairs(TRIES).run()
+        let tries = if self.defect.is_some() { 2 * TRIES } else { TRIES };
+        Site { style: self.style, defect: self.defect, ..Site::default() }.campaign().pairs(tries).run()
     }
 
     fn may_be_undecided(self) -> bool {

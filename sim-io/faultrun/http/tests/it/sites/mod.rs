@@ -21,7 +21,7 @@ mod cell;
 
 use sim_runtime::rng::Stream;
 
-use crate::cells::{check, check_chosen, covering, name_of};
+use crate::cells::{Axes, Case, check, check_chosen, covering, name_of};
 use cell::{Cell, TRIES, omission};
 use site::{Defect, Evasion, Site};
 use style::Style;
@@ -55,6 +55,19 @@ fn each_choice_passes() {
 #[test]
 fn each_defect_has_one_finding() {
     assert_are_decided(Defect::ALL.map(|defect| Cell { style: Style::default(), defect: Some(defect) }));
+}
+
+#[test]
+fn hard_combinations_are_decided() {
+    assert_are_decided(include_str!("hard.txt").lines().map(Cell::named));
+}
+
+#[test]
+fn either_write_of_a_pair_is_overtaken_in_two_attempts() {
+    for style in ["plain", "own-pages"].map(Style::named) {
+        let site = Site { style, defect: Some(Defect::LosesColumn), ..Site::default() };
+        site.campaign().pairs(2).run().expect(1, &["table `teams`: a sent value is lost"]);
+    }
 }
 
 #[test]

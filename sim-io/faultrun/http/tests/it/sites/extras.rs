@@ -109,7 +109,7 @@ impl Visit<'_> {
         let key = format!("teams:{user}");
 
         match self.style.cache {
-            Cache::None => render(),
+            Cache::None | Cache::Column => render(),
             Cache::Memory => self
                 .process
                 .in_memory::<CachedLists>()
@@ -152,6 +152,19 @@ impl Visit<'_> {
         if self.style.cache == Cache::Untelling && form == Form::Edit {
             self.list(&user["id"]);
         }
+        if self.style.cache == Cache::Column && matches!(form, Form::Edit | Form::Listing) {
+            self.rebuild_keywords(id, if form == Form::Edit { 10 * ROUND_TRIP } else { ROUND_TRIP }).await;
+        }
+    }
+
+    async fn rebuild_keywords(&self, id: &str, duration: Duration) {
+        let Some(team) = self.db.find("teams", &[("id", id)]) else { return };
+        sleep(duration).await;
+        self.db.update(
+            "teams",
+            &[("id", id)],
+            &[("keywords", &format!("{} {}", team["name"], team["listing"]))],
+        );
     }
 
     fn add_history(&self, form: Form, user: &Record, old: &Record) {

@@ -128,6 +128,8 @@ axes! {
         /// The table has an untelling name, and an edit fills it again.
         Untelling "fragments",
         Memory "memory-cache",
+        /// Instead, each team has a column with all its texts, which is rebuilt without a guard.
+        Column "search-column",
     }
     /// After each write, a job derives a column of the team, and adds a row for a mail.
     jobs: Jobs {

@@ -222,7 +222,7 @@ impl Visit<'_> {
             ("has_bonus", "true"),
         ];
         let numbers = ["lock_version", "balance", "hits"].map(|column| (column, "0"));
-        let unset = ["ordered_at", "teaser"].map(|column| (column, NULL));
+        let unset = ["ordered_at", "teaser", "keywords"].map(|column| (column, NULL));
 
         let id = self.insert("teams", &[texts, &own, &numbers, &unset, &PRESENT].concat());
         self.replace_labels(&id, "");

@@ -36,10 +36,7 @@ fn in_image(python: &str) -> Project {
 
 /// For the style `awkward`, which exits after a wrong restore.
 fn assert_restores(project: &Project) {
-    project.run("replay 3 --export logs").expect(0, &[HELD]);
-
-    let log = project.read("logs/web-1/log.txt");
-    assert!(log.contains("restored exactly") && !log.contains("faultrun_log"), "{log}");
+    project.run("replay 3").expect(0, &[HELD]);
 }
 
 fn assert_judges(cluster: &str) {

@@ -77,8 +77,9 @@ def check_rows():
     if states.setdefault(teams, rows) != rows:
         print("wrong rows:", set(rows) ^ set(states[teams]), flush=True)
         os._exit(1)
-    if teams != [*states][-1]:
-        print("restored exactly", flush=True)
+    if len(teams) > 7:
+        print("the teams were not restored", flush=True)
+        os._exit(1)
     return len(teams)
 
 
@@ -124,7 +125,8 @@ def serve(peer):
 
 
 if style == "awkward":
-    SCHEMA, CHANGES, DUMP = open(f"/cluster/{product}.sql", encoding="latin1").read().split("\n----\n")
+    with open(f"/cluster/{product}.sql", encoding="latin1") as file:
+        SCHEMA, CHANGES, DUMP = file.read().split("\n----\n")
 if not os.path.exists("/data/installed"):
     install()
 listener = _socket.socket()

@@ -14,9 +14,9 @@ use crate::context::waiting::Waiting;
 use crate::plan::request::Method;
 use crate::plan::{has_word, may_harm};
 
-/// So many further pages are searched for a form, depending on their cost.
-const MOST_PAGES: (usize, usize) = (6, 24);
-/// Links with these words are followed first.
+/// So many further pages are searched for a form, while that is cheap.
+const MOST_PAGES: usize = 24;
+/// Links with these words are followed first, whatever they cost.
 const NEAR_FORMS: &str = "new add create edit submit write compose setting";
 const ASSETS: [&str; 12] =
     ["css", "js", "png", "jpg", "gif", "svg", "ico", "pdf", "zip", "xml", "json", "txt"];
@@ -62,8 +62,9 @@ async fn page_with_form(
     waiting.retain(|path| seen.insert(kind_of(path)));
 
     let budget = Waiting::endless(session.context);
-    for _ in (0..MOST_PAGES.1).take_while(|count| *count < MOST_PAGES.0 || budget.is_cheap()) {
-        let next = (0..waiting.len()).min_by_key(|index| !has_word(&waiting[*index], NEAR_FORMS))?;
+    for _ in 0..MOST_PAGES {
+        let promising = waiting.iter().position(|path| has_word(path, NEAR_FORMS));
+        let next = promising.or((!waiting.is_empty() && budget.is_cheap()).then_some(0))?;
         let call = session.get(&waiting.remove(next)).await;
         let Some(page) = call.success() else { continue };
         if has_writing_form(session, page) {

@@ -20,6 +20,11 @@ pub(super) fn settle(sources: &mut Sources, collections: &[Collection]) {
     waiting.retain(|it| !it.requests.is_empty() && !collections.iter().any(|other| belongs_to(it, other)));
     waiting.extend(collections.iter().map(parent));
 
+    // The reads of an item do not show what its actions do to other rows, such as a second payment.
+    for collection in collections.iter().filter(|it| !it.is_declared) {
+        waiting.extend(collection.actions.chunks(1).map(|action| change_of(action, &collection.key)));
+    }
+
     while sources.operations.len() < MOST_OPERATIONS
         && let Some(next) = waiting.iter().position(|it| it.is_raced)
     {
@@ -58,13 +63,17 @@ pub(super) fn create_of(candidate: &Candidate) -> Operation {
 pub(super) fn all_of(candidate: &Candidate) -> Vec<Operation> {
     let changes = candidate.updates.chunk_by(|one, other| one.method == other.method);
     let changes = changes.chain(candidate.actions.chunks(1)).chain(candidate.delete.as_slice().chunks(1));
-    let of_change = |requests: &[Request]| Operation {
+    [create_of(candidate)].into_iter().chain(changes.map(|it| change_of(it, &candidate.key))).collect()
+}
+
+/// `requests` are alternatives for one write to the item with this `key`.
+fn change_of(requests: &[Request], key: &str) -> Operation {
+    Operation {
         name: name_of(&requests[0]),
-        requests: requests.iter().map(|request| for_item(request, &candidate.key)).collect(),
+        requests: requests.iter().map(|request| for_item(request, key)).collect(),
         item: None,
         is_raced: true,
-    };
-    [create_of(candidate)].into_iter().chain(changes.map(of_change)).collect()
+    }
 }
 
 /// The requests under `data` have other placeholders than those of the document.

@@ -98,6 +98,7 @@ async fn serve(process: &Process, request: &Request, unguarded: &str) -> Respons
         ["GET", "polls", id] if has("polls", "id", id) => {
             Response::json(200, database.find("polls", &[("id", id)]))
         }
+        ["POST", "polls", id, "award"] if has("polls", "id", id) => once("prizes", "poll_id", id).await,
         ["POST", "votes"] if has("polls", "id", &sent("poll_id")) => {
             once("votes", "poll_id", &sent("poll_id")).await
         }
@@ -151,6 +152,13 @@ fn a_checked_collection_gives_parents_also_to_the_check_of_a_fix() {
 
     shop(POLLS, "votes").check_fix_of(&found).expect(1, &["POST /votes twice"]);
     assert_eq!(shop(POLLS, "").check_fix_of(&found).check("concurrent requests").held, 1);
+}
+
+#[test]
+fn an_action_is_also_judged_by_the_rows_that_no_read_shows() {
+    const POLLS: &[&str] = &[POLL, READ_POLL, "POST /polls/{id}/award"];
+    shop(POLLS, "prizes").run().expect(1, &["table `prizes`: a row is duplicated"]);
+    shop(POLLS, "").seeds(1).run().expect(0, &["judged by rows: POST /polls/{id}/award"]);
 }
 
 #[test]

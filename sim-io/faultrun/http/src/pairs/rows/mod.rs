@@ -75,6 +75,10 @@ async fn try_site<'a>(site: &Site, sessions: [&Session<'a>; 2], plan: &Pairs) ->
     let writes = bench.explore(&site.sources, plan.variant, &wanted).await?;
     let trials = Trials::new(&bench, &writes);
 
+    if wanted.is_empty() && !writes.is_empty() {
+        note(&format!("judged by rows: {}", scope::some(writes.iter().map(|write| &write.name))));
+    }
+
     let pairs = match &wanted[..] {
         [] => meeting::pairs(&writes),
         [first, .., second] => vec![[trials.named(first)?, trials.named(second)?]],

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::meeting::main_table;
+use super::meeting::{DELETED, SWITCHES, main_table};
 use super::sent::{SentValues, Stored};
 use crate::context::database::Row;
 use crate::plan::has_word;
@@ -10,8 +10,6 @@ use crate::plan::markers::markers_in;
 use crate::plan::pairs::Guarantee;
 use crate::writes::effect::{Effect, RowId, WrittenRow, is_time, value_of};
 
-/// A column or a value with one of these words marks its row as deleted.
-const DELETED: &str = "deleted removed trashed discarded";
 /// A number that moves in steps of one is mostly a statistic, unless its column has one of these words.
 const AMOUNTS: &str = "balance credit credits amount stock quantity qty inventory remaining left available seats points coins uses";
 /// Numbers that mean nothing to a user, whatever their steps.
@@ -87,8 +85,20 @@ pub(super) fn of(effect: &Effect, sent: &SentValues) -> Vec<Claim> {
 
     let is_claimed = |row: &&WrittenRow| claims.iter().any(|claim| claim.table() == row.id.table);
     let main = main_table(effect.changed().filter(is_claimed));
+
+    // A row that belongs to no other, and goes together with an item, is an entry of a cache.
+    let is_cached = |id: &RowId| {
+        let is_aside = main.is_some_and(|main| main.name != id.table);
+        is_aside && effect.row(id).is_some_and(|row| !has_references(row))
+    };
+    claims.retain(|claim| !matches!(claim, Claim::Deleted { row, .. } if is_cached(row)));
     claims.sort_by_key(|claim| main.is_none_or(|main| main.name != claim.table()));
     claims
+}
+
+fn has_references(written: &WrittenRow) -> bool {
+    let mut columns = written.base.iter().flat_map(Row::keys);
+    !written.table.references.is_empty() || columns.any(|it| it.ends_with("_id") || it.ends_with("Id"))
 }
 
 fn of_row(written: &WrittenRow, effect: &Effect, sent: &SentValues) -> Vec<Claim> {
@@ -122,7 +132,7 @@ fn of_row(written: &WrittenRow, effect: &Effect, sent: &SentValues) -> Vec<Claim
                 let is_set = !matches!(new, None | Some("" | "0" | "f" | "false"));
                 let is_marked = (is_set && has_word(name, DELETED))
                     || new.is_some_and(|it| DELETED.split(' ').any(|word| it.eq_ignore_ascii_case(word)));
-                let is_switched_off = sent.is_delete && has_word(name, "active status state archived hidden");
+                let is_switched_off = sent.is_delete && has_word(name, SWITCHES);
 
                 if is_marked || is_switched_off {
                     Some(Claim::MarkedDeleted { row, column, living: old.map(str::to_owned) })

@@ -3,9 +3,14 @@
 use std::collections::BTreeMap;
 
 use crate::context::database::Table;
-use crate::plan::noun;
+use crate::plan::{has_word, noun};
 use crate::writes::effect::{Effect, WrittenRow};
 use crate::writes::write::Write;
+
+/// A column or a value with one of these words marks its row as deleted.
+pub(super) const DELETED: &str = "deleted removed trashed discarded";
+/// A delete may only change a column with one of these words.
+pub(super) const SWITCHES: &str = "active status state archived hidden";
 
 /// The places of the two `writes` of each pair, the most promising first.
 pub(super) fn pairs(writes: &[Write]) -> Vec<[usize; 2]> {
@@ -44,10 +49,15 @@ pub(super) fn shared_rows([one, other]: [&Effect; 2]) -> Vec<&WrittenRow> {
     if rows.is_empty() {
         for (deleter, user) in [(one, other), (other, one)] {
             let is_needed = |parent: &&WrittenRow| user.changed().any(|child| refers_to(child, parent));
-            rows.extend(deleter.changed().filter(|row| row.is_deleted()).filter(is_needed));
+            rows.extend(deleter.changed().filter(|row| may_be_deleted(row)).filter(is_needed));
         }
     }
     rows
+}
+
+fn may_be_deleted(row: &WrittenRow) -> bool {
+    row.is_deleted()
+        || row.updates().any(|(column, ..)| has_word(column, DELETED) || has_word(column, SWITCHES))
 }
 
 fn refers_to(child: &WrittenRow, parent: &WrittenRow) -> bool {

@@ -126,7 +126,7 @@ impl<'a, 'b> Trials<'a, 'b> {
     async fn learn_alone(&self, write: usize) -> Option<Alone> {
         let trial = self.send(&[write], Timing::InSeries(&[0])).await?;
         let call = &trial.calls[0];
-        if !call.is_accepted() || !trial.has_written || !trial.effect.is_write() {
+        if !call.is_accepted() || !trial.effect.is_write() {
             return None;
         }
 
@@ -165,7 +165,10 @@ impl<'a, 'b> Trials<'a, 'b> {
         let requests = self.bench.prepare(&writes).await.map_err(|why| self.break_down(why)).ok()??;
 
         let calls = self.exchange(&requests, timing).await;
-        sleep(places.iter().map(|place| self.lags[*place].get()).sum()).await;
+
+        // Any write may have a job that does nothing now, as after a delete, but would find the restored rows of the next trial.
+        let own_lag = places.iter().map(|place| self.lags[*place].get()).sum();
+        sleep(self.writes.iter().map(|write| write.lag).fold(own_lag, Duration::max)).await;
         self.read(calls, matches!(timing, Timing::AtOnce(_))).await
     }
 
@@ -191,14 +194,13 @@ impl<'a, 'b> Trials<'a, 'b> {
 
     async fn read(&self, calls: Vec<Rc<Call>>, is_at_once: bool) -> Option<Trial> {
         let changes = self.bench.database.changes().await.map_err(|why| self.break_down(why)).ok()?;
-        let whole_effect = Effect::new(changes);
+        let whole_effect = Effect::new(self.bench.without_noise(changes));
 
         let paths = Vec::from_iter(calls.iter().map(|call| call.shown.path.as_str()));
         let effect = whole_effect.clone().without_bookkeeping(&paths);
 
         // The second request of a toggle undoes the first.
-        let mut own = self.bench.without_noise(effect.changes.clone()).into_iter();
-        let has_written = own.any(|change| Effect::new(vec![change]).is_write());
+        let has_written = effect.changes.iter().any(|change| Effect::new(vec![change.clone()]).is_write());
         Some(Trial { calls, effect, whole_effect, has_written, is_at_once })
     }
 

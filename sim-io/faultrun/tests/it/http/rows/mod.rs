@@ -73,7 +73,7 @@ fn slow_the_python_of_an_image_opens_its_database() {
 #[test]
 #[ignore = "slow"]
 fn slow_a_database_that_cannot_be_read_or_restored_is_a_gap() {
-    sqlite("bulk rows=6000").run("replay 3").expect(0, &["SQLite at web: more than 5000 rows have changed"]);
+    sqlite("bulk rows=6000").run("replay 3").expect(0, &["more than 5000 rows have changed"]);
     sqlite("racy tables=300").run("campaign --seeds 1..2").expect(0, &["it has more than 250 tables"]);
 
     let project = sqlite("racy").edited("command: ", "environment: {PATH: /nowhere}\n    command: /usr/bin/");

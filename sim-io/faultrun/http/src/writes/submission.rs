@@ -11,6 +11,7 @@ use super::write::Recipe;
 use crate::client::filling::{Filling, Style};
 use crate::client::form::Control;
 use crate::plan::markers::has_marker;
+use crate::plan::words_of;
 
 /// Of one form, in all styles and with all corrections.
 const MOST_SUBMISSIONS: usize = 7;
@@ -28,12 +29,26 @@ pub(super) struct Submitter<'a, 'b, 'c> {
 
 /// Whether `effect` adds rows, and changes others only as a counter, a position or a cache does.
 pub(super) fn is_create(effect: &Effect) -> bool {
-    let is_edited = |row: &WrittenRow| row.updates().any(|(_, _, new)| new.is_some_and(has_marker));
+    // An entry of a cache is deleted, and inserted again with the new item.
+    let is_edited = |row: &WrittenRow| {
+        !row.versions.contains(&None) && row.updates().any(|(_, _, new)| new.is_some_and(has_marker))
+    };
     let added = Vec::from_iter(effect.changed().filter(|row| row.is_added()).map(|row| &row.id.table));
     let may_clear_cache = has_marker_in(effect);
     let is_lost = |row: &WrittenRow| row.is_deleted() && (!may_clear_cache || added.contains(&&row.id.table));
 
     !added.is_empty() && !effect.changed().any(|row| is_lost(row) || is_edited(row))
+}
+
+/// Whether a field of the form goes into an existing row. The added rows then only record an edit, which the base must not have.
+fn sets_column(recipe: &mut Recipe, effect: &Effect) -> bool {
+    let Some(offer) = recipe.offer() else { return false };
+    let is_field =
+        |column: &str| offer.form.controls.iter().any(|it| words_of(&it.name).ends_with(&words_of(column)));
+    let added = || effect.changed().filter(|row| row.is_added()).filter_map(WrittenRow::now);
+
+    let mut columns = effect.changed().flat_map(WrittenRow::updates).map(|(column, ..)| column);
+    columns.any(|column| is_field(column) && added().all(|row| !row.contains_key(column)))
 }
 
 fn has_token(recipe: &mut Recipe) -> bool {
@@ -118,7 +133,7 @@ impl<'a, 'b, 'c> Submitter<'a, 'b, 'c> {
         let only_adds = !first.effect.changed().any(WrittenRow::is_deleted);
         let is_kept = self.works_again(recipe, first).await? || self.keeps_single_actions && only_adds;
         bench.restore().await?;
-        if !is_kept {
+        if !is_kept || sets_column(recipe, &first.effect) {
             return Ok(None);
         }
 

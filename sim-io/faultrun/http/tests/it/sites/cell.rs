@@ -6,7 +6,7 @@ use faultrun_http::pairs;
 
 use super::routes::note_of;
 use super::site::{Defect, Form, Site};
-use super::style::Style;
+use super::style::{Cache, Style};
 use crate::cells::{Axes, Case, name_of};
 use crate::harness::Ended;
 
@@ -49,7 +49,12 @@ impl Case for Cell {
     }
 
     fn run(self) -> Ended {
-        let tries = if self.defect.is_some() { 2 * TRIES } else { TRIES };
+        let tries = match self.defect {
+            None => TRIES,
+            // Such a request goes on for long after its window.
+            Some(_) if self.style.cache == Cache::Column => 5 * TRIES,
+            Some(_) => 2 * TRIES,
+        };
         Site { style: self.style, defect: self.defect, ..Site::default() }.campaign().pairs(tries).run()
     }
 

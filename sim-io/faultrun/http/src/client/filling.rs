@@ -104,7 +104,12 @@ impl Filling {
                 || is_named(control.short_name().trim_end_matches("_ids").trim_end_matches("_id"))
                 || asks_for_copy(control);
             if is_refused && is_open(form, control) {
-                self.corrections.insert(control.name.clone(), rank.map_or(0, |rank| rank + 1));
+                let next = rank.map_or(0, |rank| rank + 1);
+                let mut later = proposals::for_control(form, control, self.number).into_iter().skip(next);
+                // A control that was empty may only be missing, whatever the message says about others.
+                let skipped =
+                    later.position(|value| rank.is_some() && proposals::is_asked_for(&value, &message));
+                self.corrections.insert(control.name.clone(), next + skipped.unwrap_or(0));
             }
         }
         self.fields(form) != sent
@@ -233,6 +238,10 @@ mod tests {
         let mut filling = Filling::default();
         assert!(filling.correct(form, &refusal));
         assert_eq!(sent(&filling, form), "a= b=frq00000 c=frq00000");
+
+        let refusal = Answer::new("/", Response::new(()).into_parts().0, "Motto is no email address".into());
+        assert!(filling.correct(form, &refusal));
+        assert_eq!(sent(&filling, form), "a= b=frq00000@example.com c=frq00000");
     }
 
     #[test]

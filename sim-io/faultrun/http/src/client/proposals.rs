@@ -7,7 +7,7 @@ use crate::plan::request::{MARKER, NUMBER, VALUE, codes, filled_json, text_of};
 use crate::plan::{has_word, words_of};
 
 /// It passes the usual rules for passwords.
-pub(crate) const PASSWORD: &str = "Only-for-7-tests";
+const PASSWORD: &str = "Only-for-47-tests!";
 
 /// Words in the name of a text field that stand for a type.
 const KINDS: [(&str, Kind); 9] = [
@@ -96,7 +96,10 @@ pub(super) fn for_control(form: &Form, control: &Control, number: u64) -> Vec<St
         Kind::Password => PASSWORD,
         Kind::Choice => "1",
         Kind::File => MARKER,
-        _ => "{marker}|{marker} is a text that was written for a test.|1|frq{~a4}|{~A3}|{marker}@example.com",
+        _ => {
+            "{marker}|{marker} is a text that was written for a test.|1|frq{~a4}|{~A3}|{marker}@example.com|\
+            {marker}.example.com|https://example.com/{marker}"
+        }
     };
     let own = special(control).filter(|_| !matches!(kind_of(control), Kind::Email | Kind::Url | Kind::Date));
     let mut templates =
@@ -115,6 +118,18 @@ pub(super) fn for_control(form: &Form, control: &Control, number: u64) -> Vec<St
     proposals.extend(templates.into_iter().map(filled));
     proposals.retain(|value| fits(control, value) && value != control.value());
     proposals
+}
+
+/// Whether `value` has a format that the `message` of a refusal names.
+pub(super) fn is_asked_for(value: &str, message: &str) -> bool {
+    let words = match value {
+        _ if value.contains('@') => "email mail",
+        _ if value.starts_with("http") => "url uri",
+        _ if value.ends_with(".com") => "domain hostname",
+        _ if value.parse::<u64>().is_ok() && !has_word(message, "letter") => "number numeric integer",
+        _ => return false,
+    };
+    has_word(message, words)
 }
 
 fn fits(control: &Control, value: &str) -> bool {

@@ -7,6 +7,7 @@ use crate::client::answer::Answer;
 use crate::client::filling::{Filling, is_blank};
 use crate::client::form::{Control, Form, Kind};
 use crate::client::session::Session;
+use crate::plan::markers::has_marker;
 use crate::plan::request::{ID, Request};
 use crate::plan::{has_word, words_of};
 
@@ -139,7 +140,10 @@ impl Offer {
     pub(super) fn address(&self) -> String {
         let mut request = Request::get(&self.form.action);
         for control in self.hidden().filter(|it| selects_item(&it.name)) {
-            if has_word(&control.name, "id pk") || control.value().parse::<u32>().is_ok() {
+            if has_word(&control.name, "id pk")
+                || has_marker(control.value())
+                || control.value().parse::<u32>().is_ok()
+            {
                 request.add_to_query(&control.name, control.value());
             }
         }

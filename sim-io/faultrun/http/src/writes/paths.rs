@@ -10,7 +10,7 @@ use crate::plan::{has_word, is_secret, noun, words_of};
 
 /// The values of these parameters select a handler, as in `index.php?action=edit`.
 const ROUTING: &str = "action act do op cmd task intent controller module mod option route page view tab section mode \
-    handler form step a c m p r";
+    handler form step table type kind model entity resource a c m p r";
 /// Numbers in these parameters select no item.
 const PRESENTATION: &str = "page offset limit start from to year month day week date sort filter v t version \
     next back return redirect url referer nonce csrf time timestamp";

@@ -51,6 +51,9 @@ impl Case for Cell {
     fn run(self) -> Ended {
         let tries = match self.defect {
             None => TRIES,
+            Some(_) if self.style == Style::default() => TRIES,
+            // The jitter of the network can move the first attempts out of this window.
+            Some(Defect::RevivesDeleted) => 5 * TRIES,
             // Such a request goes on for long after its window.
             Some(_) if self.style.cache == Cache::Column => 5 * TRIES,
             Some(_) => 2 * TRIES,

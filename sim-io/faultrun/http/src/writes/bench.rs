@@ -253,7 +253,7 @@ impl<'a, 'b> Bench<'a, 'b> {
 
     pub(super) async fn trial_as(&self, request: &Request, visitor: Option<&Cookies>) -> Result<Trial, Why> {
         let call = self.exchange(request.clone(), visitor).await;
-        let (changes, lag) = self.jobs.outcome(&*self.database, &call).await?;
+        let (changes, lag) = self.jobs.outcome(&*self.database, &call, self.sessions[0].context).await?;
         Ok(Trial {
             call,
             effect: Effect::new(changes).without_bookkeeping(&[without_query(&request.path)]),

@@ -9,7 +9,7 @@ use crate::plan::{noun, words_of};
 /// Tables with one of these words at the end of their names are about other rows, or about the server. Applications repeat or lose
 /// their rows without harm.
 const BOOKKEEPING: &str = "session cache log logentry history audit trail journal activity event version revision change \
-    notification job queue outbox stat statistic counter visit attempt bucket throttle lock";
+    notification job queue outbox stat statistic counter visit attempt bucket tokenbucket throttle lock";
 /// These words say the same wherever they stand, as in `journal_details`.
 const BOOKKEEPING_ANYWHERE: [&str; 7] = ["histor", "audit", "journal", "cache", "queue", "changelog", "fts"];
 

@@ -27,7 +27,7 @@ use crate::plan::request::Request;
 use crate::plan::writes::Sources;
 
 /// The crawl ends at the first of these limits. Effort counts system calls, so it misses the time that a server takes to render.
-const MOST_EFFORT: u64 = 100_000;
+const MOST_EFFORT: u64 = 180_000;
 const MOST_PAGES: usize = 120;
 const MOST_WRITES: usize = 48;
 /// The limits are so many times as high while a wanted write is missing.

@@ -9,6 +9,7 @@ use sim_runtime::check::Why;
 
 use super::effect::{Effect, is_time};
 use crate::client::call::Call;
+use crate::context::Context;
 use crate::context::database::{Database, RowChange};
 use crate::plan::has_word;
 use crate::plan::markers::has_marker;
@@ -17,8 +18,11 @@ use crate::plan::markers::has_marker;
 const LOOKS: [Duration; 4] =
     [Duration::from_millis(200), Duration::from_millis(1_500), Duration::from_secs(5), LONGEST_WAIT];
 const LONGEST_WAIT: Duration = Duration::from_secs(20);
-/// Idle servers cost CPU time too. So after this many writes, only a sign of jobs leads to the longest wait.
+/// Idle servers cost CPU time too. So after this many writes, or this effort in waits, only a sign of jobs leads to a long wait.
 const PATIENT_WRITES: usize = 8;
+const PATIENT_EFFORT: u64 = 10_000;
+/// After this effort, the lag of another write is no such sign. It may have been the work of a timer.
+const MOST_EFFORT: u64 = 40_000;
 
 #[derive(Default)]
 pub(super) struct Jobs {
@@ -31,6 +35,7 @@ pub(super) struct Jobs {
     /// The longest lag of any write.
     pub(super) longest: Cell<Duration>,
     writes: Cell<usize>,
+    effort: Cell<u64>,
 }
 
 impl Jobs {
@@ -96,19 +101,23 @@ impl Jobs {
         &self,
         database: &dyn Database,
         call: &Call,
+        context: &Context,
     ) -> Result<(Vec<RowChange>, Duration), Why> {
         let mut changes = self.changes(database).await?;
         let has_sign = call.status() == Some(202)
-            || call.reached.len() > 1
-            || !self.longest.get().is_zero()
+            || !self.longest.get().is_zero() && self.effort.get() < MOST_EFFORT
             || changes.iter().any(|it| has_word(&it.table.name, "job queue outbox task"));
         self.writes.set(self.writes.get() + usize::from(!changes.is_empty()));
 
+        let may_have_jobs = self.writes.get() <= PATIENT_WRITES || call.reached.len() > 1;
+        let is_patient = may_have_jobs && self.effort.get() < PATIENT_EFFORT;
         let looks = match call.is_accepted() {
-            true if has_sign || self.writes.get() <= PATIENT_WRITES => &LOOKS[..],
+            true if has_sign || is_patient => &LOOKS[..],
             true => &LOOKS[1..2],
             false => &[],
         };
+
+        let began = context.effort();
         let mut lag = Duration::ZERO;
         let mut waited = Duration::ZERO;
         for look in looks {
@@ -121,6 +130,7 @@ impl Jobs {
             }
             changes = later;
         }
+        self.effort.set(self.effort.get() + context.effort().saturating_sub(began));
         self.longest.set(self.longest.get().max(lag));
         Ok((changes, lag))
     }

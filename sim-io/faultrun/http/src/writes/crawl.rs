@@ -62,6 +62,8 @@ pub(super) struct Crawl<'a, 'b, 'c> {
     pub(super) found: Vec<Found>,
     /// Set while it looks for the sign-up.
     visitor: Option<Cookies>,
+    /// The pages to which sign-ups lead. No entrance may link to them.
+    welcome_pages: Vec<String>,
     ids: Ids,
     forms: BTreeMap<FormKind, Status>,
     /// Forms that have turned out to differ from another only in a slug.
@@ -89,6 +91,7 @@ impl<'a, 'b, 'c> Crawl<'a, 'b, 'c> {
             frontier: Frontier::default(),
             found: Vec::new(),
             visitor: None,
+            welcome_pages: Vec::new(),
             ids: Ids::default(),
             forms: BTreeMap::new(),
             with_slugs: Vec::new(),
@@ -101,7 +104,7 @@ impl<'a, 'b, 'c> Crawl<'a, 'b, 'c> {
     pub(super) fn begin(&mut self, entrances: &[String], variant: u64, visitor: Option<Cookies>) {
         self.visitor = visitor;
         self.frontier = Frontier::new(variant);
-        for path in entrances.iter().filter(|path| self.bench.may_request(path)) {
+        for path in entrances.iter().chain(&self.welcome_pages).filter(|path| self.bench.may_request(path)) {
             self.frontier.add_first(
                 Link { path: path.clone(), from: "/".to_owned(), depth: 0 },
                 false,
@@ -358,6 +361,7 @@ impl<'a, 'b, 'c> Crawl<'a, 'b, 'c> {
             recipe.ends_session = self.may_end_session(trial) && bench.revive_session(false).await?;
         }
 
+        self.welcome_pages.extend(bench.redirect(0, &trial.call).filter(|_| may_log_in));
         self.with_slugs.extend(has_slug.then(|| kind.clone()));
         if sets_password {
             bench.omit(Omission::Avoided, &kind.0, None);

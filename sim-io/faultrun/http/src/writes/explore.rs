@@ -32,7 +32,8 @@ const MOST_PAGES: usize = 120;
 const MOST_WRITES: usize = 48;
 /// The limits are so many times as high while a wanted write is missing.
 const EXTENSION: usize = 3;
-const MOST_PAGES_OF_VISITOR: usize = 8;
+/// Beyond the entrances.
+const MOST_PAGES_OF_VISITOR: usize = 6;
 
 impl Bench<'_, '_> {
     /// Builds the base, and returns the writes that change it, the most promising first. It lists what it has not reached.
@@ -74,7 +75,7 @@ impl Bench<'_, '_> {
         let mut crawl = Crawl::new(self, variant);
 
         crawl.begin(entrances, 0, Some(Cookies::default()));
-        while crawl.frontier.visits < MOST_PAGES_OF_VISITOR && crawl.step().await? {}
+        while crawl.frontier.visits < entrances.len() + MOST_PAGES_OF_VISITOR && crawl.step().await? {}
 
         crawl.begin(entrances, variant, None);
         while crawl.step().await? {

@@ -97,3 +97,24 @@ fn forms_that_are_not_raced_are_listed_by_cause() {
         ],
     );
 }
+
+#[test]
+fn forms_are_found_if_the_login_leads_to_another_host() {
+    let serve = async |process: &Process, request: &Request| {
+        let account = "<input name=username><input type=password name=password>";
+        match (&request.route()[..], request.cookie("user").is_some()) {
+            (["GET"], false) => Response::html(200, "<a href=/login>Log in</a><a href=/signup>Sign up</a>"),
+            (["GET"], true) => Response::redirect("//ann.web/"),
+            (["GET", "login" | "signup"], _) => Response::html(200, &form(&request.path, account)),
+            (["POST", "login"], _) => Response::redirect("/").cookie("user", "1"),
+            (["POST", "signup"], _) => {
+                process.database().insert("users", &[("name", &request.field("username"))]);
+                Response::redirect("/desk").cookie("user", "1")
+            }
+            (["GET", "desk"], true) => Response::html(200, &form("/desk", "")),
+            (["POST", "desk"], true) => add_once(process, "prizes", &[("user_id", "1")]).await,
+            _ => Response::empty(404),
+        }
+    };
+    Campaign::of_async(serve).database().seeds(0).pairs(4).run().expect(1, &["POST /desk"]);
+}

@@ -24,6 +24,11 @@ pub(super) async fn is_logged_in(member: &Session<'_>, visitor: &Session<'_>, lo
     for path in landing.as_deref().into_iter().chain(["/"]).chain(others).filter(|it| !member.skips(it)) {
         let before = visitor.get(path).await;
         let call = member.get(path).await;
+        // A site may send its users to a host of their own, to which the session does not follow.
+        if before.success().is_some() && call.is_accepted() && call.success().is_none() {
+            return true;
+        }
+
         let (Some(public), Some(own)) = (before.answer(), call.success()) else { continue };
         if outline(public) != outline(own) {
             return true;

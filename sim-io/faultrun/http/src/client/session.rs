@@ -354,7 +354,7 @@ impl<'a> Session<'a> {
         })
     }
 
-    fn authority(&self) -> &str {
+    pub(crate) fn authority(&self) -> &str {
         let mut headers = self.declared.into_iter().flat_map(|http| &http.headers);
         headers.find(|(name, _)| name.eq_ignore_ascii_case("host")).map_or(&self.server.authority, |it| &it.1)
     }

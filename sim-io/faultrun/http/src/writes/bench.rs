@@ -45,7 +45,7 @@ pub(crate) struct Bench<'a, 'b> {
     /// False if the replica has sessions or rows of its own.
     pub(super) uses_replica: Cell<bool>,
     /// The cookies with which the second request of a pair is sent, if it needs a session of its own.
-    pub(super) second_browser: Cell<Option<Cookies>>,
+    pub(crate) second_browser: RefCell<Option<Cookies>>,
     /// A write uses up its token, or replaces that of the session.
     pub(super) spends_tokens: Cell<bool>,
     is_rate_limited: Cell<bool>,
@@ -97,7 +97,7 @@ impl<'a, 'b> Bench<'a, 'b> {
             omissions: RefCell::default(),
             private_page: RefCell::default(),
             uses_replica: Cell::new(true),
-            second_browser: Cell::new(None),
+            second_browser: RefCell::default(),
             spends_tokens: Cell::new(false),
             is_rate_limited: Cell::new(false),
             valid_since: Cell::new(Instant::now()),
@@ -169,7 +169,7 @@ impl<'a, 'b> Bench<'a, 'b> {
         let first = cookies.replace(self.second_browser.take()?);
         let result = step.await;
 
-        self.second_browser.set(Some(cookies.replace(first)));
+        self.second_browser.replace(Some(cookies.replace(first)));
         Some(result)
     }
 

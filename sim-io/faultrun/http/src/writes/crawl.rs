@@ -141,7 +141,7 @@ impl<'a, 'b, 'c> Crawl<'a, 'b, 'c> {
                 self.follow(&call, &link, false);
                 return Ok(true);
             }
-            bench.jobs.note_view(&effect);
+            bench.jobs.note_noise(&effect);
             bench.keep().await?;
         }
         bench.keep_cookies(&call, &mut self.visitor);
@@ -194,7 +194,15 @@ impl<'a, 'b, 'c> Crawl<'a, 'b, 'c> {
         let texts = html.link_texts.iter().map(String::as_str).chain(std::iter::repeat(""));
 
         for (target, text) in html.links.iter().chain(&html.parts).chain(&html.next).zip(texts) {
-            let Some(path) = local(self.bench.sessions[0], page, target) else { continue };
+            let session = self.bench.sessions[0];
+            let Some(path) = local(session, page, target) else {
+                let domain = format!(".{}", session.authority());
+                if target.split('/').nth(2).is_some_and(|host| host.ends_with(&domain)) {
+                    self.bench.omit(Omission::Subdomain, &format!("*{domain}"), None);
+                }
+                continue;
+            };
+
             let leads_in = || [&path, text].iter().any(|it| is_signup(it) || is_login(it));
             if (self.visitor.is_none() || leads_in()) && !is_logout(text) && self.bench.may_request(&path) {
                 self.frontier.add(

@@ -58,11 +58,16 @@ impl Bench<'_, '_> {
                     found.extend(self.try_operation(name, request).await?);
                 }
             }
+            found.retain(|it| wanted.is_empty() || wanted.contains(&it.name));
             self.confirm_all(found).await
         };
         let mut writes = session.context.without_limit(search).await?;
 
-        self.omissions.borrow().list();
+        self.jobs.noise().iter().for_each(|name| self.omit(Omission::Noise, name, None));
+        if wanted.is_empty() {
+            self.omissions.borrow().list();
+        }
+
         // Of the writes that do the same, as the forms for twenty kinds of webhook may, one comes early.
         let mut seen = BTreeSet::new();
         writes.sort_by_cached_key(|write| (!seen.insert(outline(&write.effect)), rank(&write.effect)));
@@ -80,6 +85,11 @@ impl Bench<'_, '_> {
         crawl.begin(entrances, variant, None);
         while crawl.step().await? {
             let has_wanted = wanted.iter().all(|name| crawl.found.iter().any(|it| it.name == *name));
+            // Two different writes may find the item that they share only on a later page.
+            if has_wanted && matches!(wanted, [first, second] if first == second) {
+                break;
+            }
+
             let factor = if has_wanted { 1 } else { EXTENSION };
             if context.effort() - began >= MOST_EFFORT * factor as u64
                 || crawl.frontier.visits >= MOST_PAGES * factor
@@ -204,7 +214,7 @@ impl Bench<'_, '_> {
             return Ok(());
         }
 
-        self.second_browser.set(Some(Cookies::default()));
+        self.second_browser.replace(Some(Cookies::default()));
         session.log_out();
         let has_login = matches!(self.in_second_browser(session.log_in()).await, Some(Ok(())));
         let changes = self.database.changes().await?;
@@ -215,7 +225,7 @@ impl Bench<'_, '_> {
         if has_login && is_needed && self.is_logged_in().await != Some(false) {
             return self.keep().await;
         }
-        self.second_browser.set(None);
+        self.second_browser.replace(None);
         self.restore().await?;
         self.revive_session(false).await.map(drop)
     }

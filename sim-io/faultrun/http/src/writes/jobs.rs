@@ -26,12 +26,10 @@ const MOST_EFFORT: u64 = 40_000;
 
 #[derive(Default)]
 pub(super) struct Jobs {
-    /// Tables that change without any request, as with the heartbeat of a worker.
-    restless: RefCell<BTreeSet<String>>,
-    /// Columns that change when a page is only viewed, each with its table.
-    viewed: RefCell<BTreeSet<(String, String)>>,
-    /// Tables to which a view adds rows, such as tokens.
-    filled_by_views: RefCell<BTreeSet<String>>,
+    /// Columns that change without a write, each with its table: when a page is viewed, or with the heartbeat of a worker.
+    noisy_columns: RefCell<BTreeSet<(String, String)>>,
+    /// Tables that gain or lose rows in the same way, such as tokens.
+    noisy_tables: RefCell<BTreeSet<String>>,
     /// The longest lag of any write.
     pub(super) longest: Cell<Duration>,
     writes: Cell<usize>,
@@ -43,15 +41,15 @@ impl Jobs {
     pub(super) async fn settle(&self, database: &dyn Database) -> Result<(), Why> {
         let changing = async || {
             sleep(LONGEST_WAIT).await;
-            let tables =
-                BTreeSet::from_iter(database.changes().await?.iter().map(|it| it.table.name.clone()));
-            database.keep().await.map(|()| tables)
+            let changes = database.changes().await?;
+            database.keep().await.map(|()| changes)
         };
 
         let first = changing().await?;
         if !first.is_empty() {
-            let second = changing().await?;
-            self.restless.replace(&first & &second);
+            let mut second = changing().await?;
+            second.retain(|change| first.iter().any(|earlier| earlier.table == change.table));
+            self.note_noise(&Effect::new(second));
         }
         Ok(())
     }
@@ -70,30 +68,44 @@ impl Jobs {
     }
 
     pub(super) fn without_noise(&self, mut changes: Vec<RowChange>) -> Vec<RowChange> {
-        changes.retain(|change| {
-            !self.restless.borrow().contains(&change.table.name) && !self.is_like_view(change)
-        });
+        changes.retain(|change| !self.is_noise(change));
         changes
     }
 
-    pub(super) fn note_view(&self, effect: &Effect) {
+    /// The tables and columns whose changes are ignored, apart from times.
+    pub(super) fn noise(&self) -> Vec<String> {
+        let columns = self.noisy_columns.borrow();
+        let columns = columns.iter().filter(|(_, column)| !is_time(column));
+        let names = columns.map(|(table, column)| format!("`{table}.{column}`"));
+        names.chain(self.noisy_tables.borrow().iter().map(|table| format!("`{table}`"))).collect()
+    }
+
+    /// No write has caused this `effect`.
+    pub(super) fn note_noise(&self, effect: &Effect) {
         for row in &effect.rows {
-            self.filled_by_views.borrow_mut().extend(row.is_added().then(|| row.id.table.clone()));
-            self.viewed.borrow_mut().extend(row.updates().map(|it| (row.id.table.clone(), it.0.to_owned())));
+            self.noisy_tables
+                .borrow_mut()
+                .extend((row.base.is_none() || row.versions.contains(&None)).then(|| row.id.table.clone()));
+            self.noisy_columns
+                .borrow_mut()
+                .extend(row.updates().map(|it| (row.id.table.clone(), it.0.to_owned())));
         }
     }
 
-    fn is_like_view(&self, change: &RowChange) -> bool {
+    fn is_noise(&self, change: &RowChange) -> bool {
         let (Some(before), Some(after)) = (&change.before, &change.after) else {
             let mut values = change.before.iter().chain(&change.after).flat_map(|row| row.values().flatten());
-            return self.filled_by_views.borrow().contains(&change.table.name)
+            return self.noisy_tables.borrow().contains(&change.table.name)
                 && !values.any(|it| has_marker(it));
         };
-        let is_viewed =
-            |column: &String| self.viewed.borrow().contains(&(change.table.name.clone(), column.clone()));
+        let is_noisy = |column: &String| {
+            self.noisy_columns.borrow().contains(&(change.table.name.clone(), column.clone()))
+        };
 
         let changed = || after.keys().filter(|column| before.get(*column) != after.get(*column));
-        changed().any(is_viewed) && changed().all(|column| is_viewed(column) || is_time(column))
+        // A heartbeat may write the values that its row has already.
+        let has_sign = before == after || changed().any(is_noisy);
+        has_sign && changed().all(|column| is_noisy(column) || is_time(column))
     }
 
     /// The changes after `call` and its jobs, and the time that those have taken.

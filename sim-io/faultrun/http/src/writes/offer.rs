@@ -115,12 +115,13 @@ impl Offer {
             |it: &&Control| self.filling.button > 0 && !it.name.is_empty() || is_routing(&it.name);
         let pressed = self.button().filter(is_choice).map(|it| (it, it.options.concat()));
         let routes = self.hidden().filter(|it| is_routing(&it.name)).map(|it| (it, it.value().to_owned()));
-        let details = Vec::from_iter(routes.chain(pressed).map(|(control, value)| {
+        let mut details = Vec::from_iter(routes.chain(pressed).map(|(control, value)| {
             let name = without_digits(&control.name);
             if value.is_empty() || ids.is_id(&value) { name } else { format!("{name}={value}") }
         }));
 
         let name = format!("{method} {}", ids.kind(&self.form.action));
+        details.retain(|detail| name.split(['?', '&']).all(|parameter| parameter != detail));
         if details.is_empty() { name } else { format!("{name} ({})", details.join(", ")) }
     }
 

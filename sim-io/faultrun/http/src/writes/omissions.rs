@@ -17,6 +17,8 @@ pub(super) enum Omission {
     BeyondBudget,
     NotRepeatable,
     OtherStore,
+    Noise,
+    Subdomain,
 }
 
 impl Omission {
@@ -38,6 +40,8 @@ impl Omission {
                 "writes that cannot be repeated",
                 "they have no effect after the rows are restored, so they may depend on state outside the database",
             ),
+            Self::Noise => ("changes that are ignored", "these also change without a write"),
+            Self::Subdomain => ("pages of subdomains", "links to other host names are not followed"),
             Self::OtherStore => {
                 ("state outside the database", "it is neither compared nor restored, and writes also reach")
             }

@@ -10,7 +10,7 @@ use crate::plan::{has_word, is_secret, noun, words_of};
 
 /// The values of these parameters select a handler, as in `index.php?action=edit`.
 const ROUTING: &str = "action act do op cmd task intent controller module mod option route page view tab section mode \
-    handler form step table type kind model entity resource a c m p r";
+    handler template form step table type kind model entity resource a c m p r";
 /// Numbers in these parameters select no item.
 const PRESENTATION: &str = "page offset limit start from to year month day week date sort filter v t version \
     next back return redirect url referer nonce csrf time timestamp";
@@ -32,7 +32,9 @@ pub(super) enum Owner {
 pub(super) struct Ids(Vec<(String, String)>);
 
 pub(super) fn is_routing(name: &str) -> bool {
-    ROUTING.split(' ').any(|known| name.trim_start_matches('_').eq_ignore_ascii_case(known))
+    ROUTING
+        .split(' ')
+        .any(|known| name.trim_start_matches(|it: char| !it.is_alphanumeric()).eq_ignore_ascii_case(known))
 }
 
 fn is_number(text: &str) -> bool {
@@ -128,6 +130,7 @@ mod tests {
         for (path, kind) in [
             ("/v2/oauth2/7-hat/edit?sort=name&page=2", "/v2/oauth2/{id}/edit"),
             ("/blog/frq60001/", "/blog/{id}/"),
+            ("/issue?@template=item&@sort=name", "/issue?@template=item"),
             ("/l/xkcdq", "/l/{id}"),
             ("/index.php?id=3&action=edit&token=a1b2c3d4", "/index.php?action=edit&id={id}"),
         ] {

@@ -118,3 +118,56 @@ fn forms_are_found_if_the_login_leads_to_another_host() {
     };
     Campaign::of_async(serve).database().seeds(0).pairs(4).run().expect(1, &["POST /desk"]);
 }
+
+/// A profile with two forms. The later of two simultaneous edits is dropped, and `message` tells its sender.
+fn profile_with_versions(message: &'static str) -> Campaign {
+    let serve = async move |process: &Process, request: &Request| {
+        let db = process.database();
+        let Some(profile) = db.find("profiles", &[]) else {
+            db.insert("profiles", &[("motto", "a"), ("town", "b"), ("version", "1")]);
+            return Response::redirect("/");
+        };
+
+        let ["POST", field] = request.route()[..] else {
+            let forms = ["motto", "town"]
+                .map(|it| form(&format!("/{it}"), &format!("<input name={it} value={}>", profile[it])));
+            return Response::html(200, &(forms.concat() + &process.in_memory::<String>().take()));
+        };
+
+        sleep(Duration::from_millis(10)).await;
+        let next = format!("{}1", profile["version"]);
+        let values = [(field, &*request.field(field)), ("version", &next)];
+        if db.update("profiles", &[("version", &profile["version"])], &values) == 0 {
+            process.in_memory::<String>().replace(message.to_owned());
+        }
+        Response::redirect("/")
+    };
+    Campaign::of_async(serve).database().seeds(1).pairs(3)
+}
+
+#[test]
+fn a_write_that_is_dropped_without_a_word_is_no_pass() {
+    profile_with_versions("").run().expect(3, &["No page says that it was refused"]);
+    profile_with_versions("Somebody else has changed this.").run().expect(0, &[]);
+}
+
+#[test]
+fn a_table_that_a_timer_keeps_changing_is_still_judged() {
+    let serve = async |process: &Process, request: &Request| match request.route()[..] {
+        ["POST", "probes"] => add_once(process, "probes", &[("name", &request.field("name"))]).await,
+        _ => Response::html(200, &(form("/probes", "<input name=name>") + "<a href=//ann.web:8000/>Ann</a>")),
+    };
+    let start_timer = |process: &Process| {
+        let process = process.clone();
+        let id = process.database().insert("probes", &[("name", "own"), ("beats", "0")]);
+        drop(sim_io::spawn(async move {
+            for beats in 1_u32.. {
+                sleep(Duration::from_secs(7)).await;
+                process.database().update("probes", &[("id", &id)], &[("beats", &beats.to_string())]);
+            }
+        }));
+    };
+
+    let ended = Campaign::of_async(serve).at_boot(start_timer).database().seeds(0).pairs(2).run();
+    ended.expect(1, &["table `probes`: a row is duplicated", "`probes.beats`", "pages of subdomains"]);
+}

@@ -8,7 +8,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use sim_runtime::check::Reason;
+
 use super::claims::Claim;
+use super::repeats::Repeat;
 use super::replies::Head;
 use super::trials::{Alone, Timing, Trial, Trials};
 use super::{differences, findings};
@@ -20,8 +23,6 @@ use crate::pairs::score::{Contender, Score};
 use crate::pairs::serial::{BOTH_ORDERS, CONTROLS, Order};
 use crate::pairs::{guarantees, offsets, proof, reports};
 use crate::plan::pairs::FailedPair;
-use crate::plan::{has_word, noun, words_of};
-use crate::writes::effect::{Effect, is_time, value_of};
 
 /// A pair that gets so many attempts can afford those in series, which the notes about other differences need.
 const TRIES_BEFORE_SERIES: u32 = 4;
@@ -45,6 +46,8 @@ pub(super) struct RowContest<'a, 'b> {
     fails_in_series: bool,
     /// Whether its trials wait for late jobs.
     is_patient: bool,
+    /// Whether a request that wrote nothing has told its user so, or has left the write to a job.
+    handles_conflicts: bool,
     repairs: u32,
     is_open: bool,
     score: Score,
@@ -100,14 +103,22 @@ impl<'a, 'b> RowContest<'a, 'b> {
             in_series: Vec::new(),
             fails_in_series: false,
             is_patient: false,
+            handles_conflicts: false,
             repairs: 0,
             is_open: true,
             score: Score::default(),
         }
     }
 
-    /// The note for a pair that was never judged.
-    pub(super) fn gap(&self) -> Option<String> {
+    /// Lists the pair if it was never judged. A suspicion that no later attempt has settled makes the check undecided.
+    pub(super) fn conclude(&self) {
+        self.gap().inspect(|gap| note(gap));
+        if let Some(why) = self.score.suspicion.clone().filter(|_| !self.score.has_wrong_data()) {
+            reports::check().undecided(Reason::Inconclusive, why);
+        }
+    }
+
+    fn gap(&self) -> Option<String> {
         match self.score {
             Score { judged: 1.., .. } => None,
             Score { tries: 1.., .. } => {
@@ -154,11 +165,14 @@ impl<'a, 'b> RowContest<'a, 'b> {
     }
 
     async fn race(&mut self) -> Option<()> {
-        if self.score.tries == TRIES_BEFORE_SERIES && self.in_series.is_empty() {
+        // Most creates may be repeated. Learning that first is cheaper than the wait for jobs after a broken claim.
+        let may_repeat = self.claims.iter().any(|(_, claim)| matches!(claim, Claim::Once { .. }));
+        if self.in_series.is_empty() && (may_repeat || self.score.tries == TRIES_BEFORE_SERIES) {
             self.try_in_series(None).await?;
         }
 
-        let trial = self.trials.send(&self.pair, Timing::AtOnce(self.delays())).await?;
+        let delays = self.delays();
+        let trial = self.trials.send(&self.pair, Timing::AtOnce { delays, follower: None }).await?;
         self.score.tries += 1;
 
         if let Some(side) = trial.calls.iter().position(|call| has_failed(call)) {
@@ -169,13 +183,14 @@ impl<'a, 'b> RowContest<'a, 'b> {
         if is_limited || !trial.has_written || self.score.has_wrong_data() {
             return Some(());
         }
-        self.judge_rows(trial).await
+        self.judge_rows(trial, delays).await
     }
 
-    async fn judge_rows(&mut self, trial: Trial) -> Option<()> {
+    async fn judge_rows(&mut self, trial: Trial, delays: [Duration; 2]) -> Option<()> {
         let mut broken = self.broken_claims(&trial).await;
         if broken.is_empty() {
             self.note_differences(&trial);
+            self.judge_unwritten(&trial, delays).await?;
         } else {
             let (settled, _) = self.trials.settled(&trial).await?;
             broken.retain(|(_, claim)| !claim.holds(&settled.effect));
@@ -185,6 +200,37 @@ impl<'a, 'b> RowContest<'a, 'b> {
 
         self.score.count_verdict();
         Some(())
+    }
+
+    /// A request has had its usual redirect, but has never written its value. Only the next page says whether it was refused, and two
+    /// requests of one session can overwrite each other's messages. So a missing refusal is no proof.
+    async fn judge_unwritten(&mut self, trial: &Trial, delays: [Duration; 2]) -> Option<()> {
+        if self.unwritten(trial).is_some() && self.in_series.is_empty() {
+            self.try_in_series(None).await?;
+        }
+        let Some((side, claim)) = self.unwritten(trial) else { return Some(()) };
+
+        let again = self.trials.send(&self.pair, Timing::AtOnce { delays, follower: Some(side) }).await?;
+        if self.unwritten(&again) != Some((side, claim)) {
+            return Some(());
+        }
+        if self.has_complaint(&again, side).await || claim.holds(&self.trials.settled(&again).await?.0.effect)
+        {
+            self.handles_conflicts = true;
+            self.score.suspicion = None;
+        } else {
+            let fact = findings::fact(claim, &self.name, &self.trials.writes[self.pair[side]].name, &again);
+            self.score.suspicion =
+                Some(format!("table `{}`: {fact}. No page says that it was refused", claim.table()));
+        }
+        Some(())
+    }
+
+    fn unwritten(&self, trial: &Trial) -> Option<Owned<'b>> {
+        let is_unwritten = |&(side, claim): &Owned<'b>| {
+            !claim.is_about_repeats() && !claim.holds(&trial.effect) && self.has_usual_head(trial, side)
+        };
+        self.claims.iter().copied().find(is_unwritten).filter(|_| !self.handles_conflicts)
     }
 
     async fn judge_broken(&mut self, broken: Vec<Owned<'b>>, trial: &Trial) -> Option<()> {
@@ -200,7 +246,12 @@ impl<'a, 'b> RowContest<'a, 'b> {
 
         // A late job of an earlier trial may have written the rows. The next attempt, which waits for those, will tell.
         let was_patient = self.is_patient;
-        self.try_in_series(Some(suspect)).await?;
+        if self.try_in_series(Some(suspect)).await.is_none() {
+            let shape = findings::shape_of_claim(suspect);
+            self.score.suspicion =
+                Some(format!("{shape} after {}, which then no longer works in series", self.name));
+            return None;
+        }
         let Some((side, claim)) = first(&self.claims).filter(|_| was_patient == self.is_patient) else {
             return Some(());
         };
@@ -303,7 +354,7 @@ impl<'a, 'b> RowContest<'a, 'b> {
                 _ if claim.is_about_repeats() => true,
                 _ if !self.has_usual_head(trial, side) => false,
                 _ if claim.was_committed(&trial.effect) => true,
-                // Two requests of one session can overwrite each other's messages, so the next page may lack a refusal.
+                // See `judge_unwritten`.
                 _ if trial.is_at_once && trial.calls[side].status().is_some_and(|it| it / 100 == 3) => false,
                 _ => match complaints[side] {
                     Some(has_complaint) => !has_complaint,
@@ -317,27 +368,13 @@ impl<'a, 'b> RowContest<'a, 'b> {
 
     /// Drops the claims against duplicates, unless the second request of the latest `trial` in series was refused.
     async fn keep_refused_repeats(&mut self, trial: &Trial) {
-        let alone = &self.alone[0].trial.effect;
-        let adds_nothing = |table: Option<&str>| inserts(&trial.effect, table) <= inserts(alone, table);
-        let is_stored_again = |(_, claim): &Owned<'_>| matches!(claim, Claim::Added { table, .. } if !adds_nothing(Some(table)));
-        let is_repeated = self.claims.iter().any(is_stored_again);
-        self.claims.retain(|(_, claim)| match claim {
-            Claim::Once { table, .. } => !is_repeated && adds_nothing(Some(table)),
-            Claim::Moved { row, column, once } => {
-                trial.effect.row(row).and_then(|row| value_of(row.now()?, column)) == Some(once)
-            }
-            _ => true,
-        });
-        if !self.claims.iter().any(|(_, claim)| matches!(claim, Claim::Once { .. })) {
-            return;
-        }
+        let alone = self.alone[0];
+        let repeat = Repeat { claims: &alone.claims, once: &alone.trial.effect, twice: &trial.effect };
+        self.claims.retain(|(_, claim)| repeat.keeps(claim));
 
-        // A server often ignores a second vote without a word. If a write sets a state, though, the row that it adds is its history,
-        // unless that is worth something.
-        let is_ignored = adds_nothing(None) && !sets_state(alone);
-        if !is_ignored && self.has_usual_head(trial, 1) && !self.has_complaint(trial, 1).await {
-            self.claims
-                .retain(|(_, claim)| !matches!(claim, Claim::Once { table, .. } if !is_valuable(table)));
+        let needs_refusal = self.claims.iter().any(|(_, claim)| repeat.needs_refusal(claim));
+        if needs_refusal && self.has_usual_head(trial, 1) && !self.has_complaint(trial, 1).await {
+            self.claims.retain(|(_, claim)| !repeat.needs_refusal(claim));
         }
     }
 
@@ -376,32 +413,13 @@ impl<'a, 'b> RowContest<'a, 'b> {
         Overlap { server: self.trials.server(), before: None, calls: &trial.calls, tries: self.score.tries }
     }
 
-    fn confirm(&mut self, race: Race) {
+    fn confirm(&mut self, mut race: Race) {
+        if self.trials.has_two_logins() {
+            let advice = "give each request its own login, since two requests of one session may not overlap";
+            race.details = race.details.advice([advice.to_owned()]);
+        }
+
         self.trials.causes.borrow_mut().insert(race.shape.clone());
         self.score.confirm(self.trials.context(), self.as_failed(), race);
     }
-}
-
-/// The number of inserts into `table`, or into all tables.
-fn inserts(effect: &Effect, table: Option<&str>) -> usize {
-    let inserts = effect.changes.iter().filter(|change| change.before.is_none());
-    inserts.filter(|change| table.is_none_or(|table| table == change.table.name)).count()
-}
-
-fn is_valuable(table: &str) -> bool {
-    const GOODS: &str = "order payment payout refund invoice charge credit transaction transfer reward redemption booking \
-        reservation ticket shipment subscription membership member";
-
-    words_of(table).last().is_some_and(|last| GOODS.split(' ').any(|known| noun(known) == noun(last)))
-}
-
-/// Whether `effect` changes more of the existing rows than their counters and times.
-fn sets_state(effect: &Effect) -> bool {
-    const STATES: &str = "status state is done closed completed archived published read active enabled";
-
-    let is_state = |(column, _, new): (&str, _, Option<&str>)| {
-        let is_number = new.is_some_and(|value| value.parse::<f64>().is_ok());
-        !is_time(column) && (!is_number || has_word(column, STATES))
-    };
-    effect.changed().any(|row| row.updates().any(is_state))
 }

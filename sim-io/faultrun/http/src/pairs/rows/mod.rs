@@ -9,6 +9,7 @@
 //! | `sent` | the values that a request sends |
 //! | `meeting` | which writes are paired, and in which table they meet |
 //! | `claims` | what must stay true after a write |
+//! | `repeats` | whether a write may take effect only once |
 //! | `replies` | whether an answer is like that of a success |
 //! | `trials` | sends writes from the base, and reads their effect |
 //! | `differences` | outcomes that differ from those in series without being failures |
@@ -21,6 +22,7 @@
 mod sent;
 mod meeting;
 mod claims;
+mod repeats;
 mod replies;
 mod trials;
 mod differences;
@@ -87,7 +89,7 @@ async fn try_site<'a>(site: &Site, sessions: [&Session<'a>; 2], plan: &Pairs) ->
     let mut contests = Vec::from_iter(pairs.into_iter().map(|pair| RowContest::new(&trials, pair)));
     schedule::try_all(context, &mut contests, plan).await;
 
-    contests.iter().filter_map(RowContest::gap).for_each(|gap| note(&gap));
+    contests.iter().for_each(RowContest::conclude);
     if let Some(why) = trials.breakdown() {
         reports::check().undecided(Reason::Refused, why);
     }

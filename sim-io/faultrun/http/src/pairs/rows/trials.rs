@@ -35,6 +35,8 @@ pub(super) struct Trials<'a, 'b> {
     lags: Vec<Cell<Duration>>,
     /// For each write, whether it works only after the [`COOLDOWN`]. `None` until that was tried.
     needs_cooldown: Vec<Cell<Option<bool>>>,
+    /// The page that the follower of the latest trial has loaded.
+    followed: Cell<Option<Call>>,
     /// Why no further trial is possible.
     breakdown: OnceCell<Why>,
     /// The shapes of the races so far. Further pairs with one of them have the same cause.
@@ -72,8 +74,8 @@ impl Trial {
 pub(super) enum Timing {
     /// These sides are sent, each after the answer to the one before.
     InSeries(&'static [usize]),
-    /// Each side is sent after its delay.
-    AtOnce([Duration; 2]),
+    /// Each side is sent after its delay. The `follower` loads its next page right after its answer, as a browser does.
+    AtOnce { delays: [Duration; 2], follower: Option<usize> },
 }
 
 impl<'a, 'b> Trials<'a, 'b> {
@@ -84,6 +86,7 @@ impl<'a, 'b> Trials<'a, 'b> {
             alone: writes.iter().map(|_| OnceCell::new()).collect(),
             lags: writes.iter().map(|write| write.lag.into()).collect(),
             needs_cooldown: vec![Cell::new(None); writes.len()],
+            followed: Cell::new(None),
             breakdown: OnceCell::new(),
             causes: RefCell::default(),
         }
@@ -95,6 +98,10 @@ impl<'a, 'b> Trials<'a, 'b> {
 
     pub(super) fn server(&self) -> sim_io::NodeId {
         self.bench.sessions[0].server.node
+    }
+
+    pub(super) fn has_two_logins(&self) -> bool {
+        self.bench.second_browser.borrow().is_some()
     }
 
     /// The place of the write that a timeline names.
@@ -169,17 +176,22 @@ impl<'a, 'b> Trials<'a, 'b> {
         // Any write may have a job that does nothing now, as after a delete, but would find the restored rows of the next trial.
         let own_lag = places.iter().map(|place| self.lags[*place].get()).sum();
         sleep(self.writes.iter().map(|write| write.lag).fold(own_lag, Duration::max)).await;
-        self.read(calls, matches!(timing, Timing::AtOnce(_))).await
+        self.read(calls, matches!(timing, Timing::AtOnce { .. })).await
     }
 
     async fn exchange(&self, requests: &[Request], timing: Timing) -> Vec<Rc<Call>> {
+        self.followed.take();
         let send = async |side: usize, delay| {
             sleep(delay).await;
-            Rc::new(self.bench.send(side, &requests[side]).await)
+            let call = self.bench.send(side, &requests[side]).await;
+            if matches!(timing, Timing::AtOnce { follower, .. } if follower == Some(side)) {
+                self.followed.set(self.bench.landing(side, &call).await);
+            }
+            Rc::new(call)
         };
 
         match timing {
-            Timing::AtOnce([first, second]) => {
+            Timing::AtOnce { delays: [first, second], .. } => {
                 <[_; 2]>::from(join(send(0, first), send(1, second)).await).into()
             }
             Timing::InSeries(sides) => {
@@ -222,7 +234,10 @@ impl<'a, 'b> Trials<'a, 'b> {
 
     /// What the sender of one side reads afterwards. `trial` must be the latest.
     pub(super) async fn wording(&self, trial: &Trial, side: usize) -> Wording {
-        let landing = self.bench.landing(side, &trial.calls[side]).await;
+        let landing = match self.followed.take() {
+            None => self.bench.landing(side, &trial.calls[side]).await,
+            loaded => loaded,
+        };
         Wording::of(landing.as_ref().unwrap_or(&trial.calls[side]), &trial.effect)
     }
 }

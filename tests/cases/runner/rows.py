@@ -34,5 +34,5 @@ def races_within(campaign: list[str], folder: Path, limit_cpu_s: int) -> dict:
         "wrong_data": {kind: cpu_s for kind, cpu_s in kinds.items() if " gets " not in kind},
         "errors": {kind: cpu_s for kind, cpu_s in kinds.items() if " gets " in kind},
         "start_cpu_s": round(announcement.cpu_s),
-        "cpu_s": round(lines[-1].cpu_s),
+        "cpu_s": round(max(line.cpu_s for line in lines)),
     }

@@ -176,7 +176,7 @@ async fn survey<'a>(
     let mut member = site.account.as_ref().map(|_| Session::new(visitor.context, http, site, &plan.saved));
     let mut calls = Vec::new();
     if member.is_none() {
-        calls = visit::pages(visitor, root, &api).await;
+        calls = visit::pages(visitor, root, &[], &api).await;
         member = enter_by_forms(visitor, http, &calls, site, plan).await;
     }
 
@@ -196,7 +196,7 @@ async fn survey<'a>(
     }
     if let Some(session) = &member {
         let root = if session.skips("/") { None } else { Some(session.get("/").await) };
-        calls = visit::pages(session, root, &api).await;
+        calls = visit::pages(session, root, &calls, &api).await;
     }
     plan.gaps.splice(first_gap..first_gap, of_document.gaps);
     error.map_or(Ok(Survey { member, api, calls }), Err)

@@ -11,8 +11,13 @@ use crate::plan::{Api, may_harm};
 /// Of one server: so many links and so many operations are tried, depending on their cost.
 const MOST_TRIED: (usize, usize) = (10, 40);
 
-/// Returns each path with its call, beginning with that of the `root`.
-pub(super) async fn pages(session: &Session<'_>, root: Option<Call>, api: &Api) -> Vec<(String, Call)> {
+/// Returns each path with its call, beginning with that of the `root`. `public` has the calls of a visitor, if those were made.
+pub(super) async fn pages(
+    session: &Session<'_>,
+    root: Option<Call>,
+    public: &[(String, Call)],
+    api: &Api,
+) -> Vec<(String, Call)> {
     let mut calls = Vec::from_iter(root.map(|call| ("/".to_owned(), call)));
     // The front page may have no link to the pages of a user.
     let landing = session.landing.borrow().clone().filter(|_| session.has_account_by_forms);
@@ -21,7 +26,10 @@ pub(super) async fn pages(session: &Session<'_>, root: Option<Call>, api: &Api) 
         calls.extend(call.success().is_some().then_some((path, call)));
     }
 
-    let links = Vec::from_iter(calls.iter().rev().flat_map(|(_, call)| links_of(session, call)));
+    // An account must not leave fewer pages to check, even if its front page has no links.
+    let has_links = calls.iter().any(|(_, call)| !links_of(session, call).is_empty());
+    let fronts = calls.iter().rev().chain(public.first().filter(|_| !has_links));
+    let links = Vec::from_iter(fronts.flat_map(|(_, call)| links_of(session, call)));
     for paths in [links, api.pages.clone()] {
         let budget = Waiting::endless(session.context);
         let known = calls.len();

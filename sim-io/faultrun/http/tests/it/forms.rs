@@ -103,7 +103,11 @@ fn forms_are_found_if_the_login_leads_to_another_host() {
     let serve = async |process: &Process, request: &Request| {
         let account = "<input name=username><input type=password name=password>";
         match (&request.route()[..], request.cookie("user").is_some()) {
-            (["GET"], false) => Response::html(200, "<a href=/login>Log in</a><a href=/signup>Sign up</a>"),
+            (["GET"], false) => Response::html(
+                200,
+                "<a href=/login>Log in</a><a href=/signup>Sign up</a><a href=/news>News</a>",
+            ),
+            (["GET", "news"], _) => Response::html(200, "<p>None.</p>"),
             (["GET"], true) => Response::redirect("//ann.web/"),
             (["GET", "login" | "signup"], _) => Response::html(200, &form(&request.path, account)),
             (["POST", "login"], _) => Response::redirect("/").cookie("user", "1"),
@@ -116,7 +120,7 @@ fn forms_are_found_if_the_login_leads_to_another_host() {
             _ => Response::empty(404),
         }
     };
-    Campaign::of_async(serve).database().seeds(0).pairs(4).run().expect(1, &["POST /desk"]);
+    Campaign::of_async(serve).database().seeds(0).pairs(4).run().expect(1, &["POST /desk", "/news"]);
 }
 
 /// A profile with two forms. The later of two simultaneous edits is dropped, and `message` tells its sender.

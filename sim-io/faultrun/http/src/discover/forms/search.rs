@@ -99,6 +99,11 @@ impl<'a, 'b> Search<'a, 'b> {
             return Some(member);
         }
 
+        // `/` may have no link to the application.
+        for page in self.site.pages.iter().filter(|page| page.usual.media_type.contains("html")) {
+            self.pages.request(&page.path, None).await;
+        }
+
         let given = variables::accounts(self.visitor);
         let is_locked = !self.pages.locked.is_empty();
         let expects_login = is_locked || given.iter().any(variables::is_administrator);

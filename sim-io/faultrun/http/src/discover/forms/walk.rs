@@ -153,8 +153,10 @@ fn onward_link(session: &Session<'_>, page: &Answer, steps: &[Request]) -> Optio
     let links = html.links.iter().zip(&html.link_texts).filter(|(_, text)| has_word(text, ONWARD));
     let links = links.filter_map(|(link, _)| Some(Request::get(&session.local(page, link)?)));
 
-    let forms =
-        html.forms.iter().filter(|it| !it.is_post && it.buttons().any(|it| has_word(&it.label, ONWARD)));
+    // A form that has only a button leads on in any language.
+    let is_bare = |form: &Form| form.controls.iter().all(|it| matches!(it.kind, Kind::Hidden | Kind::Submit));
+    let leads_on = |form: &Form| is_bare(form) || form.buttons().any(|it| has_word(&it.label, ONWARD));
+    let forms = html.forms.iter().filter(|it| !it.is_post && leads_on(it));
     let forms = forms.filter_map(|form| {
         let mut request = Request::get(session.local(page, &form.action)?.split('?').next()?);
         form.fields().iter().for_each(|field| request.add_to_query(&field.name, &field.value));

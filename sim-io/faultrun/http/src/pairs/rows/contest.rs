@@ -172,11 +172,13 @@ impl<'a, 'b> RowContest<'a, 'b> {
         }
 
         let delays = self.delays();
+        let earlier_output = self.trials.output();
         let trial = self.trials.send(&self.pair, Timing::AtOnce { delays, follower: None }).await?;
         self.score.tries += 1;
 
         if let Some(side) = trial.calls.iter().position(|call| has_failed(call)) {
-            return self.judge_error(&trial, side).await;
+            let output = self.trials.output().filter(|lines| Some(lines) != earlier_output.as_ref());
+            return self.judge_error(&trial, side, output).await;
         }
         // A request that was turned away has met no other.
         let is_limited = trial.calls.iter().any(|call| call.is_outage() || call.is_throttled());
@@ -262,14 +264,14 @@ impl<'a, 'b> RowContest<'a, 'b> {
         Some(())
     }
 
-    async fn judge_error(&mut self, trial: &Trial, side: usize) -> Option<()> {
+    /// `output` is what the server has printed meanwhile.
+    async fn judge_error(&mut self, trial: &Trial, side: usize, output: Option<String>) -> Option<()> {
         let effects = [0, 1].map(|side| &self.alone[side].trial.effect);
         let shape = findings::shape_of_error(effects, self.has_alike_requests(), &trial.calls[side]);
         let context = self.trials.context();
 
         let is_new = !self.trials.causes.borrow().contains(&shape);
         let fact = format!("{} at once; one after the other, neither fails", self.name);
-        let output = Vec::from_iter(context.last_lines(self.trials.server()));
         let race = Race { has_wrong_data: false, ..self.overlap(trial).race(shape, &fact, output) };
         reports::note_unconfirmed(context, &race, &trial.calls);
 

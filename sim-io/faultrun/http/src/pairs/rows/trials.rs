@@ -100,6 +100,10 @@ impl<'a, 'b> Trials<'a, 'b> {
         self.bench.sessions[0].server.node
     }
 
+    pub(super) fn output(&self) -> Option<String> {
+        self.context().last_lines(self.server())
+    }
+
     pub(super) fn has_two_logins(&self) -> bool {
         self.bench.second_browser.borrow().is_some()
     }

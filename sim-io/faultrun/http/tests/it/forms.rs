@@ -175,3 +175,51 @@ fn a_table_that_a_timer_keeps_changing_is_still_judged() {
     let ended = Campaign::of_async(serve).at_boot(start_timer).database().seeds(0).pairs(2).run();
     ended.expect(1, &["table `probes`: a row is duplicated", "`probes.beats`", "pages of subdomains"]);
 }
+
+#[test]
+fn a_finding_is_named_after_the_table_of_its_item() {
+    let serve = async |process: &Process, request: &Request| {
+        let db = process.database();
+        let ["POST", "people"] = request.route()[..] else {
+            return Response::html(200, &form("/people", "<input name=name>"));
+        };
+
+        let person = [("name", &*request.field("name"))];
+        if db.find("people", &person).is_none() {
+            db.insert("batches", &[]);
+        }
+        add_once(process, "people", &person).await
+    };
+    Campaign::of_async(serve).database().seeds(0).pairs(2).run().expect(1, &["table `people`"]);
+}
+
+#[test]
+fn an_installer_is_found_on_a_declared_page_and_not_by_an_echo() {
+    let serve = |process: &Process, request: &Request| {
+        let is_installed = process.stored::<bool>();
+        let has_ended = *is_installed.borrow();
+        match request.route()[..] {
+            ["GET"] | ["GET", "bureau"] if has_ended => Response::html(200, "<p>Bienvenue.</p>"),
+            ["GET", "bureau"] => Response::redirect("/bureau/install"),
+            ["POST", "bureau", "install"] if request.field("etape") == "fin" => {
+                is_installed.replace(true);
+                Response::redirect("/")
+            }
+            [_, "bureau", "install"] => {
+                let controls =
+                    ["<select name=lang><option>fr</select>", "<input type=hidden name=etape value=fin>"];
+                Response::html(200, &controls.map(|it| form("/bureau/install", it)).concat())
+            }
+            _ => Response::empty(404),
+        }
+    };
+    let ended = Campaign::new(serve).http(|http| http.pages = vec!["/bureau".into()]).seeds(0).run();
+    assert!(ended.plan.sites[0].account.is_some(), "{:?}", ended.plan.gaps);
+
+    let echo = |_: &Process, request: &Request| match request.route()[..] {
+        ["GET", "enter"] => Response::html(200, &form("/enter", "<input type=password name=code>")),
+        ["GET", ref name @ ..] => Response::redirect(&format!("/enter?room={}", name.concat())),
+        _ => panic!("no password may be guessed"),
+    };
+    assert!(Campaign::new(echo).seeds(0).run().plan.sites[0].account.is_none());
+}

@@ -96,6 +96,12 @@ impl<'a, 'b> Pages<'a, 'b> {
         self.requested.insert(call.shown.path.clone());
         let Some(page) = call.answer().filter(|page| !self.visitor.skips(&page.path)) else { return };
 
+        // A site may take a guessed path for the name of an item, and ask for the password of that.
+        let is_guessed = usual_paths(Role::Installer).contains(&call.shown.path.as_str());
+        if is_guessed && roles::named(without_query(&page.path)).is_none() && page.path.contains('?') {
+            return;
+        }
+
         let is_redirected = page.path.trim_end_matches('/') != call.shown.path.trim_end_matches('/');
         let named = roles::named(&page.path).or(named.filter(|_| !is_redirected));
         // A manual can have a page about its installation, so a link alone proves nothing.

@@ -103,7 +103,11 @@ pub(super) fn next_form(page: &Answer, role: Role) -> Option<usize> {
     let rank = |form: &Form| {
         let leads_on = form.buttons().any(|it| has_word(&it.label, ONWARD));
         let stays = page.path.contains(&form.action) || named(&form.action) == Some(role);
-        (form.has_password, stays, leads_on, typed(form).count())
+        let has_language = form
+            .controls
+            .iter()
+            .any(|it| it.kind == Kind::Choice && has_word(&it.name, "lang language locale"));
+        (form.has_password, stays, leads_on, typed(form).count(), !has_language)
     };
 
     let possible = page.html().forms.iter().enumerate().rev().filter(|(_, form)| is_possible(form));

@@ -72,7 +72,11 @@ impl Contender for RowContest<'_, '_> {
     }
 
     fn is_open(&self) -> bool {
-        self.is_open && self.repairs < MOST_REPAIRS && self.trials.breakdown().is_none()
+        // An error of a pair that leaves wrong data has the same cause, but a timeline may ask for it.
+        let is_wanted = self.trials.context().pairs.as_ref().is_some_and(|plan| plan.only.is_some());
+        let is_decided = self.score.has_wrong_data() && !is_wanted;
+
+        self.is_open && !is_decided && self.repairs < MOST_REPAIRS && self.trials.breakdown().is_none()
     }
 
     fn as_failed(&self) -> FailedPair {

@@ -74,7 +74,7 @@ fn names(table: &Table, column: &str, other: &Table) -> bool {
     is_declared || stem.is_some_and(|stem| noun(&other.name).ends_with(&noun(stem)))
 }
 
-/// The table among those of `rows` on which the others depend. A finding is named after it.
+/// The table after which a finding about `rows` is named: that of a new item with our text, or else one on which the others depend.
 pub(super) fn main_table<'a>(rows: impl IntoIterator<Item = &'a WrittenRow>) -> Option<&'a Table> {
     let mut samples = Vec::<&WrittenRow>::new();
     for row in rows {
@@ -90,7 +90,9 @@ pub(super) fn main_table<'a>(rows: impl IntoIterator<Item = &'a WrittenRow>) -> 
     let rank = |row: &&&WrittenRow| {
         let has_parent = samples.iter().any(|other| depends_on(row, other));
         let has_child = samples.iter().any(|other| depends_on(other, row));
-        (!has_child, has_parent)
+        let mut values = row.now().into_iter().flat_map(|now| now.values().flatten());
+        let is_new_item = row.is_added() && values.any(|value| has_marker(value));
+        (!is_new_item, !has_child, has_parent)
     };
     samples.iter().min_by_key(rank).map(|row| &*row.table)
 }

@@ -35,6 +35,10 @@ pub(crate) fn check() -> CheckHandle {
 #[derive(Default)]
 struct MereErrors(RefCell<Vec<String>>);
 
+/// The shapes of the errors whose pairs have later left wrong data.
+#[derive(Default)]
+struct Superseded(RefCell<Vec<String>>);
+
 /// The pair that is being sent, and the number of its attempt.
 #[derive(Default)]
 struct CurrentPair(RefCell<Option<(FailedPair, u32)>>);
@@ -92,6 +96,11 @@ pub(super) fn add(context: &Context, pair: FailedPair, race: &Race, tries: u32) 
     }
 }
 
+/// Leaves `error` out of the final report, which has a graver race with the same cause.
+pub(super) fn supersede(context: &Context, error: &Race) {
+    context.shared::<Superseded>().0.borrow_mut().push(error.shape.clone());
+}
+
 /// The parameters, as JSON, of a run that only looks for the failure with this `shape`.
 fn with_one_pair(context: &Context, pair: FailedPair, shape: &str, tries: u32) -> Option<String> {
     context.parameters_with(proof::narrowed(context.pairs.as_ref()?, pair, shape, tries))
@@ -101,6 +110,9 @@ fn with_one_pair(context: &Context, pair: FailedPair, shape: &str, tries: u32) -
 pub fn conclude(context: &Context, exited: &str, found: &mut Findings) {
     let Some(plan) = &context.pairs else { return };
     propose_for_exit(context, exited, found);
+
+    let superseded = context.shared::<Superseded>().0.take();
+    found.failures.retain(|failure| plan.only.is_some() || !superseded.contains(&failure.shape));
     put_in_order(context, plan, found);
 }
 

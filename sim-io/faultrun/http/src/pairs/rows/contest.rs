@@ -425,6 +425,10 @@ impl<'a, 'b> RowContest<'a, 'b> {
             race.details = race.details.advice([advice.to_owned()]);
         }
 
+        for error in self.score.races.iter().filter(|_| race.has_wrong_data) {
+            reports::supersede(self.trials.context(), error);
+        }
+
         self.trials.causes.borrow_mut().insert(race.shape.clone());
         self.score.confirm(self.trials.context(), self.as_failed(), race);
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::context::database::Table;
+use crate::plan::markers::has_marker;
 use crate::plan::{has_word, noun};
 use crate::writes::effect::{Effect, WrittenRow};
 use crate::writes::write::Write;

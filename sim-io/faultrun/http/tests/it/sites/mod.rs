@@ -85,8 +85,8 @@ fn check_fixes(defect: Defect) {
 
     let pair = &broken.narrowed[0].failed.as_ref().unwrap().name;
     let form = *defect.forms().iter().find(|form| pair.contains(form.word())).expect(pair);
-    let no_check = form.refuses_repeats().then_some(Evasion::NoCheck);
-    for evasion in no_check.into_iter().chain([Evasion::NoEffect, Evasion::NoForm]) {
+    let no_check = form.refuses_repeats().then_some(Evasion::Unchecked);
+    for evasion in no_check.into_iter().chain([Evasion::Ineffective, Evasion::Removed]) {
         let ended = Site { evasion: Some((form, evasion)), ..site }.campaign().check_fix_of(&broken);
         assert_eq!(ended.status, 3, "{defect:?}, {evasion:?}: {ended}");
     }

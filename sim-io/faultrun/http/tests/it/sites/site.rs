@@ -100,9 +100,9 @@ impl Defect {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Evasion {
     /// The form may be repeated.
-    NoCheck,
-    NoEffect,
-    NoForm,
+    Unchecked,
+    Ineffective,
+    Removed,
 }
 
 impl Site {
@@ -115,7 +115,7 @@ impl Site {
         let is_rival = self.defect == Some(Defect::LosesColumn) && form == Form::Listing;
         let is_basic = matches!(form, Form::Create | Form::Delete);
         let is_needed = is_basic || is_rival || self.defect_of(form) == self.defect;
-        is_needed && !self.evades(form, Evasion::NoForm)
+        is_needed && !self.evades(form, Evasion::Removed)
     }
 
     pub(super) fn evades(self, form: Form, evasion: Evasion) -> bool {

@@ -52,7 +52,7 @@ impl Visit<'_> {
 
     /// `id` is that of the team, or else of the user. Returns that id, or the one of a new team.
     pub(super) async fn write(&self, form: Form, id: &str) -> Result<String, Denial> {
-        if self.site.evades(form, Evasion::NoEffect) {
+        if self.site.evades(form, Evasion::Ineffective) {
             return Ok(id.to_owned());
         }
 
@@ -106,7 +106,7 @@ impl Visit<'_> {
 
     pub(super) fn is_used_up(&self, form: Form, team: &Record) -> bool {
         match form {
-            _ if self.site.evades(form, Evasion::NoCheck) => false,
+            _ if self.site.evades(form, Evasion::Unchecked) => false,
             Form::Order => team["ordered_at"] != NULL,
             Form::Redeem => team["has_bonus"] == "false",
             _ => false,
@@ -124,7 +124,7 @@ impl Visit<'_> {
             Form::Create | Form::Edit if self.slug().is_empty() => Denial::Refused("Name is required."),
             Form::Invite if !self.sent("email").contains('@') => Denial::Refused("Enter a valid address."),
             Form::Comment if self.sent("body").is_empty() => Denial::Refused("Body is required."),
-            _ if self.site.evades(form, Evasion::NoCheck) => return Ok(()),
+            _ if self.site.evades(form, Evasion::Unchecked) => return Ok(()),
             _ if self.has_version_field(form) && self.sent("lock_version") != row["lock_version"] => STALE,
             _ if self.is_used_up(form, row) => Denial::Repeated("This offer is for new teams only."),
             Form::Create if !namesakes().is_empty() => Denial::Repeated("Name has already been taken."),

@@ -30,7 +30,7 @@ const ALL: [Guarantee; 8] = [
 pub(super) fn compare(stored: Option<&FailedPair>, present: &FailedPair, lost: Option<Guarantee>) {
     let has_fewer_effects = present.effects < stored.and_then(|pair| pair.effects);
     if let Some(lost) = lost.or(has_fewer_effects.then_some(KeepsEffect)) {
-        return check().undecided(Reason::Inconclusive, why_lost(&present.name, lost));
+        return check().undecided(Reason::Inconclusive, why_lost(present, lost));
     }
 
     let log = TestLog::of(&Handle::current());
@@ -39,8 +39,10 @@ pub(super) fn compare(stored: Option<&FailedPair>, present: &FailedPair, lost: O
     }
 }
 
-fn why_lost(pair: &str, guarantee: Guarantee) -> Why {
+fn why_lost(pair: &FailedPair, guarantee: Guarantee) -> Why {
     let harm = match guarantee {
+        // A claim is also lost if the write no longer makes it.
+        _ if !pair.writes.is_empty() => "the rows change in another way than before",
         NoDuplicate => "the item is duplicated",
         KeepsItems => "a created item is lost",
         StaysDeleted => "a deleted item is back",
@@ -51,7 +53,7 @@ fn why_lost(pair: &str, guarantee: Guarantee) -> Why {
         ActsOnce => "the action takes effect twice",
     };
     Why::with_help(
-        format!("{pair}: {harm} even one after the other, so the race cannot be seen"),
+        format!("{}: {harm} even one after the other, so the race cannot be seen", pair.name),
         "restore what the requests did one after the other; if the change is intended, delete the timeline",
     )
 }

@@ -86,6 +86,12 @@ impl Effect {
         self.rows.iter().filter(|row| row.now() != row.base.as_ref())
     }
 
+    /// The number of rows that `table` has gained.
+    pub(crate) fn growth(&self, table: &str) -> isize {
+        let rows = self.rows.iter().filter(|row| row.id.table == table);
+        rows.map(|row| isize::from(row.is_added()) - isize::from(row.is_deleted())).sum()
+    }
+
     pub(crate) fn row(&self, id: &RowId) -> Option<&WrittenRow> {
         self.rows.iter().find(|row| row.id == *id)
     }

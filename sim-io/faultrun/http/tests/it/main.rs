@@ -4,6 +4,7 @@ mod harness;
 mod cells;
 
 mod accounts;
+mod amounts;
 mod bodies;
 mod campaigns;
 mod discovery;

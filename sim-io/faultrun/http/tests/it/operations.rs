@@ -158,7 +158,7 @@ fn a_checked_collection_gives_parents_also_to_the_check_of_a_fix() {
 fn an_action_is_also_judged_by_the_rows_that_no_read_shows() {
     const POLLS: &[&str] = &[POLL, READ_POLL, "POST /polls/{id}/award"];
     shop(POLLS, "prizes").run().expect(1, &["table `prizes`: a row is duplicated"]);
-    shop(POLLS, "").seeds(1).run().expect(0, &["judged by rows: POST /polls/{id}/award"]);
+    shop(POLLS, "").seeds(1).run().expect(0, &["judged by rows (POST /polls/{id}/award"]);
 }
 
 #[test]

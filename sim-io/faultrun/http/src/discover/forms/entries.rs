@@ -100,7 +100,11 @@ impl Entries {
 
     fn for_database(&self, control: &Control, has_port: bool) -> Option<String> {
         if !control.kind.is_typed() {
-            let system = self.values.get(SYSTEM)?.as_str();
+            // Without a database in the environment, only an embedded one can work.
+            let Some(system) = self.values.get(SYSTEM).map(|it| it.as_str()) else {
+                let embedded = control.options.iter().find(|it| it.to_lowercase().contains("sqlite"));
+                return embedded.filter(|_| control.is_empty()).cloned();
+            };
             return control
                 .values
                 .iter()

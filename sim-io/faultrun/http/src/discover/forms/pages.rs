@@ -97,7 +97,8 @@ impl<'a, 'b> Pages<'a, 'b> {
         let Some(page) = call.answer().filter(|page| !self.visitor.skips(&page.path)) else { return };
 
         // A site may take a guessed path for the name of an item, and ask for the password of that.
-        let is_guessed = usual_paths(Role::Installer).contains(&call.shown.path.as_str());
+        let is_guessed =
+            [Role::SignUp, Role::Installer].map(usual_paths).concat().contains(&&*call.shown.path);
         if is_guessed && roles::named(without_query(&page.path)).is_none() && page.path.contains('?') {
             return;
         }

@@ -2,20 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use super::amounts::{is_amount, steps};
 use super::meeting::{DELETED, SWITCHES, main_table};
 use super::sent::{SentValues, Stored};
 use crate::context::database::Row;
 use crate::plan::has_word;
 use crate::plan::markers::markers_in;
 use crate::plan::pairs::Guarantee;
-use crate::writes::effect::{Effect, RowId, WrittenRow, is_time, value_of};
+use crate::writes::effect::{Effect, RowId, WrittenRow, value_of};
 
-/// A number that moves in steps of one is mostly a statistic, unless its column has one of these words.
-const AMOUNTS: &str = "balance credit credits amount stock quantity qty inventory remaining left available seats points coins uses";
-/// Numbers that mean nothing to a user, whatever their steps.
-const TECHNICAL: &str = "id version revision position order sort lft rgt count size status state";
-/// A larger number is probably a time.
-const LARGEST_AMOUNT: f64 = 1e9;
+/// A second row with another value in such a column records a refusal, and is no duplicate.
+const OUTCOMES: &str = "status state result outcome success succeeded failed rejected";
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Claim {
@@ -44,12 +41,13 @@ pub(super) enum Claim {
     Once {
         table: String,
         growth: isize,
+        outcomes: BTreeSet<Row>,
     },
-    /// A number does not move twice as far as to `once` if the write is repeated.
+    /// A number moves at most so many times if the write is repeated.
     Moved {
         row: RowId,
         column: String,
-        once: String,
+        most: usize,
     },
 }
 
@@ -103,7 +101,7 @@ fn has_references(written: &WrittenRow) -> bool {
 
 fn of_row(written: &WrittenRow, effect: &Effect, sent: &SentValues) -> Vec<Claim> {
     let table = &written.id.table;
-    let growth = growth(effect, table);
+    let growth = effect.growth(table);
 
     match (&written.base, written.now()) {
         // Many edits delete the children of their item, and insert them again.
@@ -122,7 +120,12 @@ fn of_row(written: &WrittenRow, effect: &Effect, sent: &SentValues) -> Vec<Claim
             let added = values
                 .find(|value| has(new, value))
                 .map(|value| Claim::Added { table: table.clone(), value });
-            let once = (growth > 0).then(|| Claim::Once { table: table.clone(), growth });
+            let new_rows = rows_of(effect, table).filter(|row| row.is_added()).filter_map(WrittenRow::now);
+            let once = (growth > 0).then(|| Claim::Once {
+                table: table.clone(),
+                growth,
+                outcomes: new_rows.map(outcome_of).collect(),
+            });
             once.into_iter().chain(added).collect()
         }
         _ => {
@@ -139,22 +142,13 @@ fn of_row(written: &WrittenRow, effect: &Effect, sent: &SentValues) -> Vec<Claim
                 } else if let Some(value) = sent.stored_in(name, old, new) {
                     Some(Claim::Updated { row, column, value })
                 } else {
-                    let once = new?.to_owned();
-                    is_amount(name, number(old)?, number(new)?).then_some(Claim::Moved { row, column, once })
+                    let most = steps(effect, &row, name);
+                    is_amount(name, old, new).then_some(Claim::Moved { row, column, most })
                 }
             };
             written.updates().filter_map(claim).collect()
         }
     }
-}
-
-fn number(cell: Option<&str>) -> Option<f64> {
-    cell?.parse().ok()
-}
-
-fn is_amount(column: &str, old: f64, new: f64) -> bool {
-    let is_technical = has_word(column, TECHNICAL) || is_time(column) || new.abs() > LARGEST_AMOUNT;
-    has_word(column, AMOUNTS) || (!is_technical && (new - old).abs() > 1.0)
 }
 
 impl Claim {
@@ -219,15 +213,11 @@ impl Claim {
     pub(super) fn holds(&self, effect: &Effect) -> bool {
         let mut finals = effect.rows.iter().filter(|row| self.concerns(row)).map(WrittenRow::now).peekable();
         match self {
-            Self::Once { table, growth: most } => growth(effect, table) <= *most,
-            Self::Moved { row, column, once } => {
-                let update = effect.row(row).and_then(|row| row.updates().find(|it| it.0 == column));
-                let steps = update.and_then(|(_, old, new)| {
-                    Some((number(new)? - number(old)?) / (number(Some(once))? - number(old)?))
-                });
-                // Decimal fractions are not exact.
-                !steps.is_some_and(|steps| (steps - 2.0).abs() < 1e-6)
+            Self::Once { table, growth: most, outcomes } => {
+                let refusals = finals.flatten().filter(|row| !outcomes.contains(&outcome_of(row))).count();
+                effect.growth(table) - refusals as isize <= *most
             }
+            Self::Moved { row, column, most } => steps(effect, row, column) <= *most,
             Self::Added { .. } => finals.any(|row| self.is_met_by(row)),
             // A row that was not written still has the values of the base.
             _ => finals.peek().is_some() && finals.all(|row| row.is_none() || self.is_met_by(row)),
@@ -252,9 +242,11 @@ impl Claim {
     }
 }
 
-/// The number of rows that `table` has gained.
-pub(super) fn growth(effect: &Effect, table: &str) -> isize {
-    rows_of(effect, table).map(|row| isize::from(row.is_added()) - isize::from(row.is_deleted())).sum()
+fn outcome_of(row: &Row) -> Row {
+    let cells = row
+        .iter()
+        .filter(|(column, _)| has_word(column, OUTCOMES) && !has_word(column, "at on time date id token"));
+    cells.map(|(column, value)| (column.clone(), value.clone())).collect()
 }
 
 fn rows_of<'a>(effect: &'a Effect, table: &'a str) -> impl Iterator<Item = &'a WrittenRow> {

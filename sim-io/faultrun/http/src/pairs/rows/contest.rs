@@ -170,7 +170,7 @@ impl<'a, 'b> RowContest<'a, 'b> {
 
     async fn race(&mut self) -> Option<()> {
         // Most creates may be repeated. Learning that first is cheaper than the wait for jobs after a broken claim.
-        let may_repeat = self.claims.iter().any(|(_, claim)| matches!(claim, Claim::Once { .. }));
+        let may_repeat = self.claims.iter().any(|(_, claim)| claim.is_about_repeats());
         if self.in_series.is_empty() && (may_repeat || self.score.tries == TRIES_BEFORE_SERIES) {
             self.try_in_series(None).await?;
         }
@@ -184,18 +184,23 @@ impl<'a, 'b> RowContest<'a, 'b> {
             let output = self.trials.output().filter(|lines| Some(lines) != earlier_output.as_ref());
             return self.judge_error(&trial, side, output).await;
         }
-        // A request that was turned away has met no other.
-        let is_limited = trial.calls.iter().any(|call| call.is_outage() || call.is_throttled());
-        if is_limited || !trial.has_written || self.score.has_wrong_data() {
+        if !trial.has_written || self.score.has_wrong_data() {
             return Some(());
         }
-        self.judge_rows(trial, delays).await
+
+        // A request that was turned away may have met no other, so only wrong rows say something.
+        let is_limited = trial.calls.iter().any(|call| call.is_outage() || call.is_throttled());
+        self.judge_rows(trial, delays).await?;
+        if !is_limited || self.score.has_wrong_data() {
+            self.score.count_verdict();
+        }
+        Some(())
     }
 
     async fn judge_rows(&mut self, trial: Trial, delays: [Duration; 2]) -> Option<()> {
         let mut broken = self.broken_claims(&trial).await;
         if broken.is_empty() {
-            self.note_differences(&trial);
+            self.judge_differences(&trial);
             self.judge_unwritten(&trial, delays).await?;
         } else {
             let (settled, _) = self.trials.settled(&trial).await?;
@@ -203,8 +208,6 @@ impl<'a, 'b> RowContest<'a, 'b> {
             self.repairs += u32::from(broken.is_empty());
             self.judge_broken(broken, &settled).await?;
         }
-
-        self.score.count_verdict();
         Some(())
     }
 
@@ -392,16 +395,28 @@ impl<'a, 'b> RowContest<'a, 'b> {
         self.trials.wording(trial, side).await.says_more_than(&self.alone[side].wording)
     }
 
-    fn note_differences(&self, trial: &Trial) {
+    fn judge_differences(&mut self, trial: &Trial) {
         if self.in_series.is_empty() || !(0..2).all(|side| self.has_usual_head(trial, side)) {
+            return;
+        }
+
+        let alone = self.alone[0];
+        let repeat =
+            Repeat { claims: &alone.claims, once: &alone.trial.effect, twice: &self.in_series[0].effect };
+        if let Some((table, column)) =
+            repeat.unmoved_amount(&trial.effect).filter(|_| self.has_alike_requests())
+        {
+            let fact = format!("both succeed, but `{column}` changes less often than one after the other");
+            self.score.suspicion = Some(format!("table `{table}`: after {} at once, {fact}", self.name));
             return;
         }
 
         let in_series = Vec::from_iter(self.in_series.iter().map(|trial| &trial.whole_effect));
         for table in differences::tables(&trial.whole_effect, &in_series) {
-            let event = format!("table `{table}` ends unlike in series, which may do no harm");
+            let difference = differences::in_words(&trial.whole_effect, in_series[0], table);
+            let event = format!("table `{table}` ends unlike in series {difference}, which may do no harm");
             if self.trials.causes.borrow_mut().insert(event.clone()) {
-                note(&format!("{event}: {}", self.name));
+                note(&format!("{event} ({})", self.name));
             }
         }
     }

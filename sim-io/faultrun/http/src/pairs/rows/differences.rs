@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::claims::growth;
 use crate::plan::has_word;
 use crate::writes::effect::{Effect, RowId, is_time};
 
@@ -17,6 +16,21 @@ pub(super) fn tables<'a>(at_once: &'a Effect, in_series: &[&'a Effect]) -> BTree
     tables
 }
 
+/// What differs in `table`, as in "in `views`".
+pub(super) fn in_words(at_once: &Effect, in_series: &Effect, table: &str) -> String {
+    let [(growth, updates), (usual_growth, usual)] =
+        [at_once, in_series].map(|effect| outline(effect, table));
+    match updates.keys().chain(usual.keys()).find(|cell| updates.get(cell) != usual.get(cell)) {
+        Some((_, column)) if growth == usual_growth => format!("in `{column}`"),
+        _ => format!("with {growth:+} rows in place of {usual_growth:+}"),
+    }
+}
+
+/// Whether some table has gained more rows by `one` effect than by the `other`.
+pub(super) fn has_more_rows(one: &Effect, other: &Effect) -> bool {
+    one.changed().any(|row| one.growth(&row.id.table) > other.growth(&row.id.table))
+}
+
 /// For each updated cell, its new value, if that is the same in each trial.
 type Updates<'a> = BTreeMap<(&'a RowId, &'a str), Option<&'a str>>;
 
@@ -28,5 +42,5 @@ fn outline<'a>(effect: &'a Effect, table: &str) -> (isize, Updates<'a>) {
             updates.insert((&row.id, column), new.filter(is_steady));
         }
     }
-    (growth(effect, table), updates)
+    (effect.growth(table), updates)
 }

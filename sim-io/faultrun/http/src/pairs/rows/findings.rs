@@ -1,18 +1,18 @@
 //! The failure for a pair of writes. Its shape names a table and a kind of harm, so the pairs with one cause have one shape.
 //!
 //! ```text
-//! table `teams`: a row is duplicated; POST /teams twice adds 2 rows, and one after the other 1
+//! table `teams`: a row is duplicated; POST /teams twice at once adds 2 rows; one after the other, at most 1
 //!   first, at 4.1 s: curl ..
 //!   second, at 4.1 s: curl ..
-//!   at once: id = 2, name = "frq10003"
-//!   at once: id = 3, name = "frq10003"
-//!   in series: id = 2, name = "frq10003"
+//!   rows of `teams`, at once:
+//!     id = 2, name = "frq60003"
+//!     id = 3, name = "frq60003"
 //! ```
 
 use sim_runtime::secrets;
 use sim_runtime::words::{counted, shortened};
 
-use super::claims::{Claim, growth};
+use super::claims::Claim;
 use super::meeting::{main_table, shared_rows};
 use super::trials::Trial;
 use crate::client::call::{Call, MASK};
@@ -56,9 +56,9 @@ pub(super) fn shape_of_error(alone: [&Effect; 2], is_one_write: bool, call: &Cal
 /// Says how the `pair` has broken the claim of the `write`.
 pub(super) fn fact(claim: &Claim, pair: &str, write: &str, at_once: &Trial) -> String {
     match claim {
-        Claim::Once { table, growth: usual } => {
-            let added = counted(growth(&at_once.effect, table).unsigned_abs() as u64, "row");
-            format!("{pair} at once adds {added}; one after the other, only {usual}")
+        Claim::Once { table, growth: usual, .. } => {
+            let added = counted(at_once.effect.growth(table).unsigned_abs() as u64, "row");
+            format!("{pair} at once adds {added}; one after the other, at most {usual}")
         }
         Claim::Deleted { .. } | Claim::MarkedDeleted { .. } => {
             format!("after {pair} at once, the row exists; one after the other, it stays deleted")
@@ -100,7 +100,7 @@ pub(super) fn evidence(claim: &Claim, at_once: &Trial, in_series: &Trial) -> Vec
 
 fn listed(title: &str, lines: impl Iterator<Item = String>) -> String {
     let lines = String::from_iter(lines.map(|line| format!("\n    {line}")));
-    format!("{title}:{}", if lines.is_empty() { " none was written" } else { &lines })
+    format!("{title}:{}", if lines.is_empty() { " none" } else { &lines })
 }
 
 fn change_in_words(change: &RowChange, claim: &Claim) -> String {

@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `sent` | the values that a request sends |
 //! | `meeting` | which writes are paired, and in which table they meet |
+//! | `amounts` | balances, stocks and the like |
 //! | `claims` | what must stay true after a write |
 //! | `repeats` | whether a write may take effect only once |
 //! | `replies` | whether an answer is like that of a success |
@@ -21,6 +22,7 @@
 
 mod sent;
 mod meeting;
+mod amounts;
 mod claims;
 mod repeats;
 mod replies;
@@ -78,7 +80,10 @@ async fn try_site<'a>(site: &Site, sessions: [&Session<'a>; 2], plan: &Pairs) ->
     let trials = Trials::new(&bench, &writes);
 
     if wanted.is_empty() && !writes.is_empty() {
-        note(&format!("judged by rows: {}", scope::some(writes.iter().map(|write| &write.name))));
+        note(&format!(
+            "writes were judged by rows ({})",
+            scope::some(writes.iter().map(|write| &write.name))
+        ));
     }
 
     let pairs = match &wanted[..] {

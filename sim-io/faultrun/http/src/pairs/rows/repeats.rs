@@ -1,8 +1,9 @@
 //! Decides from a write that was sent twice in series whether it may take effect only once.
 
+use super::amounts::{lacks_step, steps};
 use super::claims::Claim;
 use crate::plan::{has_word, noun, words_of};
-use crate::writes::effect::{Effect, is_time, value_of};
+use crate::writes::effect::{Effect, is_time};
 
 /// A write alone, and twice in series.
 pub(super) struct Repeat<'a> {
@@ -20,9 +21,7 @@ impl Repeat<'_> {
             Claim::Once { table, .. } => {
                 !self.adds_to(Some(table)) && !self.claims.iter().any(is_stored_again)
             }
-            Claim::Moved { row, column, once } => {
-                self.twice.row(row).and_then(|row| value_of(row.now()?, column)) == Some(once)
-            }
+            Claim::Moved { row, column, most } => steps(self.twice, row, column) == *most,
             _ => true,
         }
     }
@@ -34,6 +33,14 @@ impl Repeat<'_> {
     pub(super) fn needs_refusal(&self, claim: &Claim) -> bool {
         let is_ignored = !self.adds_to(None) && !sets_state(self.once);
         matches!(claim, Claim::Once { table, .. } if !is_ignored && !is_valuable(table))
+    }
+
+    /// The table and the column of an amount that the same requests have moved too seldom `at_once`.
+    pub(super) fn unmoved_amount(&self, at_once: &Effect) -> Option<(&str, &str)> {
+        self.claims.iter().find_map(|claim| {
+            let Claim::Moved { row, column, .. } = claim else { return None };
+            lacks_step([self.once, self.twice, at_once], row, column).then_some((&*row.table, &**column))
+        })
     }
 
     /// Whether the second request inserts into `table`, or into any table.

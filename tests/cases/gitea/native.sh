@@ -67,6 +67,16 @@ gitea_team_patched_twice() {
     team=$(create orgs/o/teams "{\"name\": \"old$1\", \"description\": \"old\", \"permission\": \"admin\"}")
     update_twice PATCH "teams/$team" "{\"name\": \"new$1\"}" '{"description": "new"}'
 }
+gitea_rule_patched_twice() {
+    local rules=repos/ann/r/branch_protections
+    send POST $rules "{\"rule_name\": \"c$1\", \"protected_file_patterns\": \"old\", \"unprotected_file_patterns\": \"old\"}" >/dev/null
+    update_twice PATCH "$rules/c$1" '{"protected_file_patterns": "new"}' '{"unprotected_file_patterns": "new"}'
+}
+gitea_attach() { gitea_api repos/ann/r/issues/1/assets -F "attachment=text;filename=$1.txt" | grep -o 'status .*'; }
+gitea_attachment_twice() {
+    at_once "gitea_attach $1" "gitea_attach $1"
+    postgres_sql "select count(*) || ' stored' from attachment where name = '$1.txt'"
+}
 
 finding_gitea_races() {
     gitea_configure && start_postgres
@@ -76,7 +86,11 @@ finding_gitea_races() {
     gitea_api orgs --json '{"username": "o"}' >/dev/null && gitea_api user/repos --json '{"name": "r"}' >/dev/null
 
     api=http://127.0.0.1:3000/api/v1/ login="Authorization: Basic $(printf ann:test-only | base64)"
+    send POST repos/ann/r/issues '{"title": "t"}' >/dev/null
 
+    race_with_control gitea_rule_patched_twice "$update_is_lost"
+    race_with_control gitea_attachment_twice 'status 500.* 2 stored'
+    grep -o 'the issue is already changed' log | expect changed
     race gitea_team_twice 'status 201.*status 201'
     race gitea_team_patched_twice "$update_is_lost"
     for attempt in gitea_label_of_{organization,repository}; do race "$attempt" 'status 200.*status 200.*"old"'; done

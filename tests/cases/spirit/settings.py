@@ -1,6 +1,6 @@
 """Completes the settings that `spirit startproject` writes."""
 
-from forum.settings.base import *  # noqa: F403
+from forum.settings.base import *
 
 DEBUG = False
 SECRET_KEY = "only-for-tests"

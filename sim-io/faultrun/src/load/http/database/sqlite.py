@@ -1,5 +1,6 @@
 # Stands in for the command `sqlite3` on a host that has only Python.
-import _sqlite3, sys
+import _sqlite3
+import sys
 
 database = _sqlite3.connect(sys.argv[1], timeout=10, isolation_level=None)
 statement = b""

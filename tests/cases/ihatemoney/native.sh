@@ -1,5 +1,6 @@
 # Shows the races of this folder without the simulator. `../native` reads this file, and has the functions that it uses.
 
+ihatemoney_bill='date=2020-01-01&what=tea&payer=1&payed_for=1&amount=1&bill_type=Expense&original_currency=XXX'
 ihatemoney_post() { submit ann "$1" -d "csrf_token=$token&${2:-}"; }
 ihatemoney_twice() { at_once "ihatemoney_post $1 '${2:-}'" "ihatemoney_post $1 '${2:-}'"; }
 
@@ -8,13 +9,26 @@ ihatemoney_member_twice() {
     mariadb_sql "select concat(count(*), ' members') from person where name = 'm$1'"
 }
 ihatemoney_bill_deleted_twice() {
-    ihatemoney_post trip/add 'date=2020-01-01&what=tea&payer=1&payed_for=1&amount=1&bill_type=Expense&original_currency=XXX' >/dev/null
+    ihatemoney_post trip/add "$ihatemoney_bill" >/dev/null
     ihatemoney_twice "trip/delete/$(mariadb_sql 'select max(id) from bill')"
     mariadb_sql "select concat(count(*), ' bills') from bill"
 }
 ihatemoney_project_twice() {
     ihatemoney_twice create "name=p$1&password=test-only&contact_email=ann@example.com"
     mariadb_sql "select concat(count(*), ' project') from project where name = 'p$1'"
+}
+ihatemoney_debtor_removed_twice() {
+    local bill
+    ihatemoney_post trip/add "$ihatemoney_bill&payed_for=2" >/dev/null
+    bill=$(mariadb_sql 'select max(id) from bill')
+    ihatemoney_twice "trip/edit/$bill" "$ihatemoney_bill"
+    mariadb_sql "select concat(count(*), ' debtor') from billowers where bill_id = $bill"
+}
+ihatemoney_project_deleted_twice() {
+    ihatemoney_post create "name=d$1&password=test-only&contact_email=ann@example.com" >/dev/null
+    ihatemoney_post "d$1/members/add" name=bob >/dev/null
+    ihatemoney_twice "d$1/delete" password=test-only
+    mariadb_sql "select concat(count(*), ' projects') from project where name = 'd$1'"
 }
 
 finding_ihatemoney_races() {
@@ -31,5 +45,7 @@ finding_ihatemoney_races() {
     race_with_control ihatemoney_member_twice 'status 302 status 302 2 members'
     race_with_control ihatemoney_bill_deleted_twice 'status 500.* 0 bills'
     race_with_control ihatemoney_project_twice 'status 500.* 1 project'
+    race_with_control ihatemoney_debtor_removed_twice 'status 500.* 1 debtor'
+    race_with_control ihatemoney_project_deleted_twice 'status 500.* 0 projects'
     grep '^sqlalchemy.*Error' log | expect 'Duplicate entry'
 }

@@ -26,9 +26,18 @@ postfixadmin_alias_edited_and_disabled() {
         "submit second 'editactive.php?table=alias&id=$alias&active=0&token=$(<second.token)'"
     mariadb_sql "select goto, active from alias where address = '$alias'"
 }
+postfixadmin_alias_deleted_and_disabled() {
+    local alias=a$1@example.com
+    mariadb_sql "insert into alias (address, goto, domain) values ('$alias', 'old@example.com', 'example.com')"
+    at_once "submit first delete.php -d 'table=alias&delete=$alias&token=$(<first.token)'" \
+        "submit second 'editactive.php?table=alias&id=$alias&active=0&token=$(<second.token)'"
+    mariadb_sql "select concat(count(*), ' aliases') from alias where address = '$alias'"
+}
 
 finding_postfixadmin_races() {
     postfixadmin_start
     postfixadmin_login first && postfixadmin_login second
     race_with_control postfixadmin_alias_edited_and_disabled 'status 302 status 302 old'
+    race_with_control postfixadmin_alias_deleted_and_disabled 'status 500.* 0 aliases'
+    grep Fatal log | expect 'TypeError: join'
 }

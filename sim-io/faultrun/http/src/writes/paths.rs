@@ -62,7 +62,7 @@ impl Ids {
 
         is_number(text.split(['-', '.']).next().unwrap_or_default())
             || is_random
-            || text.contains('@')
+            || text.find('@').is_some_and(|at| at > 0)
             || self.0.iter().any(|(id, _)| id == text)
     }
 

@@ -186,7 +186,7 @@ fn a_finding_is_named_after_the_table_of_its_item() {
 
         let person = [("name", &*request.field("name"))];
         if db.find("people", &person).is_none() {
-            db.insert("batches", &[]);
+            db.insert("batches", &[("source", "form")]);
         }
         add_once(process, "people", &person).await
     };
@@ -240,4 +240,13 @@ fn a_pair_with_an_error_and_wrong_rows_has_one_finding() {
 
     after(1).expect(1, &["gets status 500"]);
     assert_eq!(after(4).expect(1, &["a row is duplicated"]).failures.len(), 1);
+}
+
+#[test]
+fn a_second_row_with_nothing_but_a_time_is_no_duplicate() {
+    let serve = async |process: &Process, request: &Request| match request.route()[..] {
+        ["POST", "wake"] => add_once(process, "epochs", &[("issued_at", "2020-01-01")]).await,
+        _ => Response::html(200, &form("/wake", "")),
+    };
+    Campaign::of_async(serve).database().seeds(1).pairs(2).run().expect(0, &["concurrent requests: 1 held"]);
 }

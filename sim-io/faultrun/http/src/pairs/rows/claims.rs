@@ -115,6 +115,7 @@ fn of_row(written: &WrittenRow, effect: &Effect, sent: &SentValues) -> Vec<Claim
             claims.insert(0, Claim::Deleted { row: written.id.clone(), markers: markers_of(base) });
             claims
         }
+        (None, Some(new)) if is_mere_stamp(written, new) => Vec::new(),
         (None, Some(new)) => {
             let mut values = sent.markers().map(|marker| Stored::Part(marker.to_owned()));
             let added = values
@@ -240,6 +241,13 @@ impl Claim {
             Self::Once { .. } | Self::Moved { .. } => true,
         }
     }
+}
+
+/// Whether the `new` row has only its id and times, as that which numbers the versions of a history.
+fn is_mere_stamp(written: &WrittenRow, new: &Row) -> bool {
+    let is_stamp = |column: &str| column == "id" || column.ends_with("_at");
+    let has_contents = new.iter().any(|(column, value)| value.is_some() && !is_stamp(column));
+    !has_contents && written.table.references.is_empty() && markers_of(new).is_empty()
 }
 
 fn outcome_of(row: &Row) -> Row {

@@ -128,7 +128,7 @@ fn the_draft_has_a_login_by_form_without_its_password() {
     let project = compose(&format!("form, environment: {{ADMIN_PASSWORD: {PASSWORD}}}"));
     project.run("init").expect(0, &["the requests for an account"]);
 
-    let project = uncommented(project, &["login:"]).edited("\"ADMIN_PASSWORD\"", PASSWORD);
+    let project = project.edited("# login:", "login:").edited("\"ADMIN_PASSWORD\"", PASSWORD);
     campaign(&project, NO_FAULTS).expect(0, &["[held] pages"]);
 }
 

@@ -30,6 +30,22 @@ ihatemoney_project_deleted_twice() {
     ihatemoney_twice "d$1/delete" password=test-only
     mariadb_sql "select concat(count(*), ' projects') from project where name = 'd$1'"
 }
+ihatemoney_member_reactivated_twice() {
+    local last
+    last=$(mariadb_sql 'update person set activated = 0 where id = 1; select max(id) from transaction')
+    ihatemoney_twice trip/members/1/reactivate
+    mariadb_sql "select concat(count(*), ' history entries') from transaction where id > $last"
+}
+ihatemoney_member_edited_and_project_deleted() {
+    local member
+    ihatemoney_post create "name=e$1&password=test-only&contact_email=ann@example.com" >/dev/null
+    ihatemoney_post "e$1/members/add" name=bob >/dev/null
+    member=$(mariadb_sql 'select max(id) from person')
+    # The deletion first hashes the password, which takes as long as several edits.
+    at_once "for name in {a..h}; do ihatemoney_post e$1/members/$member/edit name=\$name; done" \
+        "ihatemoney_post e$1/delete password=test-only"
+    mariadb_sql "select concat(count(*), ' projects') from project where name = 'e$1'"
+}
 
 finding_ihatemoney_races() {
     start_mariadb
@@ -48,4 +64,7 @@ finding_ihatemoney_races() {
     race_with_control ihatemoney_debtor_removed_twice 'status 500.* 1 debtor'
     race_with_control ihatemoney_project_deleted_twice 'status 500.* 0 projects'
     grep '^sqlalchemy.*Error' log | expect 'Duplicate entry'
+    race_with_control ihatemoney_member_reactivated_twice 'status 302 status 302 2 history'
+    race_with_control ihatemoney_member_edited_and_project_deleted 'status 500'
+    grep -E '^sqlalchemy.*Error|Exception on' log | tail -n 2
 }

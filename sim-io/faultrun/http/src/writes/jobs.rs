@@ -30,6 +30,8 @@ pub(super) struct Jobs {
     noisy_columns: RefCell<BTreeSet<(String, String)>>,
     /// Tables that gain or lose rows in the same way, such as tokens.
     noisy_tables: RefCell<BTreeSet<String>>,
+    /// Tables to which a timer writes.
+    timed_tables: RefCell<BTreeSet<String>>,
     /// The longest lag of any write.
     pub(super) longest: Cell<Duration>,
     writes: Cell<usize>,
@@ -49,6 +51,7 @@ impl Jobs {
         if !first.is_empty() {
             let mut second = changing().await?;
             second.retain(|change| first.iter().any(|earlier| earlier.table == change.table));
+            self.timed_tables.replace(second.iter().map(|change| change.table.name.clone()).collect());
             self.note_noise(&Effect::new(second));
         }
         Ok(())
@@ -103,8 +106,9 @@ impl Jobs {
         };
 
         let changed = || after.keys().filter(|column| before.get(*column) != after.get(*column));
-        // A heartbeat may write the values that its row has already.
-        let has_sign = before == after || changed().any(is_noisy);
+        // A heartbeat may write the values that its row has already. A form that does so can undo another, so it must count.
+        let is_heartbeat = before == after && self.timed_tables.borrow().contains(&change.table.name);
+        let has_sign = is_heartbeat || changed().any(is_noisy);
         has_sign && changed().all(|column| is_noisy(column) || is_time(column))
     }
 

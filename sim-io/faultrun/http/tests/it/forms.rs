@@ -250,3 +250,30 @@ fn a_second_row_with_nothing_but_a_time_is_no_duplicate() {
     };
     Campaign::of_async(serve).database().seeds(1).pairs(2).run().expect(0, &["concurrent requests: 1 held"]);
 }
+
+#[test]
+fn a_form_that_saves_a_row_unchanged_is_paired_with_its_edit() {
+    let serve = async |process: &Process, request: &Request| {
+        let db = process.database();
+        let ["POST", field] = request.route()[..] else {
+            let forms = ["motto", "town"].map(|it| form(&format!("/{it}"), &format!("<input name={it}>")));
+            return Response::html(200, &forms.concat());
+        };
+
+        let mut motto = request.field("motto");
+        if field == "town" {
+            motto.clone_from(&db.find("users", &[]).unwrap()["motto"]);
+            sleep(Duration::from_millis(10)).await;
+            db.update("homes", &[], &[("town", &request.field("town"))]);
+        }
+        db.update("users", &[], &[("motto", &motto)]);
+        Response::redirect("/")
+    };
+    let install = |process: &Process| {
+        process.database().insert("users", &[("motto", "a")]);
+        process.database().insert("homes", &[("town", "b")]);
+    };
+
+    let ended = Campaign::of_async(serve).at_boot(install).database().seeds(0).pairs(4).run();
+    ended.expect(1, &["table `users`: a sent value is lost"]);
+}

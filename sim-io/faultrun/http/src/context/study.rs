@@ -45,7 +45,8 @@ pub struct Lessons {
 impl Study {
     /// Calls `run`, each time with `plan`, until its attempts have done no harm.
     pub fn until_harmless<T>(plan: &Plan, mut run: impl FnMut(&Self) -> T) -> (T, Lessons) {
-        let (mut avoided, mut runs) = (BTreeMap::new(), 1);
+        let mut avoided = BTreeMap::new();
+        let mut runs = 1;
         loop {
             let study = Self::default();
             study.change(|lessons| (lessons.plan, lessons.avoided) = (plan.clone(), avoided.clone()));

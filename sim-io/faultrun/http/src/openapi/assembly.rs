@@ -180,7 +180,8 @@ fn add_after_parents(
         if children.len() > MOST_PARENTS || children.iter().any(|child| child == key) {
             return None;
         }
-        let (mut candidate, mut parents) = (all.get(key)?.clone(), BTreeSet::new());
+        let mut candidate = all.get(key)?.clone();
+        let mut parents = BTreeSet::new();
         children.push(key.to_owned());
         for parent in &candidate.parents {
             parents.extend(add_after_parents(parent, all, children, ordered)?);

@@ -5,19 +5,29 @@
 //!
 //! The manual explains the executor in `sim-io/docs/design/run.md`, and timelines and conditions in `seed.md` beside it.
 //!
-//! # Where it happens
+//! # Example
 //!
-//! | event | code |
-//! |---|---|
-//! | A task is chosen | `RunQueue::pop` in `executor/run_queue.rs`; the order comes from a [`schedule::Scheduler`] |
-//! | A marked future is dropped | `Watch::poll_watched` in `cancel/watch.rs`; `cancel/fate.rs` chooses it |
-//! | A task is polled | `World::poll` in `executor/mod.rs` |
-//! | Time moves | `World::fire` in `executor/mod.rs`, to the next timer; `blocking.rs`, for code that blocks |
-//! | A device is called | `World::fire` in `executor/mod.rs` calls [`device::Device::fire`] |
-//! | A condition is read (latency, loss, ..) | `Conditions::read_key` in `condition.rs` |
-//! | A program draws a random number | [`rng::Stream`] |
-//! | A record is written | [`trace::emit`], `Handle::push_record` in `handle.rs` |
-//! | An invariant looks at records | `World::observe` in `invariant.rs` |
+//! A [`World`] runs async code in virtual time. This task sleeps for ten seconds, which takes no real time:
+//!
+//! ```
+//! use std::time::Duration;
+//!
+//! use sim_runtime::time::{Instant, sleep};
+//! use sim_runtime::{Options, World, spawn};
+//!
+//! let seed = 1;
+//! let elapsed = World::new(seed, Options::default()).run(async {
+//!     let start = Instant::now();
+//!     let sleeper = spawn(sleep(Duration::from_secs(10)));
+//!     sleeper.await.expect("the task does not panic");
+//!     start.elapsed()
+//! });
+//!
+//! assert_eq!(elapsed, Some(Duration::from_secs(10)));
+//! ```
+//!
+//! Programs use the free functions ([`spawn`], [`task()`], [`time::sleep`], [`rng()`], [`trace::emit`]). They find the
+//! running world through one thread-local slot. Devices and test harnesses hold a [`Handle`].
 //!
 //! # Modules
 //!
@@ -25,65 +35,82 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `options` | options of a run |
 //! | [`observer`] | observers of a run, and the context that passes them to its world |
 //! | [`world`] | the state of a run and its owner |
-//! | `handle` | the handle to a world, for tasks and test harnesses |
-//! | `context` | the current world of a thread |
-//! | `executor` | main loop, run queue, limits |
-//! | `backend`, `real` | with the feature `real`: the main loop of a program that runs on the operating system |
+//! | `real` | with the feature `real`: the main loop of a program that runs on the operating system |
 //! | [`mod@task`] | `spawn`, `JoinHandle`, task identity |
-//! | `yielding` | [`yield_now`]: lets other tasks run |
 //! | [`schedule`] | schedulers: how ready tasks are ranked |
-//! | `tokio_order` | the same choice among the tasks of a tokio runtime |
-//! | `cancel` | [`cancellable`]: futures that the seed may drop |
-//! | `decision` | orders of tasks and cancellations as parts of a timeline |
 //! | [`timer`] | timer queue |
 //! | [`time`] | `Instant`, `sleep`, `timeout`, `interval`; a clock for each node |
-//! | `blocking` | virtual time for code that blocks or spins |
 //! | [`condition`] | conditions (functions of virtual time) and their overrides |
 //! | [`mod@rng`] | random streams, hashes |
 //! | [`node`] | nodes and their incarnations |
-//! | `lifecycle` | boot, kill, power off, pause |
-//! | `teardown` | end of tasks, of nodes and of the world |
 //! | [`device`] | interface for simulated devices (network, disks) |
 //! | [`ambient`] | simulated answers to libc calls: time, random bytes |
 //! | [`sync`] | channels, oneshot, notify, watch, mutex, `select!` |
 //! | [`trace`] | trace records and the behaviour digest |
 //! | [`event`] | `tracing` events of the program |
 //! | [`export`] | events, assertions and panics of code in another process |
-//! | `query` | questions of such code |
-//! | `external` | shutdown and hangs of such code |
-//! | `waiting_loops` | loops in which such code waits without a system call |
-//! | `guest` | threads that run within a task, as those of a task node do |
 //! | [`probe`] | windows and points: moments that faults can aim at |
 //! | [`mod@assert`] | assertions, with a report of those that were never reached |
 //! | [`invariant`] | properties that are checked after every step |
 //! | [`subscriptions`] | events that invariants look for, and whether they occurred |
 //! | [`verdict`] | verdicts and failures |
-//! | `check` | what a run has judged, and what it could not judge |
-//! | `details` | a failure in parts |
-//! | `notes` | the places of the notes and stacks in its evidence |
-//! | `counter` | what the counters of a run mean, and their sections in reports |
-//! | `stacks` | the stacks of processes that crashed, as notes of a report |
-//! | `tally` | the counters of a run while it goes on |
-//! | `refused` | system calls that are not simulated, counted by name |
-//! | `report` | the report of a run |
-//! | `panics` | panics of simulated code as failures |
-//! | `wait_reasons` | what tasks wait for, for reports of stuck runs |
 //! | [`monitor`] | steps of a run, for watchdogs on other threads |
-//! | `status` | the state of the nodes of a slow run, for the person who waits |
-//! | `interim` | the failures of a run that has not ended yet |
-//! | `remark` | facts for the log of a run that are no records |
-//! | `secrets` | texts that the results of a run must not show |
-//! | `shell` | the words of printed commands |
-//! | `process_exit` | report when the process exits during a run |
 //! | [`frames`] | finds the program's own line in a backtrace |
 //! | [`words`] | text of reports |
-//! | `marks` | the marks between the parts of a text that must be one string |
-//!
-//! Programs use the free functions ([`spawn`], [`task()`], [`time::sleep`], [`rng()`], [`trace::emit`]). They find the
-//! running world through one thread-local slot. Devices and test harnesses hold a [`Handle`].
+
+// For contributors, the private and hidden modules, in the same order:
+//
+// | module | contents |
+// |---|---|
+// | `options` | options of a run |
+// | `handle` | the handle to a world, for tasks and test harnesses |
+// | `context` | the current world of a thread |
+// | `executor` | main loop, run queue, limits |
+// | `backend` | the choice between the simulated main loop and that of `real` |
+// | `yielding` | `yield_now`: lets other tasks run |
+// | `tokio_order` | the order of the ready tasks of a tokio runtime |
+// | `cancel` | `cancellable`: futures that the seed may drop |
+// | `decision` | orders of tasks and cancellations as parts of a timeline |
+// | `blocking` | virtual time for code that blocks or spins |
+// | `lifecycle` | boot, kill, power off, pause |
+// | `teardown` | end of tasks, of nodes and of the world |
+// | `query` | questions of code in another process |
+// | `external` | shutdown and hangs of such code |
+// | `waiting_loops` | loops in which such code waits without a system call |
+// | `guest` | threads that run within a task, as those of a task node do |
+// | `check` | what a run has judged, and what it could not judge |
+// | `details` | a failure in parts |
+// | `notes` | the places of the notes and stacks in its evidence |
+// | `counter` | what the counters of a run mean, and their sections in reports |
+// | `stacks` | the stacks of processes that crashed, as notes of a report |
+// | `tally` | the counters of a run while it goes on |
+// | `refused` | system calls that are not simulated, counted by name |
+// | `report` | the report of a run |
+// | `panics` | panics of simulated code as failures |
+// | `wait_reasons` | what tasks wait for, for reports of stuck runs |
+// | `status` | the state of the nodes of a slow run, for the person who waits |
+// | `interim` | the failures of a run that has not ended yet |
+// | `remark` | facts for the log of a run that are no records |
+// | `secrets` | texts that the results of a run must not show |
+// | `shell` | the words of printed commands |
+// | `process_exit` | report when the process exits during a run |
+// | `marks` | the marks between the parts of a text that must be one string |
+//
+// Where each step of a run happens:
+//
+// | event | code |
+// |---|---|
+// | A task is chosen | `RunQueue::pop` in `executor/run_queue.rs`; the order comes from a `schedule::Scheduler` |
+// | A marked future is dropped | `Watch::poll_watched` in `cancel/watch.rs`; `cancel/fate.rs` chooses it |
+// | A task is polled | `World::poll` in `executor/mod.rs` |
+// | Time moves | `World::fire` in `executor/mod.rs`, to the next timer; `blocking.rs`, for code that blocks |
+// | A device is called | `World::fire` in `executor/mod.rs` calls `device::Device::fire` |
+// | A condition is read (latency, loss, ..) | `Conditions::read_key` in `condition.rs` |
+// | A program draws a random number | `rng::Stream` |
+// | A record is written | `trace::emit`, `Handle::push_record` in `handle.rs` |
+// | An invariant looks at records | `World::observe` in `invariant.rs` |
 
 mod options;
 pub mod observer;

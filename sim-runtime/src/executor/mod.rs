@@ -22,6 +22,10 @@
 //! incarnation are dropped before the next step.
 //! Not here: the order of ready tasks (`schedule.rs`), timers (`timer.rs`).
 
+// The code of a cluster does not fit the first-level instruction cache: in a Raft seed, 3 to 4 % of the instructions miss it, and
+// no function takes more than 3.3 % of the time. So avoiding a switch of tasks saves more than shortening a function. Ordering the
+// symbols, other thresholds for inlining, prefetching, and aligning tasks to cache lines gain nothing.
+
 mod contests;
 mod held_wakes;
 mod inspection;

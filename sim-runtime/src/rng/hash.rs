@@ -1,4 +1,6 @@
 //! Hashes: of words, bytes and names. The same on every machine and in every run.
+//!
+//! With checksums and the conditions of links, they take about 9 % of a Raft seed. Faster ones would change every digest.
 
 /// Mixes two words into one. The mixer behind every field, identity and digest.
 ///

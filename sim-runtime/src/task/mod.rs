@@ -20,6 +20,7 @@ use std::panic::Location;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
+// Custom tasks spawn 2.6 times as fast, but gain only 3 % on a Raft seed, for 650 lines and `unsafe`.
 use async_task::FallibleTask;
 
 use self::future::TaskFuture;

@@ -1,9 +1,11 @@
-//! Commands in the documentation are accepted by the command line.
+//! Commands in the documentation are accepted by the command line, and the README shows what its command prints.
 
 use crate::common::{bin, stderr};
 
+const README: &str = include_str!("../../../README.md");
+
 const DOCUMENTS: [(&str, &str); 11] = [
-    ("README.md", include_str!("../../../README.md")),
+    ("README.md", README),
     ("bin/README.md", include_str!("../../README.md")),
     (
         "sim-io/docs/guides/reading_a_failure.md",
@@ -50,5 +52,27 @@ fn documented_commands_are_accepted() {
             let output = bin(&arguments);
             assert!(output.status.success(), "{name}: {command}: {}", stderr(&output));
         }
+    }
+}
+
+#[cfg(feature = "mutants")]
+#[test]
+fn the_readme_shows_the_output_of_its_command() {
+    use crate::common::{command, folder, stdout};
+
+    let (_, block) = README.split_once("```console\n$ cargo run --release -p bin -- ").expect("an example");
+    let (block, _) = block.split_once("\n```").expect("the block ends");
+    let (arguments, shown) = block.split_once('\n').expect("an output");
+
+    let arguments: Vec<&str> = arguments.split(' ').collect();
+    let output = command(&arguments).current_dir(folder("readme")).output().expect("it starts");
+    assert_eq!(output.status.code(), Some(1), "{}", stderr(&output));
+
+    // `..` stands for any text. All other text is printed to the letter, and in this order.
+    let printed = stdout(&output);
+    let mut rest = printed.as_str();
+    for part in shown.lines().flat_map(|line| line.split("..")) {
+        let Some((_, after)) = rest.split_once(part) else { panic!("no `{part}` in:\n{printed}") };
+        rest = after;
     }
 }

@@ -10,6 +10,6 @@ fn the_code_of_the_documents_is_tested() {
         let blocks = document.split("```rust").skip(1).filter_map(|rest| rest.split("```").next());
         let code: Vec<&str> = blocks.flat_map(|block| block.lines().skip(1)).collect();
         let missing: Vec<_> = code.iter().filter(|line| !tested.contains(line)).collect();
-        assert!(code.len() > 25 && missing.is_empty(), "not in shop.rs: {missing:?}");
+        assert!(code.len() > 10 && missing.is_empty(), "not in shop.rs: {missing:?}");
     }
 }

@@ -116,9 +116,9 @@ fn slow_the_tutorial_leads_from_init_to_a_checked_fix() {
 #[needs(python3)]
 #[test]
 #[ignore = "slow"]
-fn slow_the_readme_shows_the_failure_of_the_example() {
-    let readme = fs::read_to_string(format!("{MANUAL}/../../README.md")).unwrap();
-    let (_, block) = blocks(&readme).find(|(language, _)| *language == "console").expect("an output");
+fn slow_the_introduction_shows_the_failure_of_the_example() {
+    let page = fs::read_to_string(format!("{MANUAL}/README.md")).unwrap();
+    let (_, block) = blocks(&page).find(|(language, _)| *language == "console").expect("an output");
     let shown = block.strip_prefix("$ faultrun campaign\n").expect(block);
     let seed = shown.strip_prefix("FAIL  seed ").and_then(|rest| rest.split(':').next()).expect(shown);
 
@@ -177,7 +177,7 @@ fn documented_commands_are_accepted() {
         .into_iter()
         .flatten()
         .map(|entry| entry.unwrap().path())
-        .chain([manual.join("../../README.md")]);
+        .chain([manual.join("README.md"), manual.join("../../README.md")]);
     // The list of commands is generated from the parser.
     let pages =
         pages.filter(|page| page.extension() == Some("md".as_ref()) && !page.ends_with("faultrun.md"));

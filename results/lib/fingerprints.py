@@ -37,7 +37,7 @@ CODE = {
     "code of tokio nodes": ("sim-io/tokio/src", "sim-io/process/src/task", "sim-io/process/src/native/fiber"),
     "code of engines": ("sim-io/engines/src",),
     "code of checkers": ("oracles/histories/src", "oracles/linearizability/src", "oracles/transactions/src"),
-    "code of the libraries": ("sim-runtime/src", "sim-runtime/runner/src", "sim-io/src", "sim-io/cli/src"),
+    "code of the libraries": ("sim-runtime/src", "sim-runtime/runner/src", "sim-io/world/src", "sim-io/src", "sim-io/cli/src"),
     "profiles and dependencies": ("Cargo.toml", "Cargo.lock"),
 }
 

@@ -43,10 +43,11 @@ const DEPENDENCIES: [&str; 3] = ["/registry/src/", "/git/checkouts/", "/vendor/"
 /// These pass a call on to the system: the crate that calls them says more.
 const WRAPPERS: [&str; 2] = ["/getrandom-", "/rand_core-"];
 /// The simulator's packages, each with its folder in a checkout.
-const SIMULATOR: [(&str, &str); 6] = [
+const SIMULATOR: [(&str, &str); 7] = [
     ("sim-runtime", "sim-runtime"),
     ("sim-guard", "sim-runtime/guard"),
     ("sim-runner", "sim-runtime/runner"),
+    ("sim-world", "sim-io/world"),
     ("sim-io", "sim-io"),
     ("sim-process", "sim-io/process"),
     ("sim-tokio", "sim-io/tokio"),
@@ -342,7 +343,7 @@ mod tests {
                 format!("0: own_protocol::main\n at /home/me/sim/{path}:5:1\n1: sim_runtime::executor::x");
             Frames::parse(&text).program_line()
         };
-        assert_eq!(line("sim-io/src/net/udp.rs"), None);
+        assert_eq!(line("sim-io/world/src/net/udp.rs"), None);
         assert!(line("sim-io/tests/own_protocol.rs").is_some() && line("sim-io/paxos/src/lib.rs").is_some());
     }
 

@@ -30,8 +30,8 @@ use super::{
 };
 use super::{check, idle};
 use crate::circumstances::{Circumstances, Current};
+use crate::config::configure_devices;
 use crate::frozen;
-use crate::fs::Disks;
 use crate::holds::{FunctionSite, Holds, Shift};
 use crate::nemesis::scripted::Script;
 use crate::nemesis::{self, Begun, Deploy, OutageWatch};
@@ -216,7 +216,7 @@ impl Core {
         let probes = self.probes.clone().filter(|_| plan.is_probed());
         let prober = probes.map(|probes| Prober::new(probes, run.clone()));
         let unfinished = self.add_nodes(&world.handle(), &run, &operator, prober.is_some());
-        configure_devices(&world.handle(), &run);
+        configure_devices(&world.handle(), run.config());
         super::old_datagrams::prepare(&world.handle(), &plan);
         let begun = Begun::default();
         let director = Director {
@@ -368,20 +368,6 @@ fn note_returned(id: NodeId, error: Option<&String>) {
         world.remark(Topic::Error, &|| {
             format!("exited with an error: {}", error.lines().next().unwrap_or_default())
         });
-    }
-}
-
-fn configure_devices(world: &Handle, run: &CoreRun) {
-    let config = run.config();
-    world.device::<Net>().configure(config.network);
-    let disks = world.device::<Disks>();
-    disks.configure(config.disk.clone());
-    for (node, disk) in &config.bad_disks {
-        disks.configure_node(*node, disk.clone());
-    }
-    for (node, clock) in &config.clocks {
-        world.set_drift(*node, clock.drift_ppm);
-        world.set_wall_offset(*node, clock.ahead_ms.saturating_mul(MS as i64));
     }
 }
 

@@ -7,12 +7,12 @@ use std::cell::RefCell;
 use sim_ordered::OrderedMap;
 use sim_runtime::{Handle, NodeId};
 
-use super::adversary::Adversary;
-use super::behaviour::{Action, Behaviour, Group, nodes};
+use sim_world::byzantine::{Action, Adversary, Behaviour, Group, nodes};
+
 use crate::fs::{Backup, Disks};
 use crate::nemesis::ActiveFault;
 use crate::net::Net;
-use crate::simulation::CoreRun;
+use crate::simulation::{CoreRun, add_twin};
 
 /// What the active behaviours need at their end, by traitor.
 #[derive(Default)]
@@ -31,7 +31,7 @@ impl Machines {
             }
             Action::Twin { group, partitions } => {
                 let adversary = Adversary::of(run);
-                let twin = adversary.twin(traitor).unwrap_or_else(|| run.add_twin(traitor));
+                let twin = adversary.twin(traitor).unwrap_or_else(|| add_twin(run, traitor));
                 adversary.add_twin(traitor, twin);
                 disks.restore(twin, &disks.back_up(traitor));
                 world.boot(twin);

@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use sim_runtime::{Handle, NodeId};
 
-use super::adversary::Adversary;
-use super::behaviour::{Action, Behaviour};
+use sim_world::byzantine::{Action, Adversary, Behaviour, Sockets};
+
 use super::machines::Machines;
-use super::socket::Sockets;
 use crate::simulation::{AnyParameters, CustomFault, Draws, Parameters, Simulation};
 
 /// The largest f with 3f < `processes`: the number of traitors that most protocols tolerate.

@@ -27,8 +27,8 @@ use super::attempts::Attempts;
 use super::custom_fault::Definitions;
 use super::scripts::HostScript;
 use super::{
-    AnyParameters, CoreConfig, CoreTimeline, Node, Phase, Probes, Recorded, Run, SimulationConfig, check,
-    deprecated, lasting,
+    AnyParameters, CoreConfig, CoreNode, CoreRun, CoreTimeline, Phase, Probes, Recorded, SimulationConfig,
+    check, deprecated, lasting,
 };
 use crate::draw::Choices;
 use crate::nemesis::Pacing;
@@ -36,8 +36,6 @@ use crate::story::{Framing, Reads, Story, Tape};
 
 /// A finished run of a [`Core`].
 pub type CoreRecorded = Recorded<AnyParameters>;
-pub(crate) type CoreRun = Run<AnyParameters>;
-pub(crate) type CoreNode = Node<AnyParameters>;
 
 /// The main future of a node, for each boot; its output is the error that it ended with.
 pub(super) type Program = Arc<dyn Fn(CoreNode) -> LocalBoxFuture<'static, Option<String>> + Send + Sync>;

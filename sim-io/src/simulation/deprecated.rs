@@ -12,23 +12,11 @@ use sim_runtime::{Handle, NodeId};
 use super::{
     Core, CoreTimeline, CurrentPhase, Draws, Parameters, Simulation, SimulationConfig, SimulationTimeline,
 };
+use crate::run::RunSettings;
 use crate::story::{Limit, Style};
 
 /// The possible values of each named parameter.
 pub(super) type NamedParameters = OrderedMap<&'static str, Vec<u64>>;
-
-/// The answers of the free functions. [`CurrentPhase`] holds them, because programs may use all other device ids.
-#[derive(Debug, Default)]
-pub(super) struct RunSettings {
-    processes: u16,
-    parameters: OrderedMap<&'static str, u64>,
-}
-
-impl RunSettings {
-    fn processes(&self) -> Vec<NodeId> {
-        (1..=self.processes).map(NodeId).collect()
-    }
-}
 
 /// Returns all processes; none outside a [`Simulation`].
 ///

@@ -21,9 +21,7 @@ use sim_runtime::{Handle, NodeId, Options, World, waiting_loops};
 
 use super::core::Pacer;
 use super::operator::Operator;
-use super::prober::Prober;
 use super::scripts::HostScript;
-use super::workload_watch::WorkloadWatch;
 use super::{
     Core, CoreRecorded, CoreRun, CoreTimeline, Distance, MS, Node, Parameters, Phase, PhaseHook, Quorum,
     Readiness, Run, Simulation, SimulationTimeline, erase_timeline, lasting, typed_timeline,
@@ -37,6 +35,7 @@ use crate::nemesis::scripted::Script;
 use crate::nemesis::{self, Begun, Deploy, OutageWatch};
 use crate::net::Net;
 use crate::plan::{FullPlan, Table};
+use crate::run::{Prober, WorkloadWatch};
 use crate::story::{Recording, Tape};
 
 /// Counts the workloads that finished.

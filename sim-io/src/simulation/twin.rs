@@ -18,24 +18,23 @@ impl Core {
     }
 }
 
-impl CoreRun {
-    /// Adds a twin of the process `id`, which is not booted yet.
-    pub(crate) fn add_twin(&self, id: NodeId) -> NodeId {
-        let (run, program) = (self.clone(), self.shared::<OnceCell<Program>>());
-        let twin = Handle::current().add_node(&format!("twin of process {}", id.0), move || {
-            tracing::info!(of = %id, "starts as a twin");
-            // It finds the files of the original, as after a restart.
-            let incarnation = Handle::current().incarnation(id) + 1;
-            let main = program.get().expect("twins are allowed")(Node { id, incarnation, run: run.clone() });
-            let may_fail = run.config().has_failing_disk(id);
-            async move {
-                if let Some(error) = main.await.filter(|_| !may_fail) {
-                    let evidence = format!("the twin of {id} returned {error}");
-                    Handle::current().fail_for_error("a process failed", evidence);
-                }
+/// Adds a twin of the process `id`, which is not booted yet.
+pub(crate) fn add_twin(run: &CoreRun, id: NodeId) -> NodeId {
+    let run = run.clone();
+    let program = run.shared::<OnceCell<Program>>();
+    let twin = Handle::current().add_node(&format!("twin of process {}", id.0), move || {
+        tracing::info!(of = %id, "starts as a twin");
+        // It finds the files of the original, as after a restart.
+        let incarnation = Handle::current().incarnation(id) + 1;
+        let main = program.get().expect("twins are allowed")(Node { id, incarnation, run: run.clone() });
+        let may_fail = run.config().has_failing_disk(id);
+        async move {
+            if let Some(error) = main.await.filter(|_| !may_fail) {
+                let evidence = format!("the twin of {id} returned {error}");
+                Handle::current().fail_for_error("a process failed", evidence);
             }
-        });
-        Handle::current().device::<CustomFaults>().twins.borrow_mut().insert(twin, id);
-        twin
-    }
+        }
+    });
+    Handle::current().device::<CustomFaults>().twins.borrow_mut().insert(twin, id);
+    twin
 }

@@ -5,8 +5,7 @@ use sim_runtime::Handle;
 use super::CoreConfig;
 use crate::fs::Disks;
 use crate::net::Net;
-
-const NS_PER_MS: i64 = 1_000_000;
+use crate::run::MS;
 
 /// Creates and configures the devices of `world`.
 ///
@@ -24,6 +23,6 @@ pub fn configure_devices(world: &Handle, config: &CoreConfig) {
 
     for (node, clock) in &config.clocks {
         world.set_drift(*node, clock.drift_ppm);
-        world.set_wall_offset(*node, clock.ahead_ms.saturating_mul(NS_PER_MS));
+        world.set_wall_offset(*node, clock.ahead_ms.saturating_mul(MS as i64));
     }
 }

@@ -36,7 +36,7 @@ const EXTENDED: &str = "time limits extended";
 
 /// Watches the workloads after the faults.
 #[derive(Debug)]
-pub(super) struct WorkloadWatch {
+pub struct WorkloadWatch {
     run: CoreRun,
     /// Workloads are the nodes from here on.
     first_workload: NodeId,
@@ -58,7 +58,7 @@ pub(super) struct WorkloadWatch {
 
 impl WorkloadWatch {
     /// `from_ns`: when the faults are over and the workloads have begun.
-    pub(super) fn new(run: CoreRun, from_ns: u64, deploy: Rc<Deploy>) -> Self {
+    pub fn new(run: CoreRun, from_ns: u64, deploy: Rc<Deploy>) -> Self {
         Self {
             first_workload: NodeId(run.config().processes + 1),
             from_ns,
@@ -74,7 +74,7 @@ impl WorkloadWatch {
     }
 
     /// When a run without any progress ends.
-    pub(super) fn limit_ns(&self) -> u64 {
+    pub fn limit_ns(&self) -> u64 {
         self.from_ns.saturating_add(self.grace_ns)
     }
 

@@ -8,8 +8,8 @@ use std::time::Duration;
 use sim_runtime::NodeId;
 
 use super::forger::Lie;
+use crate::config::SimulationConfig;
 use crate::nemesis::{ActiveFault, FaultName};
-use crate::simulation::SimulationConfig;
 
 macro_rules! behaviours {
     ($($(#[$doc:meta])* $behaviour:ident $name:literal $weight:literal [$($parameter:ident),*])*) => {
@@ -32,19 +32,22 @@ macro_rules! behaviours {
             }
 
             /// Counts the messages or disks that it has changed.
-            pub(super) const fn counter(self) -> &'static str {
+            #[doc(hidden)]
+            pub const fn counter(self) -> &'static str {
                 match self {
                     $(Self::$behaviour => concat!("effects of ", $name),)*
                 }
             }
 
-            pub(super) const fn weight(self) -> u32 {
+            #[doc(hidden)]
+            pub const fn weight(self) -> u32 {
                 match self {
                     $(Self::$behaviour => $weight,)*
                 }
             }
 
-            pub(super) const fn parameters(self) -> &'static [Parameter] {
+            #[doc(hidden)]
+            pub const fn parameters(self) -> &'static [Parameter] {
                 match self {
                     $(Self::$behaviour => &[$($parameter),*],)*
                 }
@@ -78,7 +81,8 @@ behaviours! {
 }
 
 /// Name and range. The guide says what the values mean.
-pub(super) type Parameter = (&'static str, RangeInclusive<u64>);
+#[doc(hidden)]
+pub type Parameter = (&'static str, RangeInclusive<u64>);
 
 const GROUP: Parameter = ("group", 0..=u16::MAX as u64);
 const SEPARATION: Parameter = ("separation", 0..=2);
@@ -117,7 +121,8 @@ impl FromStr for Behaviour {
 
 /// A set of nodes: bit 0 is n1. The bits repeat after 16 nodes.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct Group(u64);
+#[doc(hidden)]
+pub struct Group(u64);
 
 impl Group {
     pub fn contains(self, node: NodeId) -> bool {
@@ -127,7 +132,8 @@ impl Group {
 
 /// A behaviour with the values of one occurrence.
 #[derive(Copy, Clone, Debug)]
-pub(super) enum Action {
+#[doc(hidden)]
+pub enum Action {
     /// Without a group, all nodes talk to both instances.
     Twin {
         group: Option<Group>,
@@ -208,7 +214,8 @@ impl Action {
 }
 
 /// Processes and workloads.
-pub(super) fn nodes<P>(config: &SimulationConfig<P>) -> impl Iterator<Item = NodeId> + use<P> {
+#[doc(hidden)]
+pub fn nodes<P>(config: &SimulationConfig<P>) -> impl Iterator<Item = NodeId> + use<P> {
     (1..=config.processes + config.workloads).map(NodeId)
 }
 

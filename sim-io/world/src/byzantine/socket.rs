@@ -22,7 +22,7 @@ use super::behaviour::{Action, Behaviour, list, nodes};
 use super::forger::{Forger, Lie, Transcript};
 use crate::nemesis::ActiveFault;
 use crate::net::{MAX_DATAGRAM_BYTES, UdpSocket, addr_of, node_of};
-use crate::simulation::Run;
+use crate::run::Run;
 
 /// A UDP socket for a protocol with traitors. It talks to the sockets on the same port of other nodes, so processes and
 /// workloads all use it. On an honest node it changes no message.
@@ -225,7 +225,8 @@ fn announce(behaviour: Behaviour, to: &[NodeId]) {
 
 /// The sockets of a run.
 #[derive(Default)]
-pub(super) struct Sockets(RefCell<Vec<Weak<Endpoint>>>);
+#[doc(hidden)]
+pub struct Sockets(RefCell<Vec<Weak<Endpoint>>>);
 
 impl Sockets {
     fn add(&self, endpoint: &Rc<Endpoint>) {

@@ -23,7 +23,8 @@ use sim_runtime::time::{Instant, sleep, timeout};
 use sim_runtime::{Handle, JoinHandle, NodeId, Owner, probe, select};
 
 use super::probes::{Call, Probe, Probes};
-use super::{AnyParameters, CoreRun, Node, Phase};
+use super::{CoreRun, Node, Phase};
+use crate::config::AnyParameters;
 use crate::nemesis::OutageWatch;
 use crate::net::Net;
 use crate::plan::PROBING;
@@ -36,7 +37,8 @@ const PATIENCE: u32 = 10;
 /// The pause before a retry is this fraction of a timeout, or of the time since the first attempt.
 const PAUSE_DIVISOR: u32 = 8;
 
-pub(super) struct Prober {
+#[doc(hidden)]
+pub struct Prober {
     probes: Arc<Probes<AnyParameters>>,
     run: CoreRun,
     tasks: Cell<u64>,
@@ -48,7 +50,7 @@ pub(super) struct Prober {
 }
 
 impl Prober {
-    pub(super) fn new(probes: Arc<Probes<AnyParameters>>, run: CoreRun) -> Rc<Self> {
+    pub fn new(probes: Arc<Probes<AnyParameters>>, run: CoreRun) -> Rc<Self> {
         Rc::new(Self {
             probes,
             run,
@@ -60,7 +62,7 @@ impl Prober {
     }
 
     /// Call it on the host, before the faults.
-    pub(super) fn start(self: &Rc<Self>) {
+    pub fn start(self: &Rc<Self>) {
         [WRITES, READS].into_iter().for_each(|counter| Handle::current().count(counter.interned(), 0));
         let Some(point) = self.probes.takeover else { return };
         self.spawn(async move |me| {

@@ -10,10 +10,9 @@ use std::thread;
 use std::time::Duration;
 
 use futures::channel::oneshot;
-use sim_runtime::Handle;
+use sim_ordered::OrderedMap;
 use sim_runtime::device::{Device, DeviceId};
-
-use super::deprecated::RunSettings;
+use sim_runtime::{Handle, NodeId};
 
 /// The phases of a run, in their order.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -23,7 +22,7 @@ pub enum Phase {
     /// Everything is healed, disks are repaired, and the workloads finish.
     Recovery,
     /// All workloads have finished, and the processes catch up; see
-    /// [`Simulation::settling`](super::Simulation::settling).
+    /// `Simulation::settling`.
     Settling,
     /// The run ends.
     End,
@@ -33,7 +32,8 @@ pub enum Phase {
 #[derive(Debug)]
 pub struct CurrentPhase {
     phase: Cell<Phase>,
-    pub(super) settings: RefCell<RunSettings>,
+    #[doc(hidden)]
+    pub settings: RefCell<RunSettings>,
 }
 
 impl CurrentPhase {
@@ -55,6 +55,20 @@ impl Device for CurrentPhase {
     }
 
     fn fire(&self, _world: &Handle, _token: u64) {}
+}
+
+/// The answers of the deprecated free functions of `sim_io::simulation`. [`CurrentPhase`] holds them, because programs may use all other device ids.
+#[derive(Debug, Default)]
+#[doc(hidden)]
+pub struct RunSettings {
+    pub processes: u16,
+    pub parameters: OrderedMap<&'static str, u64>,
+}
+
+impl RunSettings {
+    pub fn processes(&self) -> Vec<NodeId> {
+        (1..=self.processes).map(NodeId).collect()
+    }
 }
 
 static READ: OnceLock<fn() -> u64> = OnceLock::new();

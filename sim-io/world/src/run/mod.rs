@@ -5,7 +5,22 @@
 //!                                      └──one for each boot──► Node { id, incarnation }
 //! ```
 //!
+//! The other modules are the parts of a `Simulation` that work at many steps of a run:
+//!
+//! | module | contents |
+//! |---|---|
+//! | `phase` | [`Phase`], also for a node process |
+//! | `workload_watch` | whether workloads make progress after the faults, and so how long a run goes on |
+//! | `progress` | [`Obligation`]: work that must advance whenever its nodes are sound |
+//! | `probes`, `prober` | [`Probes`]: writes and reads at every server after outages |
+//!
 //! Invariant: the configuration does not change during a run.
+
+mod phase;
+mod workload_watch;
+mod progress;
+mod probes;
+mod prober;
 
 use std::any::Any;
 use std::cell::{OnceCell, RefCell};
@@ -19,9 +34,22 @@ use sim_runtime::export::is_exporting;
 use sim_runtime::sync::watch;
 use sim_runtime::{Handle, NodeId};
 
-use super::phase::{CurrentPhase, Phase, phase_of_process, process_reaches};
-use super::{CoreConfig, CoreNode, CoreRun, Parameters, SimulationConfig};
+pub use self::phase::{CurrentPhase, Phase, RunSettings, read_phase_with};
+use self::phase::{phase_of_process, process_reaches};
+pub use self::prober::Prober;
+pub use self::probes::{Probe, Probes};
+pub use self::progress::{Health, Obligation, Obligations, watch_progress};
+pub use self::workload_watch::WorkloadWatch;
+use crate::config::{AnyParameters, CoreConfig, Parameters, SimulationConfig};
 use crate::net::addr_of;
+
+/// Nanoseconds of a millisecond.
+pub const MS: u64 = 1_000_000;
+
+/// A run without the type of its parameters.
+pub type CoreRun = Run<AnyParameters>;
+/// The same for a node.
+pub type CoreNode = Node<AnyParameters>;
 
 /// A run, as its invariants and checks see it. Clones are handles to the same run.
 pub struct Run<P = ()> {
@@ -51,14 +79,16 @@ impl<P> fmt::Debug for Run<P> {
 }
 
 impl CoreRun {
-    pub(super) fn new(config: CoreConfig, names: BTreeMap<NodeId, String>) -> Self {
+    #[doc(hidden)]
+    pub fn new(config: CoreConfig, names: BTreeMap<NodeId, String>) -> Self {
         let (phase, _) = watch::channel(Phase::Faults);
         let state = State { typed_config: OnceCell::new(), names, phase, values: RefCell::default() };
         Self { config: Rc::new(config), state: Rc::new(state) }
     }
 
     /// The same run, as the program sees it.
-    pub(super) fn typed<P: Parameters>(&self) -> Run<P> {
+    #[doc(hidden)]
+    pub fn typed<P: Parameters>(&self) -> Run<P> {
         let config = self.state.typed_config.get_or_init(|| Rc::new(self.config.typed::<P>())).clone();
         Run {
             config: config.downcast().expect("a run has one type of parameters"),
@@ -83,12 +113,12 @@ impl<P> Run<P> {
         (1..=self.config().processes).map(NodeId).collect()
     }
 
-    /// The name of a node: the one from [`Simulation::node_names`](super::Simulation::node_names), or else `n1`, `n2`, and so on.
+    /// The name of a node: the one from `Simulation::node_names`, or else `n1`, `n2`, and so on.
     pub fn node_name(&self, node: NodeId) -> String {
         self.state.names.get(&node).cloned().unwrap_or_else(|| node.to_string())
     }
 
-    /// The names from [`Simulation::node_names`](super::Simulation::node_names); empty without it.
+    /// The names from `Simulation::node_names`; empty without it.
     pub fn node_names(&self) -> &BTreeMap<NodeId, String> {
         &self.state.names
     }
@@ -113,7 +143,8 @@ impl<P> Run<P> {
         }
     }
 
-    pub(super) fn begin(&self, phase: Phase) {
+    #[doc(hidden)]
+    pub fn begin(&self, phase: Phase) {
         Handle::current().device::<CurrentPhase>().set(phase);
         self.state.phase.send(phase);
     }
@@ -146,7 +177,8 @@ pub struct Node<P = ()> {
     pub id: NodeId,
     /// 1 at the first boot.
     pub incarnation: u32,
-    pub(super) run: Run<P>,
+    #[doc(hidden)]
+    pub run: Run<P>,
 }
 
 impl<P> Clone for Node<P> {
@@ -171,7 +203,8 @@ impl<P> Deref for Node<P> {
 
 impl CoreNode {
     /// The same node, as the program sees it.
-    pub(super) fn typed<P: Parameters>(&self) -> Node<P> {
+    #[doc(hidden)]
+    pub fn typed<P: Parameters>(&self) -> Node<P> {
         Node { id: self.id, incarnation: self.incarnation, run: self.run.typed() }
     }
 }
@@ -187,7 +220,7 @@ impl<P> Node<P> {
         self.id.0.saturating_sub(self.config().processes)
     }
 
-    /// The operations that this workload carries out, from 1 to [`Simulation::operations`](super::Simulation::operations).
+    /// The operations that this workload carries out, from 1 to `Simulation::operations`.
     /// Shrinking leaves some out.
     ///
     /// ```

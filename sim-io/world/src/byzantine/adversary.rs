@@ -7,7 +7,7 @@ use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
 
 use super::behaviour::{Action, Behaviour, Group};
-use crate::simulation::Run;
+use crate::run::Run;
 
 /// Tells invariants which nodes are honest. The program under test must not ask it.
 #[derive(Debug, Default)]
@@ -40,16 +40,19 @@ impl Adversary {
     }
 
     /// Makes `node` a traitor, unless `limit` others are. Returns whether it is one.
-    pub(super) fn corrupt(&self, node: NodeId, limit: u16) -> bool {
+    #[doc(hidden)]
+    pub fn corrupt(&self, node: NodeId, limit: u16) -> bool {
         let mut traitors = self.traitors.borrow_mut();
         traitors.contains(&node) || traitors.len() < limit.into() && traitors.insert(node)
     }
 
-    pub(super) fn begin(&self, identity: NodeId, behaviour: Behaviour, action: Action) {
+    #[doc(hidden)]
+    pub fn begin(&self, identity: NodeId, behaviour: Behaviour, action: Action) {
         self.active.borrow_mut().insert((identity, behaviour), action);
     }
 
-    pub(super) fn end(&self, identity: NodeId, behaviour: Behaviour) {
+    #[doc(hidden)]
+    pub fn end(&self, identity: NodeId, behaviour: Behaviour) {
         self.active.borrow_mut().remove(&(identity, behaviour));
     }
 
@@ -63,11 +66,13 @@ impl Adversary {
         own.map(|((_, behaviour), action)| (*behaviour, *action)).collect()
     }
 
-    pub(super) fn twin(&self, identity: NodeId) -> Option<NodeId> {
+    #[doc(hidden)]
+    pub fn twin(&self, identity: NodeId) -> Option<NodeId> {
         self.twins.borrow().get(&identity).copied()
     }
 
-    pub(super) fn add_twin(&self, identity: NodeId, node: NodeId) {
+    #[doc(hidden)]
+    pub fn add_twin(&self, identity: NodeId, node: NodeId) {
         self.twins.borrow_mut().insert(identity, node);
     }
 

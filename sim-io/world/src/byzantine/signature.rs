@@ -8,7 +8,7 @@ use sim_runtime::rng::{hash_bytes, hash_name, mix};
 use sim_runtime::{Handle, NodeId, node};
 
 use super::adversary::Adversary;
-use crate::simulation::Run;
+use crate::run::Run;
 
 /// Signs for one identity, and verifies the signatures of all. [`Key`] implements it for simulations.
 pub trait Signer {

@@ -219,7 +219,8 @@ fn count(behaviour: Behaviour) {
 fn announce(behaviour: Behaviour, to: &[NodeId]) {
     if !to.is_empty() {
         count(behaviour);
-        tracing::info!(by = behaviour.name().as_str(), to = list(to), "lies");
+        // The target is part of the digest.
+        tracing::info!(target: "sim_io::byzantine::socket", by = behaviour.name().as_str(), to = list(to), "lies");
     }
 }
 

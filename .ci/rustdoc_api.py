@@ -3,6 +3,9 @@
 A fact never names a private module, a parameter or a module of a foreign crate, so that it survives refactoring. Types that
 have no public path but occur in public signatures are named `CRATE::_::NAME`.
 
+An internal crate is a part of another crate, its owner. The facts of both are those that the owner would have if the internal
+crate were one of its private modules.
+
 The crate `public-api` is not used: each of its versions reads the JSON of few compilers, and it follows neither such types
 nor re-exports across crates. Not here: running rustdoc, and the comparison (`api`).
 """
@@ -24,10 +27,38 @@ def listed(parts, before="", after=""):
     return before + ", ".join(parts) + after if parts else ""
 
 
-class Api:
-    """The facts of several crates. An item with several paths is named by the one in `known_names`, or the shortest."""
+def named_type(type):
+    """Returns the path of a struct, enum or trait object, also behind references; None for other types."""
+    kind, inner = tagged(type)
+    if kind == "borrowed_ref":
+        return named_type(inner["type"])
+    if kind == "dyn_trait":
+        return inner["traits"][0]["trait"]
+    return inner if kind == "resolved_path" else None
 
-    def __init__(self, files, known_names=frozenset()):
+
+def type_arguments(path):
+    arguments = (path["args"] or {}).get("angle_bracketed", {"args": []})["args"]
+    return [inner for kind, inner in map(tagged, arguments) if kind == "type"]
+
+
+def subjects_of(impl):
+    """Returns the ids of the items under which rustdoc lists the impl of a trait, if all are in one crate."""
+    types = [impl["for"], *type_arguments(impl["trait"])]
+    outer = impl["for"].get("resolved_path")
+    if outer and outer["path"].split("::")[-1] in ("Box", "Pin"):
+        types += type_arguments(outer)
+    return {path["id"] for path in [impl["trait"], *map(named_type, types)] if path}
+
+
+class Api:
+    """The facts of several crates. An item with several paths is named by the one in `known_names`, or the shortest.
+
+    `owners` maps the name of each internal crate to that of its owner.
+    """
+
+    def __init__(self, files, known_names=frozenset(), owners=None):
+        self.owners = owners or {}
         crates = [Crate(self, json.loads(file.read_text())) for file in files]
         self.known_names = known_names
         self.definitions = {
@@ -38,8 +69,11 @@ class Api:
         }
         self.facts = set()
         self.public_paths = defaultdict(set)
+        self.split_impls = defaultdict(list)
         for crate in crates:
-            crate.export(crate.root, crate.name, ())
+            crate.collect_split_impls()
+            if crate.name not in self.owners:
+                crate.export(crate.root, crate.name, ())
         self.pending = list(self.public_paths)
         described = set()
         while self.pending:
@@ -50,8 +84,8 @@ class Api:
 
     def name(self, crate, id):
         self.pending.append((crate, id))
-        paths = sorted(self.public_paths[crate, id], key=lambda path: (not path.startswith(crate.name), path.count("::"), path))
-        paths.append(f"{crate.name}::_::{crate.item(id)['name']}")
+        paths = sorted(self.public_paths[crate, id], key=lambda path: (not path.startswith(crate.owner), path.count("::"), path))
+        paths.append(f"{crate.owner}::_::{crate.item(id)['name']}")
         return next((path for path in paths if path in self.known_names), paths[0])
 
 
@@ -59,6 +93,7 @@ class Crate:
     def __init__(self, api, document):
         self.api, self.index, self.paths, self.root = api, document["index"], document["paths"], document["root"]
         self.name = self.item(self.root)["name"]
+        self.owner = api.owners.get(self.name, self.name)
 
     def item(self, id):
         return self.index[str(id)]
@@ -73,15 +108,37 @@ class Crate:
         entry = self.paths.get(str(id))
         return entry and self.api.definitions.get((tuple(entry["path"]), entry["kind"]))
 
+    def is_in_other_part(self, id):
+        """Whether an item is defined in another crate with the same owner."""
+        entry = self.paths.get(str(id))
+        return bool(entry) and entry["crate_id"] != 0 and self.api.owners.get(entry["path"][0]) == self.owner
+
+    def is_hidden_in_other_part(self, id):
+        return self.is_in_other_part(id) and not self.definition(id)
+
+    def collect_split_impls(self):
+        """The JSON of an internal crate lacks the impls that its owner has for its items."""
+        for item in self.index.values():
+            impl = item["inner"].get("impl")
+            if impl and impl["trait"] and item["crate_id"] == 0:
+                for id in filter(self.is_in_other_part, subjects_of(impl)):
+                    self.api.split_impls[self.definition(id)].append((self, impl))
+
+    def impls(self, id, own_ids):
+        """Returns the impls of an item, each with the crate whose JSON has it."""
+        return [(self, self.item(own)["inner"]["impl"]) for own in own_ids] + self.api.split_impls[self, id]
+
     def name_of(self, id, written):
         if definition := self.definition(id):
             return self.api.name(*definition)
-        path = self.paths.get(str(id), {"path": ["std", written.split("::")[-1]]})["path"]
+        # rustdoc gives no path for a hidden item of the same crate.
+        has_path = str(id) in self.paths and not self.is_in_other_part(id)
+        path = self.paths[str(id)]["path"] if has_path else ["std", written.split("::")[-1]]
         return path[-1] if path[0] in ("core", "alloc", "std") and path[-1] not in ("Error", "Result") else self.foreign(path)
 
-    @staticmethod
-    def foreign(path):
-        return f"{path[1] if path[0] in ('core', 'alloc', 'std') else path[0]}::{path[-1]}"
+    def foreign(self, path):
+        origin = path[1] if path[0] in ("core", "alloc", "std") else self.api.owners.get(path[0], path[0])
+        return f"{origin}::{path[-1]}"
 
     def export(self, id, path, parents):
         """Records `path` as a public path of an item, and the paths below it."""
@@ -113,7 +170,7 @@ class Crate:
             return
         self.fact(name, "is", "unsafe " * inner.get("is_unsafe", False) + kind + self.generics(inner["generics"]))
         if kind == "trait":
-            self.trait(name, inner)
+            self.trait(name, id, inner)
             return
         # A program can neither build nor match a type that it cannot name.
         if kind == "struct":
@@ -125,8 +182,8 @@ class Crate:
                 self.fact(name, "has exactly", listed([variant["name"] for variant in variants] + hidden) or "nothing")
             for variant in variants:
                 self.fields(f"{name}::{variant['name']}", variant, bool(paths))
-        for id in inner["impls"]:
-            self.impl(name, self.item(id)["inner"]["impl"])
+        for crate, impl in self.impls(id, inner["impls"]):
+            crate.impl(name, impl)
 
     def fields(self, name, item, can_be_named):
         kind, inner = tagged(item["inner"])
@@ -143,7 +200,7 @@ class Crate:
         if inner.get("discriminant"):
             self.fact(name, "equals", inner["discriminant"]["value"])
 
-    def trait(self, name, trait):
+    def trait(self, name, id, trait):
         self.fact(name, "extends", self.bounds(trait["bounds"]) or "nothing")
         if trait["is_dyn_compatible"]:
             self.fact(name, "is", "dyn compatible")
@@ -152,13 +209,16 @@ class Crate:
             kind, inner = tagged(item["inner"])
             if not inner[{"function": "has_body", "assoc_const": "value", "assoc_type": "type"}[kind]]:
                 self.fact(name, "requires", item["name"])
-        for id in trait["implementations"]:
-            impl = self.item(id)["inner"]["impl"]
-            if not self.definition(impl["for"].get("resolved_path", {}).get("id")):
-                self.impl(name, impl)
+        for crate, impl in self.impls(id, trait["implementations"]):
+            is_of_this_trait = crate.definition(impl["trait"]["id"]) == (self, id)
+            if is_of_this_trait and not crate.definition(impl["for"].get("resolved_path", {}).get("id")):
+                crate.impl(name, impl)
 
     def impl(self, name, impl):
         if impl["blanket_impl"] or impl["is_negative"]:
+            return
+        # rustdoc leaves out such an impl only if the hidden item is in the same crate.
+        if impl["trait"] and any(map(self.is_hidden_in_other_part, subjects_of(impl))):
             return
         generics, target = self.generics(impl["generics"]), self.type(impl["for"])
         scope = "" if target == name and not generics else f" for {target.replace(name, 'Self')} {generics}".rstrip()

@@ -3,7 +3,7 @@
 //! The slot is set while a world runs, is built or is dropped, and holds what it held before afterwards.
 //! Inside the crates of this repository, code takes a [`Handle`] instead.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::mem::ManuallyDrop;
 use std::rc::Rc;
 
@@ -27,6 +27,8 @@ thread_local! {
     // A slot with a destructor checks at each access that it is alive: 3 instructions and a cold call, twice a step.
     static CURRENT: ManuallyDrop<RefCell<Option<Handle>>> = const { ManuallyDrop::new(RefCell::new(None)) };
     static EXIT_WATCH: ExitWatch = const { ExitWatch };
+    /// `None` outside [`needs_world`].
+    static HAS_NEEDED_WORLD: Cell<Option<bool>> = const { Cell::new(None) };
 }
 
 pub(crate) fn replace(world: Option<Handle>) -> Option<Handle> {
@@ -65,7 +67,31 @@ impl Drop for Entered {
 #[inline]
 #[track_caller]
 pub(crate) fn current() -> Handle {
-    try_current().expect("no simulation runs on this thread: call this from a task of a World")
+    note_need();
+    try_current().expect(NO_WORLD)
+}
+
+/// The message of a function that needs a world, and finds none.
+pub const NO_WORLD: &str = "no simulation runs on this thread: call this from a task of a World";
+
+/// The caller is a function that works only in a simulation.
+#[inline]
+pub(crate) fn note_need() {
+    #[cold]
+    fn note() {
+        // The simulator also calls such functions, when it answers a system call.
+        sim_guard::watch::if_watched(|| HAS_NEEDED_WORLD.set(Some(true)));
+    }
+    if HAS_NEEDED_WORLD.get() == Some(false) {
+        note();
+    }
+}
+
+/// Calls `code`, and also returns whether it has called a function that works only in a simulation, such as our `sleep`.
+pub fn needs_world<R>(code: impl FnOnce() -> R) -> (R, bool) {
+    HAS_NEEDED_WORLD.set(Some(false));
+    let result = code();
+    (result, HAS_NEEDED_WORLD.take() == Some(true))
 }
 
 #[inline]

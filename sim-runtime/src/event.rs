@@ -12,6 +12,7 @@
 //! Not here: invariants, which read them (`invariant.rs`).
 
 mod spans;
+mod beside;
 
 use std::fmt::{self, Debug};
 
@@ -28,6 +29,8 @@ use crate::node::{NodeId, Owner};
 use crate::rng::{hash_bytes, mix};
 use crate::subscriptions::EventCoverage;
 use crate::trace::{EventCaptured, LibraryEvent};
+#[doc(hidden)]
+pub use beside::share_events;
 use spans::Spans;
 
 /// A field's value.
@@ -521,7 +524,7 @@ impl From<&tracing_core::Event<'_>> for ExportedEvent {
 }
 
 thread_local! {
-    static DISPATCH: Dispatch = Dispatch::new(Capture { spans: Spans::of_this_thread() });
+    static DISPATCH: Dispatch = beside::dispatch(Capture { spans: Spans::of_this_thread() });
 }
 
 /// In a process that exports: captures the events of this thread until it ends.

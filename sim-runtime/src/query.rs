@@ -34,6 +34,8 @@ pub(crate) enum Topic<'a> {
     FailedTest(String),
     /// It has returned without one.
     PassedTest,
+    /// It has used its tokio runtime.
+    UsedRuntime,
 }
 
 /// Its answer.
@@ -81,6 +83,7 @@ impl Handle {
             Topic::TokioOrder(request) => reply.number = self.order_tokio_tasks(request),
             Topic::FatalPanic(message) => self.end_with_imported_panic(&message),
             Topic::PassedTest => self.core.has_passed_test.set(true),
+            Topic::UsedRuntime => self.core.has_used_runtime.set(true),
             Topic::FailedTest(error) => {
                 let evidence = format!("the test returned {}", without_task_ids(&error));
                 self.fail(Category::Crash, "the test failed", "", evidence);

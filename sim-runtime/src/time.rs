@@ -134,11 +134,12 @@ impl Instant {
     /// Outside a run.
     #[track_caller]
     pub fn now() -> Self {
+        context::note_need();
         let now = context::with(|handle| {
             handle.core.note_reading();
             Self(handle.local_ns(handle.owner().node))
         });
-        now.expect("no simulation runs on this thread: call this from a task of a World")
+        now.expect(context::NO_WORLD)
     }
 
     /// Time since the boot of the node.

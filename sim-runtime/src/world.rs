@@ -83,6 +83,7 @@ pub(crate) struct Core {
     pub(crate) born: Cell<u64>,
     /// See [`crate::guest::note_pass`].
     pub(crate) has_passed_test: Cell<bool>,
+    pub(crate) has_used_runtime: Cell<bool>,
     /// The number of the latest spawn that no task has made, as of a node's main task; see `next_in_bucket`.
     pub(crate) spawn_outside_tasks: Cell<u64>,
     /// The main task. The run ends with it.
@@ -203,6 +204,7 @@ impl World {
             steps_at_limit: Cell::new(0),
             born: Cell::new(0),
             has_passed_test: Cell::new(false),
+            has_used_runtime: Cell::new(false),
             spawn_outside_tasks: Cell::new(0),
             main: Cell::new(None),
             last_place: Cell::new((None, 0)),

@@ -52,3 +52,7 @@ pub fn note(path: &Path, aspect: Aspect) {
             .for_each(|listener| listener(path, aspect));
     });
 }
+
+pub(crate) fn has_listener() -> bool {
+    !LISTENERS.read().unwrap_or_else(PoisonError::into_inner).is_empty()
+}

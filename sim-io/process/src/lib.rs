@@ -20,6 +20,7 @@
 //! |---|---|
 //! | `program` | [`Process`], the main future of a node, and [`Container`] |
 //! | `task` | task nodes, which use the same handlers without a process |
+//! | `test_environment` | the folders and the thread of a test whose body runs in a node |
 //! | `fork_hooks` | statics of libraries that a fork must not inherit |
 //! | `faults` | [`kill_process`] and [`hold_threads`] |
 //! | `run` | the loop that runs one thread at a time |
@@ -56,6 +57,8 @@ mod program;
 #[cfg(task_nodes)]
 #[doc(hidden)]
 pub mod task;
+#[doc(hidden)]
+pub mod test_environment;
 #[doc(hidden)]
 pub mod fork_hooks;
 #[cfg(supported)]
@@ -121,6 +124,7 @@ pub use sim_images::{Error as ImageError, Image};
 #[doc(hidden)]
 pub use {
     inspect::crash::note_all_stacks,
+    machine::attempts::AttemptReader,
     native::requirements::check_machine,
     objects::fs::{image_entry_of, origin_of},
     program::{Activity, forget_surroundings, guest},

@@ -44,7 +44,28 @@ pub fn hold_threads<P>() -> sim_io::CustomFault<P> {
 #[derive(Debug)]
 pub struct Process;
 
+/// Here no program makes any attempt.
+#[doc(hidden)]
+pub struct AttemptReader;
+
+impl AttemptReader {
+    pub fn of_current_node() -> Self {
+        Self
+    }
+
+    pub fn read(&self) -> crate::test_environment::Attempts {
+        Default::default()
+    }
+}
+
 impl Process {
+    /// Has no effect.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn as_test(self, _test: &crate::test_environment::TestEnvironment) -> Self {
+        self
+    }
+
     /// On Linux with glibc: lets the program read real files.
     #[must_use]
     pub fn reads(self, _path: impl Into<PathBuf>) -> Self {

@@ -69,8 +69,8 @@ pub use sim_io::*;
 /// }
 /// ```
 ///
-/// It accepts tokio's arguments `flavor`, `worker_threads`, `start_paused` and `crate`. A body that uses a tokio runtime runs as
-/// with [`on_tokio_task`]. If it turns out to need a process, the test says so, and starts again as with [`on_tokio`].
+/// It accepts tokio's arguments `flavor`, `worker_threads`, `start_paused` and `crate`, and `start_date = "2026-06-01"`. The body
+/// runs as with [`on_tokio_task`], with a copy of its workspace. If it turns out to need a process, the test says so, and starts again as with [`on_tokio`].
 pub use sim_macros::sim_tokio_test as test;
 pub use sim_process::{
     Container, Image, ImageError, Process, ProcessError, exec, hold_threads, kill_process, process,
@@ -102,7 +102,9 @@ where
 /// the memory of the test, so it can use an `Arc` of an invariant, or [`Run::shared`](simulation::Run::shared). It also shares all
 /// statics with other nodes and seeds, and a kill runs its destructors.
 ///
-/// If the node starts a thread or a program, handles a signal or maps a file, the run ends as `undecided`, and says so.
+/// If the node starts a thread or a program, handles a signal or maps a file to write it, the run ends as `undecided`, and says so.
+///
+/// The output is dropped outside the node, but its destructor cannot change a real file: see the manual's page on task nodes.
 ///
 /// # Cancel safety
 /// Not cancel safe: dropping the future drops `main` and all its tasks, and closes their sockets and files.
@@ -114,7 +116,7 @@ where
     let slot = output.clone();
     let main = Box::pin(async move { slot.set(Some(main.await)) });
 
-    native::run_in_task(Builder::new_current_thread, Vec::new(), main).await;
+    native::run_in_task(Builder::new_current_thread, None, main).await;
     output.take().expect("the future has ended")
 }
 

@@ -1,12 +1,13 @@
 //! The interface of `native` for systems without task nodes.
 
 use std::future::pending;
-use std::path::PathBuf;
 use std::pin::Pin;
+use std::sync::Arc;
 
 use futures::future::LocalBoxFuture;
 use sim_io::runtime::external::needs_process;
 use sim_io::runtime::tokio_order::{Obstacle, note_obstacle};
+use sim_process::test_environment::TestEnvironment;
 use tokio::runtime::Builder;
 
 pub(crate) fn run_in_process(builder: fn() -> Builder, main: Pin<&mut dyn Future<Output = ()>>) {
@@ -14,11 +15,11 @@ pub(crate) fn run_in_process(builder: fn() -> Builder, main: Pin<&mut dyn Future
     builder().enable_all().build().expect("the simulation has all that a runtime needs").block_on(main);
 }
 
-pub(crate) async fn run_in_task(_: fn() -> Builder, readable: Vec<PathBuf>, _: LocalBoxFuture<'static, ()>) {
-    run_confined(readable, Box::new(|| {})).await;
-}
-
-pub(crate) async fn run_confined(_: Vec<PathBuf>, _: Box<dyn FnOnce()>) {
+pub(crate) async fn run_in_task(
+    _: fn() -> Builder,
+    _: Option<Arc<TestEnvironment>>,
+    _: LocalBoxFuture<'static, ()>,
+) {
     needs_process("cannot start, because task nodes need Linux with glibc on x86-64");
     pending().await
 }
@@ -28,3 +29,10 @@ pub(crate) fn keep_order() {}
 pub(crate) fn seed_this_thread() {}
 
 pub(crate) fn let_polls_take_time() {}
+
+/// Nothing shows the use of a runtime here, so each body counts as using it.
+pub(crate) fn watch_use_of_runtime() {
+    sim_io::runtime::guest::note_use_of_runtime();
+}
+
+pub(crate) fn note_use_of_runtime() {}

@@ -122,6 +122,23 @@ pub(crate) fn call_thread_hook() {
     }
 }
 
+/// Answers a system call, given by its number and arguments, or returns `None`. An error is its negated number.
+#[doc(hidden)]
+pub type CallHook = unsafe fn(std::ffi::c_long, [u64; 6]) -> Option<i64>;
+
+static CALL_HOOK: OnceLock<CallHook> = OnceLock::new();
+
+/// Lets `hook` answer the functions that open files and sockets, in place of libc. The first call counts.
+#[doc(hidden)]
+pub fn set_call_hook(hook: CallHook) {
+    CALL_HOOK.get_or_init(|| hook);
+}
+
+#[cfg(all(interposed, target_os = "linux"))]
+pub(crate) fn call_hook() -> Option<CallHook> {
+    CALL_HOOK.get().copied()
+}
+
 /// What the process's own clock shows, if it has one.
 #[inline]
 #[cfg_attr(not(interposed), expect(dead_code, reason = "nobody asks"))]

@@ -1,7 +1,8 @@
-//! The arguments of `#[tokio::test]`.
+//! The arguments that only the body of a tokio test has: those of `#[tokio::test]`, and its date.
 
 /// The end of the error for an unknown argument.
-pub(crate) const ARGUMENTS: &str = ", or tokio's `flavor`, `worker_threads`, `start_paused` or `crate`";
+pub(crate) const ARGUMENTS: &str =
+    ", or `start_date`, or tokio's `flavor`, `worker_threads`, `start_paused` or `crate`";
 
 #[derive(Default)]
 pub(crate) struct Flavor {
@@ -10,10 +11,11 @@ pub(crate) struct Flavor {
     is_local: bool,
     worker_threads: Option<usize>,
     starts_paused: bool,
+    start_date: Option<(u32, u32, u32)>,
 }
 
 impl Flavor {
-    /// Returns whether the argument is one of tokio's.
+    /// Returns whether the argument is one of these.
     pub(crate) fn read(&mut self, name: &str, value: &str) -> Result<bool, String> {
         let invalid = |expected| format!("invalid argument `{name} = {value}`: expected {expected}");
         match (name, value) {
@@ -28,6 +30,10 @@ impl Flavor {
             ("start_paused", _) => {
                 self.starts_paused = value.parse().map_err(|_| invalid("`true` or `false`"))?
             }
+            ("start_date", _) => {
+                let expected = "a day in the years 1970 to 2261, such as \"2026-06-01\"";
+                self.start_date = Some(read_date(value).ok_or_else(|| invalid(expected))?);
+            }
             // Under any name, it is the tokio that `sim-tokio` uses.
             ("crate", _) => {}
             _ => return Ok(false),
@@ -41,8 +47,21 @@ impl Flavor {
     }
 
     /// The last argument of `sim_tokio::attribute::run`.
-    pub(crate) fn expression(&self) -> Result<String, String> {
-        let Self { is_given, has_threads, is_local, worker_threads, starts_paused } = *self;
+    pub(crate) fn settings(&self) -> Result<String, String> {
+        Ok(format!(
+            "::sim_tokio::attribute::Settings {{
+                flavor: {},
+                start_date: ::core::option::Option::{:?},
+                package_folder: ::core::env!(\"CARGO_MANIFEST_DIR\"),
+                build_folders: [::core::option_env!(\"CARGO_TARGET_TMPDIR\"), ::core::option_env!(\"OUT_DIR\")],
+            }}",
+            self.expression()?,
+            self.start_date
+        ))
+    }
+
+    fn expression(&self) -> Result<String, String> {
+        let Self { is_given, has_threads, is_local, worker_threads, starts_paused, .. } = *self;
         if !is_given {
             return Ok("::core::option::Option::None".to_owned());
         }
@@ -69,4 +88,19 @@ impl Flavor {
             }})"
         ))
     }
+}
+
+/// Reads a literal such as `"2026-06-01"`, if `Simulation::start_date` accepts that day. A panic there would satisfy `#[should_panic]`.
+fn read_date(literal: &str) -> Option<(u32, u32, u32)> {
+    let parts = literal.strip_prefix('"')?.strip_suffix('"')?.split('-');
+    let numbers: Vec<u32> = parts.map(|part| part.parse().ok()).collect::<Option<_>>()?;
+    let [year @ 1970..=2261, month @ 1..=12, day] = numbers[..] else { return None };
+
+    let is_leap_year = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
+    let days = match month {
+        2 => 28 + u32::from(is_leap_year),
+        4 | 6 | 9 | 11 => 30,
+        _ => 31,
+    };
+    (1..=days).contains(&day).then_some((year, month, day))
 }

@@ -41,6 +41,10 @@ pub fn sim_runtime_test(arguments: TokenStream, item: TokenStream) -> TokenStrea
 /// The same for programs that depend on `sim-tokio` only.
 #[proc_macro_attribute]
 pub fn sim_tokio_test(arguments: TokenStream, item: TokenStream) -> TokenStream {
+    if let Some(reordered) = below_other_attributes(&arguments, &item) {
+        return reordered;
+    }
+
     let ignored = "#[cfg_attr(target_feature = \"crt-static\", ignore = \"needs glibc as a shared library: build without \
                    `crt-static`\")]
                    #[cfg_attr(not(all(target_os = \"linux\", target_env = \"gnu\")), ignore = \"needs Linux with \
@@ -48,6 +52,39 @@ pub fn sim_tokio_test(arguments: TokenStream, item: TokenStream) -> TokenStream 
                    docker run --rm -v $PWD:/work -w /work rust cargo test\")]";
     let ignored: TokenStream = ignored.parse().expect("it is Rust");
     ignored.into_iter().chain(expand_or_complain(TOKIO_RUNNER, arguments, item)).collect()
+}
+
+/// Marks an attribute that has moved below the others. It moves only once, since they may all be built into the compiler.
+const HAS_MOVED: &str = "__below_other_attributes";
+
+/// For a function with parameters, returns it with our attribute below its others. One of those, such as `#[rstest]`, must turn it into
+/// tests without parameters, and copies our attribute to each.
+fn below_other_attributes(arguments: &TokenStream, item: &TokenStream) -> Option<TokenStream> {
+    let tokens: Vec<TokenTree> = item.clone().into_iter().collect();
+    let function = tokens.iter().position(|token| is_word(token, "fn"))?;
+    let has_moved = arguments.clone().into_iter().any(|token| is_word(&token, HAS_MOVED));
+    if has_moved || !has_parameters(&tokens[function..]) {
+        return None;
+    }
+
+    let parse = |text: &str| text.parse::<TokenStream>().expect("it is Rust");
+    let grouped = |delimiter, stream| TokenStream::from(TokenTree::Group(Group::new(delimiter, stream)));
+    let arguments = TokenStream::from_iter([parse(HAS_MOVED), parse(","), arguments.clone()]);
+    let ours =
+        TokenStream::from_iter([parse("::sim_tokio::test"), grouped(Delimiter::Parenthesis, arguments)]);
+
+    let (others, function) = tokens.split_at(attributes_of(&tokens));
+    let ours = parse("#").into_iter().chain(grouped(Delimiter::Bracket, ours));
+    Some(others.iter().cloned().chain(ours).chain(function.iter().cloned()).collect())
+}
+
+fn is_word(token: &TokenTree, word: &str) -> bool {
+    matches!(token, TokenTree::Ident(ident) if ident.to_string() == word)
+}
+
+/// `function` begins with `fn`. Generic parameters count too.
+fn has_parameters(function: &[TokenTree]) -> bool {
+    !matches!(function.get(2), Some(TokenTree::Group(group)) if group.stream().is_empty())
 }
 
 /// `runner` is the path of the crate `sim-runner`.
@@ -85,6 +122,7 @@ fn read(arguments: TokenStream, is_for_tokio: bool) -> Result<Arguments, String>
         match text.iter().map(String::as_str).collect::<Vec<_>>()[..] {
             ["seeds", "=", value] => read.seeds = number(value)?,
             ["check_determinism", "=", value] => read.check_determinism = number(value)?,
+            [HAS_MOVED] => {}
             ["check_determinism"] => read.check_determinism = CHECKED,
             ["accept", "=", value] if value.contains('"') => read.accept.push(value.to_owned()),
             [name, "=", value] if is_for_tokio && read.flavor.read(name, value)? => {}
@@ -105,20 +143,20 @@ fn read(arguments: TokenStream, is_for_tokio: bool) -> Result<Arguments, String>
 }
 
 fn expand(runner: &str, arguments: TokenStream, item: TokenStream) -> Result<TokenStream, String> {
-    let has_arguments = !arguments.is_empty();
+    let has_arguments = arguments
+        .clone()
+        .into_iter()
+        .any(|token| matches!(&token, TokenTree::Ident(_)) && !is_word(&token, HAS_MOVED));
     let is_for_tokio = runner == TOKIO_RUNNER;
     let Arguments { seeds, check_determinism, accept, flavor } = read(arguments, is_for_tokio)?;
     let accept = accept.join(", ");
     let tokens: Vec<TokenTree> = item.into_iter().collect();
-    let is_word =
-        |token: &TokenTree, word: &str| matches!(token, TokenTree::Ident(ident) if ident.to_string() == word);
     let function = tokens.iter().position(|token| is_word(token, "fn")).ok_or("expected a function")?;
     let attributes = attributes_of(&tokens);
     let name = tokens.get(function + 1).ok_or("expected the name of a function")?.to_string();
     let is_async = tokens[attributes..function].iter().any(|token| is_word(token, "async"));
-    match tokens.get(function + 2) {
-        Some(TokenTree::Group(group)) if group.stream().is_empty() => {}
-        _ => return Err(format!("`{name}` is a test: expected a function without arguments")),
+    if has_parameters(&tokens[function..]) {
+        return Err(format!("`{name}` is a test: expected a function without arguments"));
     }
     let returns = tokens[function..]
         .iter()
@@ -129,7 +167,7 @@ fn expand(runner: &str, arguments: TokenStream, item: TokenStream) -> Result<Tok
         ));
     }
     if flavor.is_given() && !is_async {
-        return Err(format!("`{name}` has arguments of `tokio::test`: expected an `async fn`"));
+        return Err(format!("`{name}` has arguments for the body of a tokio test: expected an `async fn`"));
     }
     let run = match (is_async, returns) {
         (true, _) if is_for_tokio => "::sim_tokio::attribute::run".to_owned(),
@@ -137,7 +175,7 @@ fn expand(runner: &str, arguments: TokenStream, item: TokenStream) -> Result<Tok
         (false, true) => format!("{runner}::testing::run_scenario"),
         (false, false) => format!("{runner}::testing::run_once"),
     };
-    let flavor = if is_async && is_for_tokio { flavor.expression()? } else { String::new() };
+    let flavor = if is_async && is_for_tokio { flavor.settings()? } else { String::new() };
     let call = format!(
         "{run}(&{runner}::testing::Test {{ \
              name: {name:?}, module: ::core::module_path!(), package: ::core::env!(\"CARGO_PKG_NAME\"), \

@@ -27,6 +27,7 @@
 //! | `refused` | a test's warning about refused system calls |
 //! | [`summary`] | a failure as Markdown |
 //! | `page` | recognizes our HTML pages |
+//! | `printed` | the one run of a test whose output is shown |
 //! | [`testing`] | engine of the attribute [`macro@test`] |
 //! | [`shrink`] | reduction of a failing timeline |
 //! | [`explore`] | guided search |
@@ -54,10 +55,13 @@ pub mod conclusion;
 #[doc(hidden)]
 pub mod traffic;
 pub mod exercised;
-mod refused;
+#[doc(hidden)]
+pub mod refused;
 pub mod summary;
 #[doc(hidden)]
 pub mod page;
+#[doc(hidden)]
+pub mod printed;
 pub mod testing;
 #[doc(hidden)]
 pub mod should_panic;

@@ -78,7 +78,8 @@ pub(crate) fn forward(test: &str, line: &str) {
     if is_for_all_to_see { print_uncaptured(line) } else { eprint!("{line}") }
 }
 
-pub(crate) fn print_uncaptured(line: &str) {
+/// Prints past the capture of the test harness.
+pub fn print_uncaptured(line: &str) {
     // A closed standard error does not fail a test.
     let _ = io::stderr().write_all(printable(line).as_bytes());
 }

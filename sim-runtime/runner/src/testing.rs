@@ -25,9 +25,9 @@ use std::io::Write;
 use std::ops::RangeInclusive;
 use std::panic::{Location, resume_unwind};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{self, RecvTimeoutError};
+use std::sync::{Arc, OnceLock};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -48,13 +48,14 @@ use crate::exercised::{blind_invariants, print_if_asked};
 use crate::isolation::as_repeat;
 use crate::known::{self, KnownFailures};
 use crate::page::is_page;
+use crate::printed::Printed;
 use crate::refused::{self, Collector};
 use crate::scenario::{Scenario, Timeline};
 use crate::should_panic;
 use crate::shrink;
 use crate::summary::FailureSummary;
 use crate::traffic::Traffic;
-use crate::variables;
+use crate::variables::{self, TokioNode};
 
 /// What is known of a test.
 #[derive(Copy, Clone, Debug)]
@@ -179,9 +180,18 @@ pub struct Supervision<'a> {
     pub only_seed: Option<u64>,
     /// The test has no simulation of its own, to which it could add known failures.
     pub is_body: bool,
-    /// Sees the run that ends the test, before anything is printed. It may [start the test again](alone::start_again).
-    pub before_failure: Option<&'a dyn Fn(&FailedRun)>,
+    /// The kind of node that the command after `reproduce:` selects, unless `SIM_TOKIO` does.
+    pub node: Option<TokioNode>,
+    /// The two functions below may [start the test again](alone::start_again), so its output has to wait for them.
+    pub may_start_again: bool,
+    /// Is called after each run that passes.
+    pub after_pass: Option<&'a dyn Fn()>,
+    /// Sees the run that ends the test, before anything is printed. Returns further lines for its report.
+    pub before_failure: Option<&'a dyn Fn(&FailedRun) -> String>,
 }
+
+/// See [`Supervision::node`]. Such a test has a process of its own.
+static CHOSEN_NODE: OnceLock<TokioNode> = OnceLock::new();
 
 /// Runs a test that is a function which returns a scenario.
 ///
@@ -221,6 +231,15 @@ pub fn valid<T>(value: Result<T, String>) -> T {
     value.unwrap_or_else(|error| end_without_verdict(format!("error: {error}")))
 }
 
+/// The seed with which a test begins.
+#[doc(hidden)]
+pub fn first_seed(test: &Test) -> u64 {
+    match wanted(test) {
+        Wanted::One(seed) => seed,
+        Wanted::Many(seeds) => *seeds.start(),
+    }
+}
+
 fn wanted(test: &Test) -> Wanted {
     match (valid(variables::seed()), valid(variables::seeds())) {
         (Some(seed), _) => Wanted::One(seed),
@@ -250,6 +269,12 @@ where
         Wanted::Many(seeds) => supervision.only_seed.map_or(seeds.clone(), |seed| seed..=seed),
     };
 
+    let is_direct = matches!(wanted, Wanted::One(_)) && !supervision.may_start_again;
+    let printed = Arc::new(Printed::new(*seeds.start(), is_direct));
+    if let Some(node) = supervision.node {
+        CHOSEN_NODE.get_or_init(|| node);
+    }
+
     // The first seeds are checked before any other run, while the program's statics are still unused.
     let most_checked = usize::try_from(test.check_determinism).unwrap_or(usize::MAX);
     let first_seeds: Vec<u64> = seeds.clone().take(most_checked).collect();
@@ -270,7 +295,19 @@ where
     let failed = settings.failed.clone();
     let seeds = seeds.take_while(move |_| !failed.load(Ordering::Relaxed));
     let (mut latest, mut traffic) = (Instant::now(), Traffic::default());
-    let summary = campaign::run_confirmed(by_seed(scenario.clone()), seeds, &settings, |report, summary| {
+    let run_seed = by_seed(scenario.clone());
+    let of_runs = printed.clone();
+    let run_one = move |seed, context: &RunContext| {
+        of_runs.begin_run(seed);
+        run_seed(seed, context)
+    };
+    let summary = campaign::run_confirmed(run_one, seeds, &settings, |report, summary| {
+        if let Some(report) = report.filter(|report| !report.findings.has_new_failure()) {
+            printed.note_pass(report.seed);
+        }
+        if report.is_some_and(|report| report.findings.first().is_none()) {
+            supervision.after_pass.inspect(|after_pass| after_pass());
+        }
         if report.is_some_and(|report| report.findings.failures.iter().any(needs_process)) {
             settings.failed.store(true, Ordering::Relaxed);
         }
@@ -282,9 +319,8 @@ where
         }
     });
     let refused = summary.failures.iter().find(|run| needs_process(&run.first));
-    if let Some((see, run)) = supervision.before_failure.zip(refused.or(summary.first_failure())) {
-        see(run);
-    }
+    let ending = supervision.before_failure.zip(refused.or(summary.first_failure()));
+    let notes = ending.map(|(see, run)| see(run)).unwrap_or_default();
 
     print_if_asked(&test.path(), &*scenario, &summary);
     refused::warn(&test.path(), &summary.coverage, &traffic);
@@ -294,6 +330,7 @@ where
     // A refused node stands still, maybe with a lock for which the nodes of other seeds wait.
     let follows_refusal = |run: &FailedRun| refused.is_some() && run.first.category == Category::Stuck;
     let failing = first_new_failure(test, &summary, known).filter(|run| !follows_refusal(run));
+    printed.show(failing.map(|run| run.seed));
     let is_logged = match (&wanted, failing) {
         (&Wanted::One(seed), _) | (_, Some(&FailedRun { seed, .. })) => print_log(&*scenario, seed, failing),
         (Wanted::Many(_), None) => false,
@@ -316,7 +353,8 @@ where
         as_repeat(|| explain(&*scenario, run.seed, test, &what, page, summary));
     }
     let order = if is_reordered && passes_in_tokio_order(&*scenario, run) { UNUSUAL_ORDER } else { "" };
-    let message = format!("seed {}: {what}{order}\n  reproduce: {}", run.seed, test.reproduce(run.seed));
+    let message =
+        format!("seed {}: {what}{notes}{order}\n  reproduce: {}", run.seed, test.reproduce(run.seed));
     eprintln!("{}", printable(&message));
     if status::has_run_programs() && !is_logged {
         eprintln!("  logs: SIM_LOGS=1 {}", test.reproduce(run.seed));
@@ -582,7 +620,8 @@ impl Test {
             true => format!(" --test {of}"),
             false => String::new(),
         };
-        let kind = variables::tokio_node().ok().flatten().map(variables::TokioNode::variable);
+        let kind = variables::tokio_node().ok().flatten().or(CHOSEN_NODE.get().copied());
+        let kind = kind.map(TokioNode::variable);
         let kind = kind.map(|(name, value)| format!(" {name}={value}")).unwrap_or_default();
         format!(
             "SIM_SEED={seed}{kind} cargo test -p {}{target} {} -- --exact --nocapture",

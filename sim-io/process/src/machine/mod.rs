@@ -5,6 +5,7 @@
 //! | `state` | [`Machine`]: the state that all processes of a node share |
 //! | `diagnosis` | why a program has failed or is stuck |
 //! | `hidden_files` | the real files whose absence may have caused that |
+//! | `attempts` | whether its programs have tried to write files or to reach a server |
 //! | `launch` | the state that one program shares with its descendants |
 //! | `process` | a process and its address space |
 //! | `family` | exits, orphans and the reports to a parent |
@@ -34,6 +35,7 @@
 
 mod state;
 mod launch;
+pub(crate) mod attempts;
 pub(crate) mod diagnosis;
 mod hidden_files;
 mod process;

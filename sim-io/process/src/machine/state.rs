@@ -35,6 +35,9 @@ pub(crate) struct Machine {
     pub(crate) current_thread: RefCell<Weak<Thread>>,
     /// See [`crate::Process::host_name`].
     pub(crate) host_name: RefCell<Option<String>>,
+    /// The process of its latest task node. It is not among [`Machine::processes`], since it is no real one.
+    pub(crate) task_process: RefCell<Weak<Process>>,
+    pub(crate) attempts: super::attempts::AttemptLog,
     pub(crate) container: Container,
     pub(crate) sockets: Sockets,
     pub(crate) fifos: Fifos,
@@ -142,12 +145,10 @@ impl Machine {
 
     /// The memory of each living process.
     pub(crate) fn memories(&self) -> Vec<Memory> {
-        self.processes
-            .borrow()
-            .values()
-            .filter(|process| !process.has_ended())
-            .map(|process| process.memory)
-            .collect()
+        let task_process = self.task_process.borrow().upgrade();
+        let processes = self.processes.borrow();
+        let running = processes.values().chain(&task_process).filter(|process| !process.has_ended());
+        running.map(|process| process.memory).collect()
     }
 
     /// `aio-nr`: the requests for which contexts of kernel AIO are set up.

@@ -109,8 +109,11 @@ static SYSTEM: LazyLock<Grants> = LazyLock::new(|| {
 impl Grants {
     /// The grants of every node.
     pub(crate) fn system() -> Self {
-        let granted = SYSTEM.0.keys().map(Path::new);
-        granted.chain(SYSTEM_PATHS.map(Path::new)).for_each(|path| consulted::note(path, Aspect::Entry));
+        // Each start of a node comes here, and the reports alone would take a seventieth of a short seed.
+        if consulted::has_listener() {
+            let granted = SYSTEM.0.keys().map(Path::new);
+            granted.chain(SYSTEM_PATHS.map(Path::new)).for_each(|path| consulted::note(path, Aspect::Entry));
+        }
         SYSTEM.clone()
     }
 

@@ -18,8 +18,8 @@ use std::os::fd::{AsFd, AsRawFd, FromRawFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command};
-use std::sync::Once;
 use std::sync::atomic::{AtomicI32, Ordering};
+use std::sync::{Once, OnceLock};
 use std::thread;
 use std::time::Duration;
 
@@ -45,6 +45,9 @@ use crate::HOME;
 
 /// The main function of a process. Returns its error, if it has one.
 pub(crate) type Main = Box<dyn FnOnce() -> Option<String>>;
+
+/// The name of the thread that calls [`Main`], if this is the process of a test whose body runs in a node.
+pub(crate) static MAIN_THREAD: OnceLock<String> = OnceLock::new();
 
 /// Starts a process with `main`.
 ///
@@ -201,6 +204,9 @@ pub(crate) const FOREIGN: [&str; 10] = [
     "NO_PROXY",
 ];
 
+/// With these, errors would carry backtraces, and so a run would depend on the shell.
+pub(crate) const OF_BACKTRACES: [&str; 2] = ["RUST_BACKTRACE", "RUST_LIB_BACKTRACE"];
+
 /// In the new process: gives up its access to the real machine, or reports the error and exits.
 fn confine(simulation: &UnixStream) {
     // The simulator does the same, but perhaps only after this process has reset its signal actions.
@@ -227,12 +233,17 @@ fn run(main: Main, simulation: UnixStream, unsupervised: Unsupervised) -> ! {
         // The same on every machine.
         env::set_var("HOME", HOME);
         FOREIGN.into_iter().for_each(|name| env::remove_var(name));
+        if MAIN_THREAD.get().is_some() {
+            // As in a task node. Otherwise each panic of each seed would read the debug information.
+            OF_BACKTRACES.into_iter().for_each(|name| env::remove_var(name));
+        }
     }
     limits::reset();
     let main = Moved(main);
     // The threads share the lock of the heap, for which the main thread cannot wait once its calls are handed over.
     static SPAWNED: Once = Once::new();
-    let thread = thread::Builder::new().name("main".to_owned()).spawn(move || {
+    let name = MAIN_THREAD.get().map_or("main", String::as_str);
+    let thread = thread::Builder::new().name(name.to_owned()).spawn(move || {
         // The whole of it, not its field.
         let Moved(main) = { main };
         SPAWNED.wait();

@@ -39,13 +39,14 @@ use crate::machine::timing::{MAX_PROCESSORS, TimingOptions};
 use crate::machine::{CrashListener, Launch, Machine, Role, facts};
 use crate::native::grants::Program;
 use crate::native::requirements::check_machine;
-use crate::native::start::Main;
+use crate::native::start::{MAIN_THREAD, Main};
 use crate::native::unshared::Unshared;
 use crate::objects::pipe::PipeEnd;
 use crate::objects::stdio::Stdin;
 use crate::output::{LineListener, Sink, Stream};
 use crate::run::{Running, Supervised, call_trace};
 use crate::tap::Tap;
+use crate::test_environment::TestEnvironment;
 use crate::vfs::{self, FileSettings, Source};
 pub use activity::Activity;
 pub use container::Container;
@@ -421,6 +422,15 @@ impl Process {
     #[must_use]
     pub fn crashes_between_calls(mut self) -> Self {
         self.settings.changes_take_time = true;
+        self
+    }
+
+    /// Gives the program the folders of a test, and the name of its thread.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn as_test(mut self, test: &TestEnvironment) -> Self {
+        self.settings.files.add_test(test);
+        MAIN_THREAD.get_or_init(|| test.thread_name.clone());
         self
     }
 }

@@ -55,6 +55,7 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
                 let is_logging = is_logging(&ctx);
                 let began_ns = Handle::current().now_ns();
                 let result = handle(&ctx, is_logging).await;
+                ctx.machine.attempts.note_call(&ctx.call, &result);
                 guest::note_result(&ctx, &result);
                 debugged::note_result(&ctx, &result);
                 if !is_logging && !process.has_ended() {

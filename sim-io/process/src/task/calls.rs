@@ -3,16 +3,19 @@
 use std::cell::Cell;
 use std::ffi::{c_int, c_long};
 use std::rc::Rc;
+use std::thread;
 use std::time::Duration;
 
 use futures::FutureExt;
+use sim_runner::printed::StandardStream;
 use sim_runtime::time::sleep;
 
-use super::node::FIRST_DESCRIPTOR;
+use super::escaped;
+use super::node::{FIRST_DESCRIPTOR, TaskNode};
 use super::support::{self, Support};
 use super::thread::{Killed, TaskThread, Wait};
-use crate::abi::{Errno, Result};
-use crate::native::fiber::write_to_terminal;
+use crate::abi::{Errno, Fd, Result};
+use crate::native::fiber::{map_file, write_to_terminal};
 use crate::native::seccomp::{Answer, SystemCall};
 use crate::objects::eventfd::EventFd;
 use crate::objects::refuse;
@@ -24,8 +27,10 @@ use crate::syscalls::{Context, table};
 /// ratio is about the speed of such a loop in reality.
 const CALLS_OF_SPIN: u32 = 250;
 const SPIN_TAKES: Duration = Duration::from_millis(1);
-/// That time doubles after so many spins in a row, so that a long wait ends within seconds.
-const SPINS_UNTIL_DOUBLED: u32 = 100;
+/// So many spins in a row keep that ratio. A loop that merely has much to do then meets its timeouts, as it does in reality.
+const SPINS_AT_REAL_SPEED: u32 = 1_000;
+/// Afterwards, the time doubles with so many spins, so that a long wait ends within seconds.
+const SPINS_UNTIL_DOUBLED: u32 = 25;
 
 /// A killed thread that makes more calls does not mean to end.
 const MOST_FAILED_CALLS: u32 = 1_000;
@@ -47,6 +52,13 @@ impl Pace {
         self.yields.set(0);
         self.spins.set(0);
     }
+}
+
+const FOREIGN_DESCRIPTOR: &str = "uses a file or socket that it has not opened";
+
+/// Whether a request of `ioctl` is one with which programs look for a terminal. Under the test harness, they find none.
+fn is_for_terminals(request: u64) -> bool {
+    [libc::TCGETS, libc::TCGETS2, libc::TIOCGWINSZ].contains(&u64::from(request as u32))
 }
 
 const fn error(number: c_int) -> i64 {
@@ -111,13 +123,15 @@ impl TaskThread {
             _ => self.refuse(&format!("makes the system call `{}`", call.name())),
         };
 
-        let descriptor = arguments[0] as c_int;
-        if matches!(row.arguments, [Kind::Fd, ..])
-            && descriptor >= 0
-            && !node.descriptors.contains(&descriptor)
-        {
-            return Ok(self.answer_for_foreign_descriptor(number, arguments));
+        let is_foreign = |(kind, argument): (&Kind, u64)| {
+            *kind == Kind::Fd && argument as c_int >= 0 && !node.descriptors.contains(&(argument as c_int))
+        };
+        match row.arguments.iter().zip(arguments).position(is_foreign) {
+            Some(0) => return Ok(self.answer_for_foreign_descriptor(number, arguments)),
+            Some(_) => self.refuse(FOREIGN_DESCRIPTOR),
+            None => {}
         }
+        self.check_indirect_uses(number, arguments);
         if self.names_file(row, arguments)
             && let Err(Errno(number)) = node.prepare_files()
         {
@@ -137,7 +151,14 @@ impl TaskThread {
         } else {
             self.wait(Wait::Call, handler(context()))
         };
-        Ok(self.value_of(result?, &call))
+        let result = result?;
+
+        node.context.machine.attempts.note_call(&call, &result);
+        // The files of a test's body are copies of the real ones, and no value leaves its node.
+        if result.is_ok() && node.test.is_none() {
+            escaped::note_success(number, arguments);
+        }
+        Ok(self.value_of(result, &call))
     }
 
     /// A traced call takes its shortcut too, so that the run stays the same.
@@ -152,7 +173,34 @@ impl TaskThread {
         match result {
             Ok(Answer::Value(value)) => value,
             Ok(Answer::Error(number)) | Err(Errno(number)) => error(number),
+            Ok(Answer::NativeWith { descriptor, .. }) if call.number == libc::SYS_mmap => {
+                map_file(call.arguments, descriptor)
+            }
             Ok(_) => self.refuse(&format!("makes the system call `{}`", call.name())),
+        }
+    }
+
+    /// Refuses the uses of descriptors that the arguments alone do not show.
+    fn check_indirect_uses(&self, number: c_long, [first, second, _, flags, fifth, _]: [u64; 6]) {
+        let TaskNode { context, descriptors, .. } = &*self.node;
+        match number {
+            libc::SYS_poll | libc::SYS_ppoll => {
+                let descriptor =
+                    |index| context.memory.get::<c_int>(first + index * size_of::<libc::pollfd>() as u64);
+                if (0..second)
+                    .map_while(|index| descriptor(index).ok())
+                    .any(|it| it >= 0 && !descriptors.contains(&it))
+                {
+                    self.refuse(FOREIGN_DESCRIPTOR);
+                }
+            }
+            // `mprotect` could make this mapping writable, and Linux runs that call unseen.
+            libc::SYS_mmap if flags as c_int & libc::MAP_SHARED != 0 => {
+                if context.file(Fd(fifth as c_int)).is_ok_and(|file| file.is_writable()) {
+                    self.refuse("maps a file that it has opened for writing");
+                }
+            }
+            _ => {}
         }
     }
 
@@ -165,7 +213,8 @@ impl TaskThread {
         calls.set(calls.get() + 1);
         if calls.get() >= CALLS_OF_SPIN {
             let spins = self.pace.spins.get();
-            self.wait(wait, sleep(SPIN_TAKES * (1 << (spins / SPINS_UNTIL_DOUBLED).min(24))))?;
+            let doublings = spins.saturating_sub(SPINS_AT_REAL_SPEED) / SPINS_UNTIL_DOUBLED;
+            self.wait(wait, sleep(SPIN_TAKES * (1 << doublings.min(24))))?;
             self.pace.spins.set(spins + 1);
         }
         Ok(())
@@ -173,12 +222,15 @@ impl TaskThread {
 
     /// The descriptor is a real one, or belongs to another task node.
     fn answer_for_foreign_descriptor(&self, number: c_long, arguments: [u64; 6]) -> i64 {
+        if let Some(printed) = self.print(number, arguments) {
+            return printed;
+        }
+
         let descriptor = arguments[0] as c_int;
         let command = arguments[1] as c_int;
         match (number, descriptor) {
             (libc::SYS_read | libc::SYS_readv, 0) => 0,
-            (libc::SYS_ioctl, 0..=2) => error(libc::ENOTTY),
-            (_, 0..=2) => write_to_terminal(number, arguments).unwrap_or(error(libc::EBADF)),
+            (libc::SYS_ioctl, 0..=2) if is_for_terminals(arguments[1]) => error(libc::ENOTTY),
 
             // Each runtime of tokio listens to a copy of one pipe, for signals. No signal comes here.
             (libc::SYS_fcntl, _)
@@ -191,8 +243,36 @@ impl TaskThread {
             // This node has dropped the last handle to the runtime of another, whose descriptors were closed at its end.
             (libc::SYS_fcntl, FIRST_DESCRIPTOR..) if command == libc::F_GETFD => 0,
             (libc::SYS_close, FIRST_DESCRIPTOR..) => 0,
-            _ => self.refuse("uses a file or socket that it has not opened"),
+            _ => self.refuse(FOREIGN_DESCRIPTOR),
         }
+    }
+
+    /// `None` unless the call writes to the standard output or error.
+    fn print(&self, number: c_long, arguments: [u64; 6]) -> Option<i64> {
+        let [descriptor, address, len, ..] = arguments;
+        let stream = match descriptor as c_int {
+            libc::STDOUT_FILENO => StandardStream::Output,
+            libc::STDERR_FILENO => StandardStream::Error,
+            _ => return None,
+        };
+        if self.node.printer.is_direct() {
+            // The caller holds std's lock of that stream.
+            return write_to_terminal(number, arguments);
+        }
+
+        let memory = self.node.context.memory;
+        let part = |index| memory.get::<[u64; 2]>(address + index * size_of::<libc::iovec>() as u64);
+        let parts = match number {
+            libc::SYS_write => Ok(vec![[address, len]]),
+            libc::SYS_writev => (0..len).map(part).collect(),
+            _ => return None,
+        };
+        let print_part = |total, [address, len]: [u64; 2]| {
+            self.node.printer.print(stream, &memory.bytes(address, len as usize)?);
+            Ok(total + len as i64)
+        };
+        let total = parts.and_then(|parts| parts.into_iter().try_fold(0, print_part));
+        Some(total.unwrap_or_else(|Errno(number)| error(number)))
     }
 
     #[cold]
@@ -211,8 +291,10 @@ impl TaskThread {
                 self.node.event_loop.get().inspect(|waker| waker.wake_by_ref());
                 0
             }
-            libc::SYS_nanosleep | libc::SYS_clock_nanosleep | libc::SYS_exit_group => self.abandon(),
-            _ => write_to_terminal(number, arguments).unwrap_or(error(libc::EIO)),
+            libc::SYS_exit_group => self.abandon(),
+            // At an error, std's `sleep` panics, and so frees the thread without running on. A second panic would abort.
+            libc::SYS_nanosleep | libc::SYS_clock_nanosleep if thread::panicking() => 0,
+            _ => self.print(number, arguments).unwrap_or(error(libc::EIO)),
         }
     }
 }

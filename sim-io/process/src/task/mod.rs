@@ -15,6 +15,7 @@
 //! | `support` | which calls a task node can make |
 //! | `futex` | waits for locks |
 //! | `watcher` | answers the functions that the guard replaces |
+//! | `escaped` | values that leave a node, and are dropped where calls are real |
 //!
 //! Invariant: a call is simulated, is harmless (`native/fiber/housekeeping.rs`), or ends the run as undecided.
 
@@ -25,11 +26,11 @@ mod shortcuts;
 mod support;
 mod futex;
 mod watcher;
+mod escaped;
 
-use std::ffi::c_int;
+use std::ffi::{c_int, c_long};
 use std::future::pending;
-use std::path::PathBuf;
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 use std::task::Waker;
 
 use sim_runtime::Handle;
@@ -38,19 +39,21 @@ use sim_runtime::external::needs_process;
 pub use self::node::FIRST_DESCRIPTOR;
 use self::node::{TaskNode, TaskNodes};
 use self::thread::{TaskThread, with_current};
-use crate::native::fiber::Fiber;
 pub use crate::native::fiber::system_call;
+use crate::native::fiber::{Fiber, is_fiber};
+use crate::test_environment::TestEnvironment;
 
-/// Runs `main`, which must not panic, as a task node. It can read the real files `readable`.
+/// Runs `main`, which must not panic, as a task node.
 ///
 /// # Cancel safety
 /// Not cancel safe: dropping the future kills the node.
-pub async fn run(readable: Vec<PathBuf>, main: Box<dyn FnOnce()>) {
+pub async fn run(test: Option<Arc<TestEnvironment>>, main: Box<dyn FnOnce()>) {
     refuse_in_task("starts another task node");
-    LazyLock::force(&watcher::HIDDEN);
+    LazyLock::force(&watcher::REPLACED);
+    escaped::note_task_node();
 
-    match Fiber::spawn(main) {
-        Ok(fiber) => TaskThread::first(TaskNode::new(readable), fiber).await,
+    match Fiber::spawn(test.as_ref().map(|test| test.thread_name.as_str()), main) {
+        Ok(fiber) => TaskThread::first(TaskNode::new(test), fiber).await,
         Err(error) => {
             needs_process(&format!("cannot start, because {error}"));
             pending().await
@@ -61,6 +64,27 @@ pub async fn run(readable: Vec<PathBuf>, main: Box<dyn FnOnce()>) {
 /// In a task node, ends the run because the program does `what`, and never returns.
 pub fn refuse_in_task(what: &str) {
     with_current(|thread| sim_guard::unwatched(|| thread.refuse(what)));
+}
+
+/// In a task node, ends the run unless the entry of `/proc/PID` with these `names` can do without a real process.
+pub(crate) fn check_entry_of_proc(names: &[&str]) {
+    let is_real_descriptor =
+        |number: &str| number.parse().is_ok_and(|number: c_int| number < FIRST_DESCRIPTOR);
+    match names {
+        [] | ["cgroup" | "cwd" | "exe" | "fd" | "maps" | "mountinfo" | "mounts" | "net" | "root"] => {}
+        ["fd", number] if !is_real_descriptor(number) => {}
+        _ => refuse_in_task(&format!("reads /proc/self/{}", names.join("/"))),
+    }
+}
+
+/// Answers a call of libc that is made outside task nodes, if it must not reach the real machine. An error is its negated number.
+pub fn answer_outside(number: c_long, arguments: [u64; 6]) -> Option<i64> {
+    if is_fiber() { None } else { escaped::answer(number, arguments) }
+}
+
+/// The calling task node has looked for a host name that the simulation lacks.
+pub fn note_unknown_host() {
+    with_current(|thread| thread.node.context.machine.attempts.note_lacking_server());
 }
 
 /// Whether the caller is the code of a task node.

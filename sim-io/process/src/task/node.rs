@@ -3,14 +3,16 @@
 use std::cell::{Cell, OnceCell, RefCell};
 use std::ffi::c_int;
 use std::ops::Range;
-use std::path::PathBuf;
 use std::rc::{Rc, Weak};
+use std::sync::Arc;
 use std::task::Waker;
 
 use sim_io::moments::NodeTurns;
+use sim_ordered::OrderedSet;
+use sim_runner::printed::Printer;
 use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::guest::WorldAccess;
-use sim_runtime::{Handle, JoinHandle};
+use sim_runtime::{Handle, JoinHandle, NodeId};
 
 use super::futex::Waiters;
 use super::thread::TaskThread;
@@ -22,6 +24,7 @@ use crate::objects::epoll::Epoll;
 use crate::objects::eventfd::EventFd;
 use crate::run::call_trace;
 use crate::syscalls::Context;
+use crate::test_environment::TestEnvironment;
 use crate::vfs::{self, FileSettings};
 
 /// The descriptors of task nodes begin here, above all real ones. Each start of a node has its own range, so a number tells its owner.
@@ -36,8 +39,10 @@ pub(super) struct TaskNode {
     /// For its handlers. To them, all its threads are one.
     pub(super) context: Context,
     pub(super) descriptors: Range<c_int>,
-    /// Until it first names a file. Most nodes never do, and preparing a disk takes longer than a short run.
-    unprepared: Cell<Option<Vec<PathBuf>>>,
+    /// Its disk is prepared when it first names a file. Most nodes never do, and that takes longer than a short run.
+    has_files: Cell<bool>,
+    pub(super) test: Option<Arc<TestEnvironment>>,
+    pub(super) printer: Printer,
     /// See [`super::begin_event_loop`].
     pub(super) event_loop: OnceCell<Waker>,
     pub(super) epoll: OnceCell<Rc<Epoll>>,
@@ -50,9 +55,10 @@ pub(super) struct TaskNode {
 }
 
 impl TaskNode {
-    pub(super) fn new(readable: Vec<PathBuf>) -> Rc<Self> {
+    pub(super) fn new(test: Option<Arc<TestEnvironment>>) -> Rc<Self> {
         let world = Handle::current();
         let all = world.device::<TaskNodes>();
+        all.hosts.borrow_mut().insert(world.owner().node);
         let place = all.free_place();
         let first = FIRST_DESCRIPTOR + place as c_int * DESCRIPTORS_EACH;
         let descriptors = first..first + DESCRIPTORS_EACH;
@@ -63,6 +69,7 @@ impl TaskNode {
         let process = Process::new(&machine, Rc::new(launch), Memory::OWN, Rc::default(), None);
         // Signals, debuggers and reports look for real processes in the machine's list.
         process.reap();
+        machine.task_process.replace(Rc::downgrade(&process));
         process.descriptors.confine_to(descriptors.clone());
         process
             .actions
@@ -85,7 +92,9 @@ impl TaskNode {
             all,
             context,
             descriptors,
-            unprepared: Cell::new(Some(readable)),
+            has_files: Cell::new(false),
+            test,
+            printer: Printer::of_run(),
             event_loop: OnceCell::new(),
             jobs: RefCell::default(),
             is_over: Cell::new(false),
@@ -102,10 +111,10 @@ impl TaskNode {
     }
 
     pub(super) fn prepare_files(&self) -> Result<()> {
-        if let Some(readable) = self.unprepared.take() {
-            let home =
-                vfs::prepare(&self.context.machine, &FileSettings { readable, ..FileSettings::default() })?;
-            self.context.process.folder.replace(home);
+        if !self.has_files.replace(true) {
+            let mut settings = FileSettings::default();
+            self.test.iter().for_each(|test| settings.add_test(test));
+            self.context.process.folder.replace(vfs::prepare(&self.context.machine, &settings)?);
         }
         Ok(())
     }
@@ -122,12 +131,18 @@ impl TaskNode {
 pub(super) struct TaskNodes {
     /// In the order of their descriptors.
     nodes: RefCell<Vec<Weak<TaskNode>>>,
+    /// The nodes on which one has started.
+    hosts: RefCell<OrderedSet<NodeId>>,
     pub(super) waiters: Waiters,
     /// Threads that were killed in the middle of the program's code.
     pub(super) interrupted: RefCell<Vec<Rc<TaskThread>>>,
 }
 
 impl TaskNodes {
+    pub(super) fn has_run_on(&self, node: NodeId) -> bool {
+        self.hosts.borrow().contains(&node)
+    }
+
     /// A range is used again only when all others have been, since a waker of a dead node may still name it.
     fn free_place(&self) -> usize {
         const PLACES: usize = ((c_int::MAX - FIRST_DESCRIPTOR) / DESCRIPTORS_EACH) as usize;

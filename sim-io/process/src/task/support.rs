@@ -39,14 +39,22 @@ pub(super) fn of(row: &Row, arguments: [u64; 6]) -> Support {
         | uname | getcpu | getpid | gettid | getuid | geteuid | getgid | getegid | getrlimit => Support::Simulated,
         prctl if matches!(arguments[0] as c_int, libc::PR_SET_NAME | libc::PR_GET_NAME) => Support::Simulated,
         prlimit64 if arguments[2] == 0 => Support::Simulated,
+        mmap if only_reads(arguments) => Support::Simulated,
 
         Sysno::clone | clone3 | fork | vfork | execve | execveat | pidfd_open => Support::NeedsProcess("starts a program"),
         rt_sigaction | signalfd | signalfd4 => Support::NeedsProcess("handles a signal"),
         kill | tkill | tgkill => Support::NeedsProcess("sends a signal"),
-        mmap | shmat => Support::NeedsProcess("maps a file into memory"),
+        mmap | shmat => Support::NeedsProcess("maps a file to write or execute it"),
         exit_group => Support::EndsProcess,
         _ => Support::Unlisted,
     }
+}
+
+/// Whether the arguments of `mmap` leave the file unchanged. Stores would need a process's write-back, and code its patches.
+fn only_reads([_, _, protection, flags, ..]: [u64; 6]) -> bool {
+    let is_shared = flags as c_int & libc::MAP_SHARED != 0;
+    let forbidden = if is_shared { libc::PROT_EXEC | libc::PROT_WRITE } else { libc::PROT_EXEC };
+    protection as c_int & forbidden == 0
 }
 
 /// Whether the call returns the number of descriptors that are ready.

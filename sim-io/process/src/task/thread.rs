@@ -3,8 +3,8 @@
 //! | at the kill of its node, a thread that | |
 //! |---|---|
 //! | waits in the event loop | returns from it at once, and so runs the destructors of its futures |
-//! | waits in another call | stands still until the run is over. Then that call and all later ones fail |
-//! | sleeps, or does not end after such errors | is never resumed, and its memory stays |
+//! | waits in another call, or sleeps | stands still until the run is over. Then that call and all later ones fail |
+//! | does not end after such errors | is never resumed, and its memory stays |
 
 use std::backtrace::Backtrace;
 use std::cell::{Cell, RefCell};

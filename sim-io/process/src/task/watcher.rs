@@ -3,8 +3,7 @@
 //! Clocks and random bytes come from the world, and are no causes of nondeterminism, as in a process. Files, sockets and waits
 //! go on to their system calls.
 
-use std::env;
-use std::ffi::CString;
+use std::ffi::{CStr, CString};
 use std::sync::LazyLock;
 
 use sim_guard::{Clock, HostCall, Variable, Watcher};
@@ -12,16 +11,17 @@ use sim_runtime::{Handle, guest};
 
 use super::thread::with_current;
 use crate::HOME;
-use crate::native::fiber::PROCESSORS;
-use crate::native::start::FOREIGN;
+use crate::native::fiber::{PROCESSORS, real_variable};
+use crate::native::start::{FOREIGN, OF_BACKTRACES};
 
-/// With these, errors would carry backtraces, and printing one maps the executable.
-const OF_BACKTRACES: [&str; 2] = ["RUST_BACKTRACE", "RUST_LIB_BACKTRACE"];
-
-/// The variables that a node does not inherit. A program can still set those that the test lacks.
-pub(super) static HIDDEN: LazyLock<Vec<&str>> = LazyLock::new(|| {
-    let is_set = |name: &&str| sim_guard::unwatched(|| env::var_os(name).is_some());
-    FOREIGN.into_iter().chain(OF_BACKTRACES).filter(is_set).collect()
+/// The variables that a node does not inherit, with their real values before the first node. A program can set others.
+pub(super) static REPLACED: LazyLock<Vec<(CString, Option<CString>)>> = LazyLock::new(|| {
+    let with_value = |name: &str| {
+        let name = CString::new(name).expect("a name has no zero");
+        let value = real_variable(&name, |value| value.map(CStr::to_owned));
+        (name, value)
+    };
+    FOREIGN.into_iter().chain(OF_BACKTRACES).chain(["HOME"]).map(with_value).collect()
 });
 
 static HOME_IN_C: LazyLock<CString> = LazyLock::new(|| CString::new(HOME).expect("a path has no zero"));
@@ -40,11 +40,9 @@ impl Watcher for TaskWatcher {
     fn passed(&self, _host_call: HostCall, _what: &[u8]) {}
 
     fn variable(&self, name: &[u8]) -> Option<Variable> {
-        match name {
-            b"HOME" => Some(Variable::Set(&HOME_IN_C)),
-            _ if HIDDEN.iter().any(|hidden| hidden.as_bytes() == name) => Some(Variable::Unset),
-            _ => None,
-        }
+        let (name, inherited) = REPLACED.iter().find(|(replaced, _)| replaced.as_bytes() == name)?;
+        let is_inherited = real_variable(name, |value| value == inherited.as_deref());
+        is_inherited.then(|| if **name == *c"HOME" { Variable::Set(&HOME_IN_C) } else { Variable::Unset })
     }
 
     fn processors(&self) -> usize {

@@ -26,6 +26,7 @@ use crate::machine::Machine;
 use crate::native::grants::{Program, normal};
 use crate::objects::fs::{BLOCK_BYTES, Files, Location, Node, initialise, real_origin};
 use crate::output::Sink;
+use crate::test_environment::TestEnvironment;
 
 pub(super) const FOLDER: u32 = libc::S_IFDIR | 0o755;
 const SHARED_FOLDER: u32 = libc::S_IFDIR | 0o1777;
@@ -85,9 +86,35 @@ pub(crate) struct FileSettings {
     pub(crate) has_tools: bool,
     pub(crate) name_server: Option<NameServer>,
     pub(crate) built_in: Option<(&'static str, BuiltIn)>,
+    /// In place of the home folder.
+    pub(crate) working_folder: Option<PathBuf>,
+    /// See [`TestEnvironment::executables`].
+    pub(crate) executables: Option<PathBuf>,
 }
 
-/// Prepares the machine for a program, and returns the home folder.
+impl FileSettings {
+    /// Adds the folders of a test.
+    pub(crate) fn add_test(&mut self, test: &TestEnvironment) {
+        let rules = CopyRules { is_listed: Box::new(|_| true), modified: None, added: Default::default() };
+        let rules = Arc::new(rules);
+
+        let real = |folder: &PathBuf| unwatched(|| folder.canonicalize()).ok();
+        let mut folders: Vec<_> = test.folders.iter().filter_map(real).collect();
+        // A folder comes right before those within it, which its copy includes.
+        folders.compact_sort();
+        folders.dedup_by(|inner, outer| inner.starts_with(outer));
+        let copy = |folder: PathBuf| (folder.clone(), Source::WorkingCopy(folder, rules.clone()));
+        self.initial.extend(folders.into_iter().map(copy));
+
+        // This shows the links on the way to each copy.
+        self.readable.extend_from_slice(&test.folders);
+        self.readable.extend(test.executables.clone());
+        self.executables.clone_from(&test.executables);
+        self.working_folder = Some(test.working_folder.clone());
+    }
+}
+
+/// Prepares the machine for a program, and returns its working folder.
 pub(crate) fn prepare(machine: &Rc<Machine>, settings: &FileSettings) -> io::Result<Location> {
     let files = &machine.files;
     let vfs = Vfs::as_root(machine);
@@ -126,7 +153,13 @@ pub(crate) fn prepare(machine: &Rc<Machine>, settings: &FileSettings) -> io::Res
     if settings.has_tools {
         super::tools::add(machine);
     }
-    Ok(vfs.entry_at(Path::new(HOME)).filter(Location::is_folder).unwrap_or_else(|| files.root()))
+    if let Some(folder) = &settings.executables {
+        files.uncopied.replace(Some(folder.clone()));
+        // This copies the folders above it in every run.
+        vfs.entry_at(folder);
+    }
+    let working_folder = settings.working_folder.as_deref().unwrap_or(Path::new(HOME));
+    Ok(vfs.entry_at(working_folder).filter(Location::is_folder).unwrap_or_else(|| files.root()))
 }
 
 fn install_standard_folder(root: &Inode, path: &Path, mode: u32) -> io::Result<()> {

@@ -119,7 +119,8 @@ impl Vfs<'_> {
         let names: Vec<&str> = path.split('/').collect();
         let id = Tid(self.machine.behind_init(Pid(number(names[0])?)).0);
         let of_thread = |id| self.machine.thread(id).ok().map(|thread| thread.process.clone());
-        let process = self.machine.process(Pid(id.0)).ok().or_else(|| of_thread(id))?;
+        let of_task_node = || self.machine.task_process.borrow().upgrade().filter(|it| it.id.0 == id.0);
+        let process = self.machine.process(Pid(id.0)).ok().or_else(|| of_thread(id)).or_else(of_task_node)?;
         match &names[1..] {
             ["task", _, "task", ..] => None,
             ["task", thread, rest @ ..] => {
@@ -156,6 +157,8 @@ impl Vfs<'_> {
     /// The entry at `/proc/{path}`.
     pub(super) fn process_entry(self, path: &str) -> Option<Generated> {
         let Some((process, id, names)) = self.subject(path) else { return self.init_entry(path) };
+        #[cfg(task_nodes)]
+        crate::task::check_entry_of_proc(&names);
         let shortcut = |target| (!process.has_ended()).then(|| Generated::Shortcut(Rc::new(target)));
         let text = |generate: BoxedGenerate| {
             let process = Rc::downgrade(&process);
@@ -210,6 +213,8 @@ impl Vfs<'_> {
             let of_init = INIT_TEXTS.iter().map(|(name, _)| *name).chain(COMMON_TEXTS);
             return of_init.filter(|_| path == "1").map(String::from).collect();
         };
+        #[cfg(task_nodes)]
+        crate::task::refuse_in_task("lists a folder of /proc/self");
         match names[..] {
             [] => TEXTS.iter().map(|(name, _)| *name).chain(OTHER_NAMES).map(String::from).collect(),
             ["task"] => process.threads().iter().map(|thread| thread.id().0.to_string()).collect(),

@@ -1,28 +1,28 @@
-//! Runs an `async fn` with the attribute [`test`](macro@crate::test). Each arrow starts the test again, in a new process:
+//! Runs an `async fn` with the attribute [`test`](macro@crate::test). Its body begins in a task node, and starts again elsewhere if it
+//! needs to.
 //!
-//! ```text
-//!   trial ──needs no runtime──► plain ──needs one after all──┐
-//!     └──needs a runtime──► tasks ◄──────────────────────────┘
-//!                             ├──needs a process, crashes, or does not repeat──► processes
-//!                             └──a seed fails──► that seed alone ──passes──────► processes
-//! ```
+//! | module | contents |
+//! |---|---|
+//! | `folders` | the real folders of which a body gets copies |
+//! | `body` | the body with the surroundings of its test, and what it has done |
+//! | `node` | the simulation around it |
+//! | `stage` | where it runs next |
+//! | `notes` | tells of a file or a date that may have decided the verdict |
 //!
-//! Invariants: the failure of a task node is reported only if its seed also fails with fresh statics; a test that has crashed does
-//! not pass.
+//! Invariant: a test that has crashed does not pass.
 
-mod trial;
+mod folders;
+mod body;
 mod node;
+mod stage;
+mod notes;
 
 use std::env;
-use std::future::poll_fn;
 use std::panic::Location;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures::FutureExt;
-use futures::future::LocalBoxFuture;
 use sim_io::Category;
-use sim_io::runtime::Handle;
 use sim_io::runtime::verdict::{ENDS_ITS_PROCESS, NEEDS_PROCESS, PANIC};
 use sim_io::runtime::words::printable;
 use sim_runner::campaign::FailedRun;
@@ -30,24 +30,30 @@ use sim_runner::testing::{self, Outcome, Supervision, Test};
 use sim_runner::variables::{self, TokioNode};
 use sim_runner::{alone, should_panic};
 pub use tokio::runtime::Builder;
-use tokio::task::LocalSet;
 
-use self::node::Body;
-use self::trial::Reach;
-use crate::native;
+use self::body::Body;
+use self::stage::{Ending, Reason, Stage};
 
-/// These carry the [`Stage`] into the next process, and the seed that it is to run alone.
+/// These carry the [`Stage`] into the next process, and whether the body has used its runtime.
 const STAGE: &str = "SIM_TOKIO_STAGE";
-const SUSPECT: &str = "SIM_TOKIO_SUSPECT";
-
-const USES_STATICS: &str = "the test depends on statics, which its seeds would share";
+const USES_RUNTIME: &str = "SIM_TOKIO_USES_RUNTIME";
 
 const CRASH_IS_UNEXPLAINED: &str = "not a pass: the test crashes in a task node, but in no process
   note: an error in unsafe code can depend on the layout of memory, or on statics that earlier seeds have used
   help: `SIM_TOKIO=task` repeats the crash, also in a debugger, and `SIM_TOKIO=process` runs only processes";
 
-/// Whether the body of this process's test has used tasks or timers of `sim-io`.
-static USES_SIMULATOR: AtomicBool = AtomicBool::new(false);
+/// What the attribute knows of a body, beside its [`Test`].
+#[derive(Copy, Clone)]
+pub struct Settings {
+    /// `None` if the attribute has no argument that needs a node.
+    pub flavor: Option<Flavor>,
+    /// The year, the month and the day.
+    pub start_date: Option<(i32, u32, u32)>,
+    /// `CARGO_MANIFEST_DIR`.
+    pub package_folder: &'static str,
+    /// `CARGO_TARGET_TMPDIR` and `OUT_DIR`, if cargo has set them.
+    pub build_folders: [Option<&'static str>; 2],
+}
 
 /// The arguments of `#[tokio::test]`.
 #[derive(Copy, Clone)]
@@ -58,204 +64,167 @@ pub struct Flavor {
     pub is_local: bool,
 }
 
-#[derive(Copy, Clone, PartialEq, Eq)]
-enum Stage {
-    /// The first trial has needed a process.
-    SecondTrial,
-    /// The body runs on our executor, as with `sim_io::test`.
-    Plain,
-    /// The same for a body that has passed its trial without any executor, and so can move to processes.
-    PlainForNow,
-    /// The same for a body that starts threads or programs, for which our executor does not wait.
-    PlainWithThreads,
-    Tasks,
-    /// A task node has ended the test's process. Node processes may show the seed and the stack.
-    AfterCrash,
-}
-
-impl Stage {
-    const ALL: [Self; 6] = [
-        Self::SecondTrial,
-        Self::PlainWithThreads,
-        Self::Plain,
-        Self::PlainForNow,
-        Self::Tasks,
-        Self::AfterCrash,
-    ];
-
-    fn name(self) -> &'static str {
-        match self {
-            Self::SecondTrial => "second trial",
-            Self::Plain => "plain",
-            Self::PlainForNow => "plain for now",
-            Self::PlainWithThreads => "plain with threads",
-            Self::Tasks => "tasks",
-            Self::AfterCrash => "after a crash",
-        }
-    }
-
-    fn current() -> Option<Self> {
-        let name = env::var_os(STAGE)?;
-        Self::ALL.into_iter().find(|stage| name == stage.name())
-    }
-
-    fn start(self, suspect: Option<u64>) -> ! {
-        let suspect = suspect.map(|seed| seed.to_string()).unwrap_or_default();
-        let mut variables = vec![(STAGE, self.name()), (SUSPECT, &suspect)];
-        variables.extend((self == Self::Tasks).then_some(TokioNode::Task.variable()));
-        alone::start_again(&variables)
-    }
-}
-
-/// Runs the seeds of a test. `flavor` is `None` if it has none of tokio's arguments.
+/// Runs the seeds of a test.
 #[track_caller]
-pub fn run<F>(test: &Test, main: fn() -> F, flavor: Option<Flavor>)
+pub fn run<F>(test: &Test, main: fn() -> F, settings: Settings)
 where
     F: Future<Output: Outcome> + 'static,
 {
-    run_body(test, Arc::new(move || main().map(Outcome::error).boxed_local()), flavor);
+    run_body(test, Arc::new(move || main().map(Outcome::error).boxed_local()), settings);
 }
 
 #[track_caller]
-fn run_body(test: &Test, body: Body, flavor: Option<Flavor>) {
+fn run_body(test: &Test, main: body::Main, settings: Settings) {
     let place = Location::caller();
-    let body = if flavor.is_some_and(|flavor| flavor.is_local) { with_local_set(body) } else { body };
-    let kind = testing::valid(variables::check_for_runs().and(variables::tokio_node()));
-    let builder = flavor.map_or(Builder::new_current_thread as fn() -> Builder, |flavor| flavor.builder);
-    let simulation =
-        node::simulation(test, body.clone(), kind.unwrap_or(TokioNode::Task), builder).into_core();
-    let usual = Supervision {
-        is_serial: kind == Some(TokioNode::Task),
-        is_body: true,
-        before_failure: Some(if kind.is_some() { &accept_only_panics } else { &reject_plain_deadlock }),
-        only_seed: None,
-    };
+    let chosen = testing::valid(variables::check_for_runs().and(variables::tokio_node()));
 
-    alone::run(&test.path(), || match (kind, Stage::current()) {
-        (None, None) => first_stage(test, &body, flavor).start(None),
-        (None, Some(Stage::SecondTrial)) => second_stage(test, body).start(None),
-        (None, Some(stage)) => supervise(test, stage, usual, |supervision| {
-            let make = move || run_plain(body()).boxed_local();
-            testing::run_main_seeds(test, Box::new(make), place, supervision);
-        }),
-        (Some(TokioNode::Task), Some(stage)) => {
-            alone::start_again_after_crash(&note(test, "a task node has crashed"), &after_crash());
-            supervise(test, stage, usual, |supervision| simulation.run_as_supervised_test(test, supervision));
+    alone::run(&test.path(), || {
+        let body = Body::new(main, settings, place);
+        if settings.flavor.is_some() || env::var_os(USES_RUNTIME).is_some_and(|value| value == "1") {
+            body.note_use_of_runtime();
         }
-        (Some(TokioNode::Process), Some(Stage::AfterCrash)) => {
-            simulation.run_as_supervised_test(test, &usual);
-            should_panic::reject();
-            testing::end_without_verdict(CRASH_IS_UNEXPLAINED.to_owned());
-        }
-        // Processes are the last resort, and a user who asks for task nodes gets no others.
-        (Some(_), _) => simulation.run_as_supervised_test(test, &usual),
+
+        let stage = env::var_os(STAGE).and_then(|name| Stage::named(name.to_str()?));
+        let has_threads = settings.flavor.is_some_and(|flavor| flavor.has_threads);
+        let stage = match (stage, chosen) {
+            (Some(stage), _) => stage,
+            (None, Some(TokioNode::Task)) => Stage::Tasks,
+            (None, Some(TokioNode::Process)) => Stage::Processes,
+            (None, None) if has_threads => {
+                eprint!("{}", note_of_processes(test, "its runtime has threads"));
+                Stage::Processes
+            }
+            (None, None) => Stage::Tasks,
+        };
+        // A user who asks for one kind of node gets no other.
+        Attempt { test, body, stage, may_move: chosen.is_none() }.run();
     });
 }
 
-/// Lets every task call `spawn_local`, as tokio's `LocalRuntime` does. Our oldest tokio has no stable one.
-fn with_local_set(body: Body) -> Body {
-    Arc::new(move || {
-        let main = body();
-        Box::pin(async {
-            let tasks = LocalSet::new();
-            let _entered = tasks.enter();
-            tasks.run_until(main).await
-        })
-    })
+/// The seeds of a test in one stage.
+struct Attempt<'a> {
+    test: &'a Test,
+    body: Arc<Body>,
+    stage: Stage,
+    may_move: bool,
 }
 
-/// Runs a body without a runtime.
-async fn run_plain(mut main: LocalBoxFuture<'static, Option<String>>) -> Option<String> {
-    // `tokio::select!` needs no runtime.
-    native::seed_this_thread();
+impl Attempt<'_> {
+    fn run(&self) {
+        let Self { test, body, stage, may_move } = self;
+        let supervision = Supervision {
+            is_serial: self.node() == Some(TokioNode::Task),
+            only_seed: if let Stage::Alone(seed) = stage { Some(*seed) } else { None },
+            is_body: true,
+            node: self.node(),
+            may_start_again: *may_move,
+            after_pass: Some(&|| self.start_again_if_due(Ending::Passes, "")),
+            before_failure: Some(&|run| self.review_failure(run)),
+        };
 
-    let world = Handle::current();
-    poll_fn(|cx| {
-        let poll = main.poll_unpin(cx);
-        USES_SIMULATOR.fetch_or(world.now_ns() > 0 || world.spawned_tasks() > 1, Ordering::Relaxed);
-        poll
-    })
-    .await
-}
-
-/// Under `#[tokio::test]`, a body that hangs or crashes does not satisfy `#[should_panic]`. Our assertions count as panics.
-fn accept_only_panics(run: &FailedRun) {
-    if run.first.property != PANIC && run.first.category != Category::Invariant {
-        should_panic::reject();
-    }
-}
-
-/// A body may be written for tokio although it needs no runtime, as one that only uses `tokio::sync`.
-fn reject_plain_deadlock(run: &FailedRun) {
-    let never_ends = matches!(run.first.category, Category::Stuck | Category::Livelock | Category::Hung);
-    if never_ends && !USES_SIMULATOR.load(Ordering::Relaxed) {
-        should_panic::reject_unless_named();
-    }
-}
-
-fn first_stage(test: &Test, body: &Body, flavor: Option<Flavor>) -> Stage {
-    match flavor {
-        Some(Flavor { has_threads: true, .. }) => start_as_processes(test, "its runtime has threads"),
-        Some(_) => Stage::Tasks,
-        None => match trial::in_task(test, body) {
-            Reach::NeedsRuntime => Stage::Tasks,
-            Reach::NeedsProcess => Stage::SecondTrial,
-            Reach::Passes => Stage::PlainForNow,
-            Reach::Fails | Reach::Waits => Stage::Plain,
-        },
-    }
-}
-
-fn second_stage(test: &Test, body: Body) -> Stage {
-    match trial::in_process(test, body) {
-        Reach::NeedsRuntime => Stage::Tasks,
-        Reach::Passes | Reach::Waits => Stage::PlainWithThreads,
-        Reach::Fails | Reach::NeedsProcess => Stage::Plain,
-    }
-}
-
-/// Calls `run_seeds`, and starts the test again if its failure may be due to this `stage`.
-fn supervise(test: &Test, stage: Stage, usual: Supervision<'_>, run_seeds: impl FnOnce(&Supervision<'_>)) {
-    let suspect = env::var_os(SUSPECT).and_then(|seed| seed.to_str()?.parse().ok());
-    let start_again_if_due = |FailedRun { seed, first, .. }: &FailedRun| match first.category {
-        _ if stage != Stage::Tasks && trial::lacks_runtime(&first.evidence) => Stage::Tasks.start(None),
-        _ if stage == Stage::Plain => {}
-        _ if stage == Stage::PlainWithThreads => start_as_processes(test, "it starts a thread or a program"),
-        _ if first.property == NEEDS_PROCESS && first.shape == ENDS_ITS_PROCESS => {
-            eprint!("{}", note(test, first.evidence.lines().next().unwrap_or_default()));
-            alone::start_again(&after_crash())
+        let Some(node) = self.node() else {
+            let of_runs = body.clone();
+            let make = move || of_runs.clone().without_runtime().boxed_local();
+            return testing::run_main_seeds(test, Box::new(make), body.place, &supervision);
+        };
+        if node == TokioNode::Task && *may_move {
+            let note = note_of_processes(test, "a task node has crashed");
+            alone::start_again_after_crash(&note, &[(STAGE, &Stage::AfterCrash.name())]);
         }
-        _ if first.property == NEEDS_PROCESS => {
-            start_as_processes(test, first.evidence.lines().next().unwrap_or_default())
-        }
-        Category::Nondeterministic => start_as_processes(test, USES_STATICS),
-        Category::Hung if stage == Stage::Tasks => {
-            start_as_processes(test, "a task never yields, and may wait for a thread")
-        }
-        Category::Hung => {}
-        _ if suspect.is_none() => stage.start(Some(*seed)),
-        _ => {}
-    };
-    let before_failure = |run: &FailedRun| {
-        start_again_if_due(run);
-        usual.before_failure.inspect(|see| see(run));
-    };
+        node::simulation(test, body, node).into_core().run_as_supervised_test(test, &supervision);
 
-    run_seeds(&Supervision { only_seed: suspect, before_failure: Some(&before_failure), ..usual });
-    if suspect.is_some() {
-        start_as_processes(test, USES_STATICS);
+        if *stage == Stage::AfterCrash {
+            should_panic::reject();
+            testing::end_without_verdict(CRASH_IS_UNEXPLAINED.to_owned());
+        }
+        notes::warn_of_lacking_files(test, &body.lacking_files());
+    }
+
+    fn node(&self) -> Option<TokioNode> {
+        match self.stage {
+            Stage::Tasks | Stage::Alone(_) => Some(TokioNode::Task),
+            Stage::Processes | Stage::AfterCrash => Some(TokioNode::Process),
+            Stage::RealMachine => None,
+        }
+    }
+
+    /// Returns the notes for its report, unless the failure may be due to this stage.
+    fn review_failure(&self, run: &FailedRun) -> String {
+        let FailedRun { seed, first, .. } = run;
+        let is_first_seed = *seed == testing::first_seed(self.test);
+        let has_fresh_statics = is_first_seed && self.test.check_determinism == 0;
+        let ending = match first.category {
+            _ if first.property == NEEDS_PROCESS && first.shape == ENDS_ITS_PROCESS => Ending::EndsItsProcess,
+            _ if first.property == NEEDS_PROCESS => Ending::NeedsProcess,
+            Category::Nondeterministic => Ending::DoesNotRepeat,
+            Category::Hung => Ending::Hangs,
+            _ => Ending::Fails { seed: *seed, has_fresh_statics },
+        };
+        self.body.note_failure(first);
+        self.start_again_if_due(ending, first.evidence.lines().next().unwrap_or_default());
+
+        let Some(node) = self.node() else {
+            self.reject_foreign_deadlock(run);
+            return String::new();
+        };
+        // Under `#[tokio::test]`, a body that hangs or crashes does not satisfy `#[should_panic]`. Our assertions count as panics.
+        let is_panic = first.property == PANIC || first.category == Category::Invariant;
+        let lacking_files = self.body.lacking_files();
+        if !is_panic || notes::is_due_to_lacking_file(first, &lacking_files) {
+            should_panic::reject();
+        }
+
+        let may_be_date =
+            is_first_seed && first.category == Category::Crash && should_panic::expected().is_none();
+        let of_date =
+            may_be_date.then(|| notes::of_date(node::simulation(self.test, &self.body, node), *seed));
+        notes::of_lacking_files(&lacking_files) + &of_date.unwrap_or_default()
+    }
+
+    /// On the real machine, a hang satisfies `#[should_panic]` only in a body that is written for `sim-io`.
+    fn reject_foreign_deadlock(&self, run: &FailedRun) {
+        let never_ends = matches!(run.first.category, Category::Stuck | Category::Livelock | Category::Hung);
+        if never_ends && !self.body.conduct().calls_sim_io {
+            should_panic::reject_unless_named();
+        }
+    }
+
+    fn start_again_if_due(&self, ending: Ending, evidence: &str) {
+        let conduct = self.body.conduct();
+        let Some((stage, reason)) = stage::next(self.stage, ending, conduct).filter(|_| self.may_move) else {
+            return;
+        };
+
+        let test = self.test;
+        let note = match reason {
+            Reason::CallsSimIo => note_of_real_machine(test, "it calls `sim-io`"),
+            Reason::LacksFileOrServer => note_of_real_machine(
+                test,
+                "it has failed without a file or a server that the simulation lacks",
+            ),
+            Reason::MissesRuntime => {
+                format!("{}: note: the body returns to a node: it needs a runtime\n", test.path())
+            }
+            Reason::MayUseStatics => String::new(),
+            Reason::UsesStatics => {
+                note_of_processes(test, "the test depends on statics, which its seeds would share")
+            }
+            Reason::Refusal => note_of_processes(test, evidence),
+            Reason::NeverYields => note_of_processes(test, "a task never yields, and may wait for a thread"),
+        };
+        eprint!("{note}");
+        let uses_runtime = if conduct.uses_runtime { "1" } else { "0" };
+        alone::start_again(&[(STAGE, &stage.name()), (USES_RUNTIME, uses_runtime)])
     }
 }
 
-fn after_crash() -> [(&'static str, &'static str); 2] {
-    [TokioNode::Process.variable(), (STAGE, Stage::AfterCrash.name())]
-}
-
-fn note(test: &Test, why: &str) -> String {
+fn note_of_processes(test: &Test, why: &str) -> String {
     format!("{}: note: each seed runs as a process, which is slower: {}\n", test.path(), printable(why))
 }
 
-fn start_as_processes(test: &Test, why: &str) -> ! {
-    eprint!("{}", note(test, why));
-    alone::start_again(&[TokioNode::Process.variable()])
+fn note_of_real_machine(test: &Test, why: &str) -> String {
+    format!(
+        "{}: note: the body runs with the real files and sockets of this machine: it uses no tokio runtime, and {why}\n",
+        test.path()
+    )
 }

@@ -1,56 +1,30 @@
 //! The simulation around the body of a test.
 
-use std::future::{pending, poll_fn};
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::PathBuf;
+use std::cell::OnceCell;
+use std::pin::pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
 use std::time::Duration;
 
-use futures::future::LocalBoxFuture;
 use futures::{FutureExt, TryFutureExt};
+use sim_io::runtime::Handle;
 use sim_io::runtime::invariant::AtLimit;
-use sim_io::runtime::words::panic_message;
-use sim_io::runtime::{Handle, guest};
-use sim_io::{Category, Findings, Invariant, Simulation, View};
-use sim_runner::should_panic;
+use sim_io::simulation::Run;
+use sim_io::{Category, Findings, Invariant, Node, Simulation, View};
+use sim_process::AttemptReader;
+use sim_runner::printed::{Printer, StandardStream};
 use sim_runner::testing::Test;
 use sim_runner::variables::TokioNode;
 use tokio::runtime::Builder;
 
+use super::body::Body;
 use crate::native;
 
-/// Makes the future of a test, whose output is its error.
-pub(super) type Body = Arc<dyn Fn() -> LocalBoxFuture<'static, Option<String>> + Send + Sync>;
-
-/// Tests read their fixtures from the folder of their package.
-pub(super) fn readable() -> Vec<PathBuf> {
-    vec![PathBuf::from(".")]
-}
-
-/// The body as the only node.
-#[track_caller]
-pub(super) fn simulation(test: &Test, body: Body, kind: TokioNode, builder: fn() -> Builder) -> Simulation {
-    let expected_panic = should_panic::expected().unwrap_or_default();
-    undisturbed(test).workloads(1, move |_| {
-        let mut main = with_fatal_failures(body(), expected_panic).boxed_local();
-        match kind {
-            TokioNode::Task => {
-                native::let_polls_take_time();
-                native::run_in_task(builder, readable(), main).map(Ok).boxed_local()
-            }
-            TokioNode::Process => {
-                let process = crate::process(move || native::run_in_process(builder, main.as_mut()));
-                let process = readable().into_iter().fold(process, |process, path| process.reads(path));
-                process.map_ok(|()| fail_if_unfinished()).boxed_local()
-            }
-        }
-    })
-}
-
-/// A machine as `#[tokio::test]` expects it: without faults or stalls, and the panic of a task is only that task's result.
-pub(super) fn undisturbed(test: &Test) -> Simulation {
-    Simulation::new(test.name)
+/// The body as the only node of a machine as `#[tokio::test]` expects it: without faults or stalls, and the panic of a task is only
+/// that task's result.
+pub(super) fn simulation(test: &Test, body: &Arc<Body>, kind: TokioNode) -> Simulation {
+    let of_node = body.clone();
+    let of_watch = body.clone();
+    let mut simulation = Simulation::new(test.name)
         .duration(Duration::ZERO)
         .survive_panics()
         .configure(|config| {
@@ -58,7 +32,40 @@ pub(super) fn undisturbed(test: &Test) -> Simulation {
             config.long_hold_per_million = 0;
         })
         .at_phase(|_, _| Handle::current().permit_cancellation(true))
-        .observe(|_, world| world.attach(TimeLimit))
+        .observe(move |run, world| world.attach(BodyWatch { body: of_watch.clone(), run: run.clone() }))
+        .workloads(1, move |me| start(&me, of_node.clone(), kind))
+        .with_place_of_workloads(body.place);
+
+    if let Some((year, month, day)) = body.settings.start_date {
+        simulation = simulation.start_date(year, month, day);
+    }
+    simulation
+}
+
+fn start(
+    me: &Node,
+    body: Arc<Body>,
+    kind: TokioNode,
+) -> impl Future<Output = Result<(), sim_process::ProcessError>> + use<> {
+    me.shared::<OnceCell<AttemptReader>>().get_or_init(AttemptReader::of_current_node);
+    let builder =
+        body.settings.flavor.map_or(Builder::new_current_thread as fn() -> Builder, |it| it.builder);
+    let environment = body.environment.clone();
+
+    match kind {
+        TokioNode::Task => {
+            native::let_polls_take_time();
+            native::run_in_task(builder, Some(environment), Box::pin(body.in_node())).map(Ok).boxed_local()
+        }
+        TokioNode::Process => {
+            let printer = Printer::of_run();
+            crate::process(move || native::run_in_process(builder, pin!(body.in_node())))
+                .as_test(&environment)
+                .on_line(move |line| printer.print(StandardStream::Output, format!("{line}\n").as_bytes()))
+                .map_ok(|()| fail_if_unfinished())
+                .boxed_local()
+        }
+    }
 }
 
 fn fail_if_unfinished() {
@@ -69,27 +76,14 @@ fn fail_if_unfinished() {
     }
 }
 
-/// A panic is reported as such only if it has the text `expected_panic`.
-async fn with_fatal_failures(mut main: LocalBoxFuture<'static, Option<String>>, expected_panic: &str) {
-    let poll = |cx: &mut Context<'_>| match catch_unwind(AssertUnwindSafe(|| main.poll_unpin(cx))) {
-        Ok(poll) => poll.map(Ok),
-        Err(panic) => Poll::Ready(Err(panic)),
-    };
-    match poll_fn(poll).await {
-        Ok(None) => return guest::note_pass(),
-        Ok(Some(error)) => guest::end_with_error(&error),
-        Err(panic) => match panic_message(&*panic) {
-            message if message.contains(expected_panic) => guest::end_with_panic(message),
-            message => guest::end_with_error(&format!("the panic {message:?}: expected {expected_panic:?}")),
-        },
-    }
-    pending().await
+/// Tells the [`Body`] what it has done in a run, and lets it wait for as long as that costs little. It cannot set a limit, as a
+/// simulation can.
+struct BodyWatch {
+    body: Arc<Body>,
+    run: Run,
 }
 
-/// Lets a test wait for as long as that costs little. It cannot set a limit, as a simulation can.
-struct TimeLimit;
-
-impl Invariant for TimeLimit {
+impl Invariant for BodyWatch {
     fn name(&self) -> &'static str {
         "time limit"
     }
@@ -99,6 +93,15 @@ impl Invariant for TimeLimit {
     }
 
     fn observe(&mut self, _view: &View<'_>, _found: &mut Findings) {}
+
+    fn finish(&mut self, _view: &View<'_>, _found: &mut Findings) {
+        if Handle::current().has_used_runtime() {
+            self.body.note_use_of_runtime();
+        }
+        if let Some(attempts) = self.run.shared::<OnceCell<AttemptReader>>().get() {
+            self.body.note_attempts(attempts.read());
+        }
+    }
 
     fn at_limit(&mut self, view: &View<'_>) -> Option<AtLimit> {
         const MOST_STEPS: u64 = 50_000;

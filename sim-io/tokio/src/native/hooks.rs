@@ -61,7 +61,8 @@ pub(crate) fn let_polls_take_time() {
 pub(super) fn begin_poll() -> bool {
     let is_alive = !task::is_killed();
     if is_alive && POLLS_TAKE_TIME.load(Ordering::Relaxed) && task::is_inside() {
-        sim_io::runtime::Handle::current().take_time(POLL_TAKES_NS);
+        // `Handle::current` would count as a call of `sim-io` by the body, within whose poll a `LocalSet` runs.
+        sim_io::runtime::Handle::try_current().inspect(|world| world.take_time(POLL_TAKES_NS));
     }
     is_alive
 }

@@ -1,6 +1,7 @@
 //! Replaces functions of libc, as the guard does, for task nodes.
 //!
-//! Most are here only for speed, since a trapped system call takes microseconds. Their arguments are registers, whatever their types
+//! Some are here for speed, since a trapped system call takes microseconds. Those that change files can also be called by a value that has
+//! left its node (`task/escaped.rs` in `sim-process`). Their arguments are registers, whatever their types
 //! in C.
 
 use std::cell::Cell;
@@ -10,6 +11,8 @@ use libc::addrinfo;
 use sim_guard::{Real, c_name};
 use sim_io::net::ToSocketAddrs;
 use sim_process::task::{self, FIRST_DESCRIPTOR};
+
+use super::note_use_of_runtime;
 
 /// Above the descriptors that a test has by chance, and below the usual limit.
 const HIGH_DESCRIPTOR: c_int = 1_000;
@@ -31,16 +34,18 @@ macro_rules! real_functions {
     };
 }
 
-/// Defines functions that only make a system call. `$outside` answers other callers than task nodes, or returns `None`.
+/// Defines functions that only make a system call. `$first` runs for every caller. `$outside` answers other callers than task nodes, or
+/// returns `None`.
 macro_rules! system_calls {
-    ($($name:ident($($argument:ident),*) = $number:ident[$($register:expr),*] $(or $outside:expr)?;)*) => {
-        real_functions!($($name)* socketpair getaddrinfo exit);
+    ($($name:ident($($argument:ident),*) = $number:ident[$($register:expr),*] $(after $first:expr,)? $(or $outside:expr)?;)*) => {
+        real_functions!($($name)* socketpair getaddrinfo exit posix_spawnp posix_spawn_file_actions_init);
         $(
             #[unsafe(no_mangle)]
             unsafe extern "C" fn $name($($argument: u64),*) -> c_long {
+                $($first;)?
                 // SAFETY: the caller keeps the contract of the function.
                 unsafe {
-                    if let Some(result) = task::system_call(libc::$number, [$($register),*]) {
+                    if let Some(result) = answer(libc::$number, [$($register),*]) {
                         return with_errno(result);
                     }
                     $(if let Some(result) = $outside {
@@ -55,7 +60,16 @@ macro_rules! system_calls {
 
 // A waker or handle of a node's runtime can be used and dropped anywhere, also after the run. That leads to the last four.
 system_calls! {
-    epoll_wait(fd, events, most, timeout) = SYS_epoll_wait[fd, events, most, timeout, 0, 0];
+    unlink(path) = SYS_unlink[path, 0, 0, 0, 0, 0];
+    unlinkat(folder, path, flags) = SYS_unlinkat[folder, path, flags, 0, 0, 0];
+    rmdir(path) = SYS_rmdir[path, 0, 0, 0, 0, 0];
+    mkdir(path, mode) = SYS_mkdir[path, mode, 0, 0, 0, 0];
+    rename(old, new) = SYS_rename[old, new, 0, 0, 0, 0];
+    linkat(from, old, to, new, flags) = SYS_linkat[from, old, to, new, flags, 0];
+    symlink(target, path) = SYS_symlink[target, path, 0, 0, 0, 0];
+    chmod(path, mode) = SYS_chmod[path, mode, 0, 0, 0, 0];
+    epoll_wait(fd, events, most, timeout) = SYS_epoll_wait[fd, events, most, timeout, 0, 0]
+        after (timeout as c_int > 0).then(note_use_of_runtime),;
     epoll_create1(flags) = SYS_epoll_create1[flags, 0, 0, 0, 0, 0];
     eventfd(count, flags) = SYS_eventfd2[count, flags, 0, 0, 0, 0];
     bind(fd, address, len) = SYS_bind[fd, address, len, 0, 0, 0];
@@ -70,10 +84,24 @@ system_calls! {
     sendmsg(fd, message, flags) = SYS_sendmsg[fd, message, flags, 0, 0, 0];
     writev(fd, parts, count) = SYS_writev[fd, parts, count, 0, 0, 0];
     write(fd, bytes, len) = SYS_write[fd, bytes, len, 0, 0, 0] or wake_task_node(fd, len);
-    epoll_ctl(fd, what, other, event) = SYS_epoll_ctl[fd, what, other, event, 0, 0] or is_of_task_node(fd).then_some(0);
+    epoll_ctl(fd, what, other, event) = SYS_epoll_ctl[fd, what, other, event, 0, 0]
+        after note_use_of_runtime(), or is_of_task_node(fd).then_some(0);
     close(fd) = SYS_close[fd, 0, 0, 0, 0, 0] or is_of_task_node(fd).then_some(0);
     fcntl(fd, what, value) = SYS_fcntl[fd, what, value, 0, 0, 0]
         or (is_of_task_node(fd) && what as c_int == libc::F_GETFD).then_some(0);
+}
+
+/// Answers a system call unless it is for the real machine. An error is its negated number.
+///
+/// # Safety
+/// As for the real call.
+#[inline(always)]
+pub(super) unsafe fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> {
+    // SAFETY: the caller keeps the contract of the call.
+    match unsafe { task::system_call(number, arguments) } {
+        None => task::answer_outside(number, arguments),
+        result => result,
+    }
 }
 
 #[inline(always)]
@@ -95,6 +123,34 @@ fn wake_task_node(descriptor: u64, len: u64) -> Option<c_long> {
         task::signal_event(descriptor as c_int);
         8
     })
+}
+
+/// std calls this before it starts a program. glibc would then reject the descriptors of a task node, which are above the limit of open
+/// files, and the program would get that error in place of a process.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn posix_spawn_file_actions_init(actions: u64) -> c_int {
+    task::refuse_in_task("starts a program");
+    // SAFETY: the argument is a register, and the caller keeps the contract of the function.
+    unsafe { real::posix_spawn_file_actions_init.get::<unsafe extern "C" fn(u64) -> c_int>()(actions) }
+}
+
+#[unsafe(no_mangle)]
+unsafe extern "C" fn posix_spawnp(
+    id: u64,
+    file: u64,
+    actions: u64,
+    attributes: u64,
+    words: u64,
+    variables: u64,
+) -> c_int {
+    type Function = unsafe extern "C" fn(u64, u64, u64, u64, u64, u64) -> c_int;
+    match task::answer_outside(libc::SYS_execve, [file, words, variables, 0, 0, 0]) {
+        Some(error) => -error as c_int,
+        // SAFETY: the arguments are registers, and the caller keeps the contract of the function.
+        None => unsafe {
+            real::posix_spawnp.get::<Function>()(id, file, actions, attributes, words, variables)
+        },
+    }
 }
 
 /// It cannot only end the run: std lets no second thread exit, so the test would never end.
@@ -129,10 +185,16 @@ unsafe extern "C" fn getaddrinfo(
             return real(host, service, hints, result);
         }
 
-        let Some(address) = address_of(CStr::from_ptr(host)) else { return libc::EAI_NONAME };
+        let address = sim_guard::unwatched(|| address_of(CStr::from_ptr(host)));
         let mut hints = hints.as_ref().copied().unwrap_or(std::mem::zeroed());
         hints.ai_flags = hints.ai_flags & !libc::AI_ADDRCONFIG | libc::AI_NUMERICHOST;
-        real(address.as_ptr(), service, &raw const hints, result)
+
+        // glibc knows further ways to write an address, such as `127.1`.
+        let error = real(address.as_deref().map_or(host, CStr::as_ptr), service, &raw const hints, result);
+        if error == libc::EAI_NONAME {
+            task::note_unknown_host();
+        }
+        error
     }
 }
 

@@ -7,7 +7,8 @@
 //! | `raw_task` | those tables, and the fields of a task |
 //! | `statics` | tokio's counters and its pipe for signals |
 //! | `symbols` | finds tokio's private functions and statics in the executable |
-//! | `libc_calls` | the functions of libc that a task node calls most |
+//! | `libc_calls` | the functions of libc that a task node calls most, and those that change files |
+//! | `runtime_use` | whether the body of a test needs its runtime |
 //!
 //! Invariant: nothing is assumed of tokio's private types. Their layout is measured, and reordering is tried before it is used.
 #![allow(unsafe_code, reason = "it calls private functions of tokio, and replaces some of libc")]
@@ -18,14 +19,14 @@ mod raw_task;
 mod statics;
 mod symbols;
 mod libc_calls;
+mod runtime_use;
 
 use std::cell::Cell;
 use std::future::{pending, poll_fn};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::PathBuf;
 use std::pin::{Pin, pin};
 use std::rc::Rc;
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 use std::task::Poll;
 use std::thread;
 use std::time::Duration;
@@ -37,14 +38,18 @@ use sim_io::runtime::tokio_order::{self, Obstacle};
 use sim_io::runtime::words::panic_message;
 use sim_process::fork_hooks::ForkHooks;
 use sim_process::task;
-pub(crate) use sim_process::task::run as run_confined;
+use sim_process::test_environment::TestEnvironment;
 use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 
 pub(crate) use self::hooks::let_polls_take_time;
+pub(crate) use self::runtime_use::{note_use_of_runtime, watch_use_of_runtime};
 use self::statics::Statics;
 use self::symbols::Symbols;
 
 type Main<'a> = Pin<&'a mut dyn Future<Output = ()>>;
+
+/// tokio's own name for its threads.
+const THREAD_NAME: &str = "tokio-rt-worker";
 
 /// What this process has found out about its tokio.
 struct Prepared {
@@ -55,6 +60,7 @@ struct Prepared {
 static PREPARED: LazyLock<Prepared> = LazyLock::new(|| {
     let prepare = || {
         libc_calls::find_real_functions();
+        sim_guard::watch::set_call_hook(libc_calls::answer);
         tokio_order::NAME_OF_CODE.get_or_init(|| sim_debug::future_polled_by);
 
         let symbols = Symbols::of_executable().unwrap_or_default();
@@ -72,7 +78,10 @@ inventory::submit! {
 
 /// In a node process.
 pub(crate) fn run_in_process(builder: fn() -> Builder, main: Main<'_>) {
-    let runtime = build(&mut builder());
+    let runtime = build(builder().thread_name_fn(|| {
+        note_use_of_runtime();
+        THREAD_NAME.to_owned()
+    }));
     if runtime.handle().runtime_flavor() == RuntimeFlavor::CurrentThread {
         return block_on(&runtime, main);
     }
@@ -81,10 +90,10 @@ pub(crate) fn run_in_process(builder: fn() -> Builder, main: Main<'_>) {
     runtime.block_on(main);
 }
 
-/// Returns only if `main` does. The node can read the real files `readable`.
+/// Returns only if `main` does.
 pub(crate) async fn run_in_task(
     builder: fn() -> Builder,
-    readable: Vec<PathBuf>,
+    test: Option<Arc<TestEnvironment>>,
     main: LocalBoxFuture<'static, ()>,
 ) {
     task::refuse_in_task("starts another task node");
@@ -98,7 +107,7 @@ pub(crate) async fn run_in_task(
     let has_returned = Rc::new(Cell::new(false));
     let flag = has_returned.clone();
     let program = move || flag.set(report_panic(|| host_runtime(builder, main)) == Some(true));
-    task::run(readable, Box::new(program)).await;
+    task::run(test, Box::new(program)).await;
     if !has_returned.get() {
         pending().await
     }
@@ -113,8 +122,9 @@ fn host_runtime(builder: fn() -> Builder, mut main: LocalBoxFuture<'static, ()>)
         .thread_keep_alive(Duration::ZERO)
         // tokio asks for a name just before it starts a thread.
         .thread_name_fn(|| {
+            note_use_of_runtime();
             task::permit_thread();
-            "tokio-rt-worker".to_owned()
+            THREAD_NAME.to_owned()
         })
         .on_thread_start(|| statics.seed_thread(&Handle::current()));
     let runtime = build(&mut builder);

@@ -2,25 +2,12 @@
 
 use std::process::{Command, Stdio};
 
-const AS_PROCESS: &str = "each seed runs as a process";
+use crate::outputs::{AS_PROCESS, assert_has, output_in};
 
 /// The output of a test, which must pass or fail as given.
 #[track_caller]
 fn output(test: &str, variables: &[(&str, &str)], passes: bool) -> String {
-    let mut command = Command::new(std::env::current_exe().unwrap());
-    command
-        .args([&format!("attribute::user::{test}"), "--exact", "--ignored"])
-        .envs(variables.iter().copied());
-    let output = command.stdin(Stdio::null()).output().unwrap();
-
-    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-    assert!(text.contains("running 1 test") && output.status.success() == passes, "{test}: {text}");
-    text
-}
-
-#[track_caller]
-fn assert_has(text: &str, parts: &[&str]) {
-    parts.iter().for_each(|part| assert!(text.contains(part), "`{part}` is missing in {text}"));
+    output_in(".".as_ref(), &format!("attribute::user::{test}"), variables, passes)
 }
 
 #[test]
@@ -36,7 +23,6 @@ fn usual_bodies_need_no_process() {
         "elapsed",
         "strict_mock",
         "polite_request",
-        "without_tokio",
     ] {
         let text = output(test, &[], true);
         assert!(!text.contains(AS_PROCESS) && !text.contains("warning"), "{text}");
@@ -51,6 +37,7 @@ fn a_body_that_needs_a_process_gets_one_and_says_so_once() {
         ("only_thread", "starts a thread"),
         ("once_without_runtime", "statics"),
         ("workers", "has threads"),
+        ("without_tokio", "starts a thread"),
     ] {
         let text = output(test, &[], true);
         assert!(text.matches(AS_PROCESS).count() == 1 && text.contains(why), "{text}");
@@ -117,7 +104,7 @@ fn a_crash_that_no_process_repeats_is_no_pass() {
 fn a_stack_overflow_repeats() {
     assert_has(
         &output("recursion", &[], false),
-        &["seed 1: crash", "thread 'main' has overflowed its stack"],
+        &["seed 1: crash", "thread 'attribute::user::recursion' has overflowed its stack"],
     );
 }
 
@@ -241,8 +228,9 @@ mod user {
     #[ignore = "its caller runs it"]
     async fn without_tokio() {
         let real = thread::spawn(|| std::fs::exists("../Cargo.toml"));
-        assert!(real.join().unwrap().unwrap() && Handle::try_current().is_err());
+        assert!(real.join().unwrap().unwrap());
         sim_tokio::spawn(sim_tokio::time::sleep(DAY)).await.unwrap();
+        assert!(Handle::try_current().is_err());
     }
 
     #[sim_tokio::test(seeds = 3)]

@@ -6,6 +6,14 @@ mod attribute;
 #[cfg(target_arch = "x86_64")]
 mod orders;
 #[cfg(target_arch = "x86_64")]
+mod ordinary_calls;
+#[cfg(target_arch = "x86_64")]
+mod outputs;
+#[cfg(target_arch = "x86_64")]
+mod real_machine;
+#[cfg(target_arch = "x86_64")]
+mod surroundings;
+#[cfg(target_arch = "x86_64")]
 mod task_nodes;
 
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};

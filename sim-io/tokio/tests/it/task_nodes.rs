@@ -221,6 +221,18 @@ fn a_loop_of_yields_lets_time_pass() {
 }
 
 #[test]
+fn many_yields_take_no_longer_than_in_reality() {
+    let simulation = alone(|| async {
+        let began = Instant::now();
+        for _ in 0..200_000 {
+            tokio::task::yield_now().await;
+        }
+        assert!(began.elapsed() < 2_000 * MS);
+    });
+    assert_eq!(simulation.run_seed(1).findings.first(), None);
+}
+
+#[test]
 fn nodes_and_plain_tasks_wake_each_other_through_shared_memory() {
     let waiter = |me: Node| async move {
         me.shared::<[Notify; 2]>()[usize::from(me.id.0 - 1)].notified().await;
@@ -270,9 +282,11 @@ fn a_kill_at_a_mark_frees_the_node_and_stops_its_jobs() {
         let (_sender, receiver) = std::sync::mpsc::channel::<()>();
         let of_job = memory.clone();
         spawn_blocking(move || (receiver.recv(), of_job));
+        let of_sleeper = memory.clone();
         spawn_blocking(move || {
             thread::sleep(60_000 * MS);
             late_steps.fetch_add(1, SeqCst);
+            of_sleeper
         });
         tokio::spawn(async move { (pending::<()>().await, memory) });
 

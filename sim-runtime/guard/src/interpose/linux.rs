@@ -11,7 +11,25 @@ use libc::{clockid_t, cpu_set_t, mode_t, pid_t, size_t, ssize_t, timespec};
 
 use super::{Real, c_name, clock_of, ending, fill, ns_of, passing, real_wait, text_at, watched_ns};
 use crate::host_call::HostCall;
-use crate::watch::ask;
+use crate::watch::{ask, call_hook};
+
+/// The result of a function that makes this system call, if the hook for calls answers it.
+///
+/// # Safety
+/// As of the system call.
+pub(super) unsafe fn ask_hook(number: c_long, arguments: &[u64]) -> Option<c_int> {
+    let hook = call_hook()?;
+    let mut registers = [0; 6];
+    registers[..arguments.len()].copy_from_slice(arguments);
+
+    // SAFETY: the caller keeps the contract of the system call.
+    let result = unsafe { hook(number, registers) }? as c_int;
+    if result < 0 {
+        // SAFETY: it is the calling thread's own.
+        unsafe { *libc::__errno_location() = -result };
+    }
+    Some(result.max(-1))
+}
 
 /// Defines a function that opens a file. The file that limits processors is not found by a caller that gets their number
 /// from the watcher: std takes the smaller one.
@@ -32,6 +50,11 @@ macro_rules! opening {
                 return -1;
             }
             ask(|watcher| watcher.passed(HostCall::File, name));
+            let arguments = [libc::AT_FDCWD as u64, path as u64, flags as u64, mode.into()];
+            // SAFETY: the caller keeps the contract of the function, which is that of the system call.
+            if let Some(result) = unsafe { ask_hook(libc::SYS_openat, &arguments) } {
+                return result;
+            }
             // SAFETY: the type is that of the C function, whose contract the caller keeps.
             unsafe {
                 REAL.get::<unsafe extern "C" fn(*const c_char, c_int, mode_t) -> c_int>()(path, flags, mode)
@@ -45,8 +68,8 @@ const PROCESSOR_LIMITS: &[u8] = b"/proc/self/cgroup";
 
 opening!(open);
 opening!(open64);
-passing!(openat(dir: c_int, path: *const c_char, flags: c_int, mode: mode_t) -> c_int, HostCall::File, named path);
-passing!(openat64(dir: c_int, path: *const c_char, flags: c_int, mode: mode_t) -> c_int, HostCall::File, named path);
+passing!(openat(dir: c_int, path: *const c_char, flags: c_int, mode: mode_t) -> c_int, HostCall::File, named path, hooked as SYS_openat);
+passing!(openat64(dir: c_int, path: *const c_char, flags: c_int, mode: mode_t) -> c_int, HostCall::File, named path, hooked as SYS_openat);
 
 ending!(quick_exit(status: c_int));
 

@@ -69,9 +69,9 @@ impl Real {
 }
 
 /// Defines a function that reports the host call to the watcher, with the name in an argument if there is one, and then calls
-/// libc's.
+/// libc's, unless the hook for calls answers.
 macro_rules! passing {
-    ($function:ident($($arg:ident: $type:ty),*) -> $result:ty, $host_call:expr $(, named $name:ident)?) => {
+    ($function:ident($($arg:ident: $type:ty),*) -> $result:ty, $host_call:expr $(, named $name:ident)? $(, hooked as $number:ident)?) => {
         /// Replaces libc's function of the same name.
         ///
         /// # Safety
@@ -88,6 +88,15 @@ macro_rules! passing {
                 )?
                 watcher.passed($host_call, what);
             });
+            #[cfg(target_os = "linux")]
+            let _arguments = [$($arg as u64),*];
+            $(
+                #[cfg(target_os = "linux")]
+                // SAFETY: the caller keeps the contract of the function, which is that of the system call.
+                if let Some(result) = unsafe { $crate::interpose::linux::ask_hook(libc::$number, &_arguments) } {
+                    return result;
+                }
+            )?
             // SAFETY: the type is that of the C function, whose contract the caller keeps.
             unsafe { REAL.get::<unsafe extern "C" fn($($type),*) -> $result>()($($arg),*) }
         }

@@ -47,7 +47,7 @@ impl Selector {
         }
 
         // The return from a trap restores the mask of its start. So this includes what node processes would unblock meanwhile.
-        [libc::SIGSYS, libc::SIGCHLD, libc::SIGSEGV].into_iter().for_each(signal_mask::unblock);
+        signal_mask::unblock_all(&[libc::SIGSYS, libc::SIGCHLD, libc::SIGSEGV]);
 
         let selector = Self(IS_TRAPPING.with(Cell::as_ptr));
         let code = untrapped_code();

@@ -48,7 +48,17 @@ pub(super) unsafe fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> 
         libc::SYS_sigaltstack if first != 0 => 0,
         libc::SYS_sigaltstack => real(),
         libc::SYS_rt_sigprocmask => {
-            put(third, 0);
+            let before = with_current(|fiber, _| fiber.signal_mask.get()).unwrap_or(0);
+            // SAFETY: this argument is the new set of signals, or null.
+            if let Some(given) = (second != 0).then(|| unsafe { (second as *const u64).read_unaligned() }) {
+                let after = match first as c_int {
+                    libc::SIG_BLOCK => before | given,
+                    libc::SIG_UNBLOCK => before & !given,
+                    _ => given,
+                };
+                with_current(|fiber, _| fiber.signal_mask.set(after));
+            }
+            put(third, before);
             0
         }
         libc::SYS_sched_getaffinity if second >= 8 => {
@@ -73,4 +83,20 @@ pub(crate) fn write_to_terminal(number: c_long, arguments: [u64; 6]) -> Option<i
         matches!(number, libc::SYS_write | libc::SYS_writev) && matches!(arguments[0] as c_int, 1 | 2);
     // SAFETY: these calls only read memory, and Linux checks their addresses.
     is_output.then(|| unsafe { real_call(number, &arguments) })
+}
+
+/// Has Linux run a call of `mmap`, with the real `descriptor` in place of the program's.
+pub(crate) fn map_file(mut arguments: [u64; 6], descriptor: c_int) -> i64 {
+    arguments[4] = descriptor as u64;
+    // SAFETY: the program has made this call, and answers for its address.
+    unsafe { real_call(libc::SYS_mmap, &arguments) }
+}
+
+/// Reads a variable of the process. Unlike `env::var_os`, it takes no lock, which the caller of `getenv` may hold.
+pub(crate) fn real_variable<R>(name: &CStr, read: impl FnOnce(Option<&CStr>) -> R) -> R {
+    // SAFETY: the name ends with a zero, and so does the value. Whoever sets a variable must make sure that nobody reads one.
+    unsafe {
+        let value = sim_guard::unwatched(|| libc::getenv(name.as_ptr()));
+        read((!value.is_null()).then(|| CStr::from_ptr(value)))
+    }
 }

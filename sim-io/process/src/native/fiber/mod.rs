@@ -26,20 +26,27 @@ mod arguments;
 
 use std::cell::{Cell, OnceCell};
 use std::ffi::{c_int, c_long, c_void};
-use std::io;
 use std::mem::{transmute, zeroed};
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::ptr::{null, null_mut};
 use std::rc::{Rc, Weak};
+use std::sync::LazyLock;
 use std::sync::atomic::{AtomicI32, Ordering};
+use std::{env, io, thread};
 
 pub(crate) use self::arguments::{Buffer, Word};
 use self::dispatch::Selector;
-pub(crate) use self::housekeeping::{PROCESSORS, write_to_terminal};
+pub(crate) use self::housekeeping::{PROCESSORS, map_file, real_variable, write_to_terminal};
 
-/// Twice that of a test's thread, since the simulator's handlers share it. glibc keeps 40 MiB of stacks for reuse.
-const STACK_BYTES: usize = 4 << 20;
+/// The stack of a test's thread, and room for the simulator's handlers, which share it. glibc keeps 40 MiB of stacks for reuse.
+static STACK_BYTES: LazyLock<usize> = LazyLock::new(|| {
+    const DEFAULT_OF_STD: usize = 2 << 20;
+    const FOR_HANDLERS: usize = 2 << 20;
+
+    let wanted = env::var_os("RUST_MIN_STACK").and_then(|bytes| bytes.to_str()?.parse().ok());
+    wanted.unwrap_or(DEFAULT_OF_STD).saturating_add(FOR_HANDLERS)
+});
 
 /// What a fiber takes for Linux. All methods are called on the fiber, and may [suspend](Fiber::suspend) it.
 pub(crate) trait Kernel {
@@ -68,6 +75,8 @@ pub(crate) struct Fiber {
     /// The argument of [`Fiber::call_outside`].
     outside_call: Cell<Option<*mut dyn FnMut()>>,
     has_ended: Cell<bool>,
+    /// The signals that it believes to be blocked. None reaches it in any case.
+    signal_mask: Cell<u64>,
 }
 
 thread_local! {
@@ -98,6 +107,12 @@ pub unsafe fn system_call(number: c_long, arguments: [u64; 6]) -> Option<i64> {
     sim_guard::watch::if_watched(|| unsafe { (*kernel).call(number, arguments) })
 }
 
+/// Whether the caller is a fiber.
+#[inline(always)]
+pub(crate) fn is_fiber() -> bool {
+    CURRENT.get().is_some()
+}
+
 /// Calls a signal handler of the simulator with the thread-locals of the real thread, also if it has interrupted a fiber.
 pub(crate) fn with_real_thread_locals(handler: &dyn Fn()) {
     match HOST.get() {
@@ -108,36 +123,21 @@ pub(crate) fn with_real_thread_locals(handler: &dyn Fn()) {
 }
 
 impl Fiber {
-    /// A suspended fiber that will call `main`, which must not panic.
-    pub(crate) fn spawn(main: Box<dyn FnOnce()>) -> io::Result<Rc<Self>> {
-        extern "C" fn start(main: *mut c_void) -> *mut c_void {
-            // SAFETY: it is the box from below.
-            unsafe { Box::from_raw(main.cast::<Box<dyn FnOnce()>>())() };
-            null_mut()
-        }
-
+    /// A suspended fiber that will call `main`, which must not panic. `thread::current` shows its `name`.
+    pub(crate) fn spawn(name: Option<&str>, main: Box<dyn FnOnce()>) -> io::Result<Rc<Self>> {
         let selector = Selector::of_this_thread()?;
-        let main = Box::into_raw(Box::new(main));
-        // SAFETY: the attributes are initialised first. `main` need not be `Send`, since it stays on the real thread.
-        unsafe {
-            let mut attributes = zeroed();
-            libc::pthread_attr_init(&raw mut attributes);
-            libc::pthread_attr_setstacksize(&raw mut attributes, STACK_BYTES);
-            libc::pthread_attr_setdetachstate(&raw mut attributes, libc::PTHREAD_CREATE_DETACHED);
+        let stack_bytes = sim_guard::unwatched(|| *STACK_BYTES);
 
-            let mut thread = zeroed();
-            selector.trap();
-            let error = sim_guard::unwatched(|| {
-                libc::pthread_create(&raw mut thread, &raw const attributes, start, main.cast())
-            });
-            selector.allow();
+        selector.trap();
+        let result = sim_guard::unwatched(|| match name {
+            Some(name) => create_thread_of_std(name, stack_bytes, main),
+            // This takes fewer system calls.
+            None => create_thread_of_libc(stack_bytes, main),
+        });
+        selector.allow();
 
-            if error != 0 {
-                drop(Box::from_raw(main));
-                return Err(io::Error::from_raw_os_error(error));
-            }
-            Ok(Rc::from_raw(BORN.replace(null())))
-        }
+        // SAFETY: the trap of the thread's `clone` has left this reference.
+        result.map(|()| unsafe { Rc::from_raw(BORN.replace(null())) })
     }
 
     /// Does what Linux does for the `clone3` of a thread.
@@ -158,6 +158,7 @@ impl Fiber {
             selector: Cell::new(None),
             outside_call: Cell::new(None),
             has_ended: Cell::new(false),
+            signal_mask: Cell::new(0),
         });
         let own = switch::thread_pointer();
         let host = if HOST.get() == 0 { own } else { HOST.get() };
@@ -246,6 +247,44 @@ impl Fiber {
     }
 }
 
+/// Only while system calls are trapped, so that the new thread is a fiber.
+fn create_thread_of_libc(stack_bytes: usize, main: Box<dyn FnOnce()>) -> io::Result<()> {
+    extern "C" fn start(main: *mut c_void) -> *mut c_void {
+        // SAFETY: it is the box from below.
+        unsafe { Box::from_raw(main.cast::<Box<dyn FnOnce()>>())() };
+        null_mut()
+    }
+
+    let main = Box::into_raw(Box::new(main));
+    // SAFETY: the attributes are initialised first. `main` need not be `Send`, since it stays on the real thread.
+    unsafe {
+        let mut attributes = zeroed();
+        libc::pthread_attr_init(&raw mut attributes);
+        libc::pthread_attr_setstacksize(&raw mut attributes, stack_bytes);
+        libc::pthread_attr_setdetachstate(&raw mut attributes, libc::PTHREAD_CREATE_DETACHED);
+
+        let mut thread = zeroed();
+        let error = libc::pthread_create(&raw mut thread, &raw const attributes, start, main.cast());
+        if error != 0 {
+            drop(Box::from_raw(main));
+            return Err(io::Error::from_raw_os_error(error));
+        }
+    }
+    Ok(())
+}
+
+/// The same with a name, which only std can give to its own record of the thread.
+fn create_thread_of_std(name: &str, stack_bytes: usize, main: Box<dyn FnOnce()>) -> io::Result<()> {
+    struct OnFiber(Box<dyn FnOnce()>);
+    // SAFETY: a fiber runs on the real thread that has made it.
+    unsafe impl Send for OnFiber {}
+
+    let main = OnFiber(main);
+    let builder = thread::Builder::new().name(name.to_owned()).stack_size(stack_bytes);
+    // The braces move the whole of `main` into the closure, and not only its field.
+    builder.spawn(move || ({ main }.0)()).map(drop)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -276,7 +315,7 @@ mod tests {
             MARK.set(3);
         };
         let kernel: Rc<dyn Kernel> = Rc::new(FakeKernel);
-        let fiber = Fiber::spawn(Box::new(main)).unwrap();
+        let fiber = Fiber::spawn(None, Box::new(main)).unwrap();
         fiber.attach(Rc::downgrade(&kernel));
 
         for expected in [(0, false), (2, true)] {

@@ -59,6 +59,8 @@ pub(crate) struct Files {
     pub(crate) real: real::RealFiles,
     image: image::ImageFiles,
     pub(crate) working_copies: RefCell<Vec<PathBuf>>,
+    /// A folder within a working copy that is shown as a readable one, and not copied.
+    pub(crate) uncopied: RefCell<Option<PathBuf>>,
     pub(crate) cache: Rc<page_cache::PageCache>,
     pub(crate) mounts: mounts::Mounts,
     pub(crate) locks: locks::Locks,
@@ -83,6 +85,7 @@ impl Default for Files {
             real: real::RealFiles::new(),
             image: image::ImageFiles::default(),
             working_copies: RefCell::default(),
+            uncopied: RefCell::default(),
             cache,
             mounts: mounts::Mounts::default(),
             locks: locks::Locks::default(),

@@ -73,7 +73,8 @@ impl Mapping {
 /// The mappings of a process, by address.
 #[expect(clippy::disallowed_methods, reason = "the mappings are real")]
 pub(crate) fn mappings_of(memory: Memory) -> io::Result<Vec<Mapping>> {
-    let maps = unwatched(|| fs::read(format!("/proc/{}/maps", memory.0)))?;
+    let process = if memory.0 == Memory::OWN.0 { "self".to_owned() } else { memory.0.to_string() };
+    let maps = unwatched(|| fs::read(format!("/proc/{process}/maps")))?;
     Ok(String::from_utf8_lossy(&maps).lines().filter_map(Mapping::parse).collect())
 }
 

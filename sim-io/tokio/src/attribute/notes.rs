@@ -1,0 +1,56 @@
+//! Tells the reader of a report where the node of a body differs from the real machine, if that may have decided the verdict.
+
+use std::path::PathBuf;
+use std::time::SystemTime;
+
+use sim_io::circumstances::calendar;
+use sim_io::runtime::verdict::Failure;
+use sim_io::{Scenario, Simulation};
+use sim_runner::refused::print_uncaptured;
+use sim_runner::testing::Test;
+
+const SHOWN_FILES: usize = 3;
+
+const READABLE: &str = "a body can read the files of its workspace and of its path dependencies";
+
+pub(super) fn of_lacking_files(files: &[PathBuf]) -> String {
+    if files.is_empty() {
+        return String::new();
+    }
+    format!("\n  note: the test has looked for {}, which the simulation lacks: {READABLE}", listed(files))
+}
+
+/// A test may pass only because it has not found a file.
+pub(super) fn warn_of_lacking_files(test: &Test, files: &[PathBuf]) {
+    if !files.is_empty() {
+        let files = listed(files);
+        print_uncaptured(&format!("{}: warning: the simulation lacks {files}: {READABLE}\n", test.path()));
+    }
+}
+
+/// Whether a failure speaks of a missing file, which the real machine has.
+pub(super) fn is_due_to_lacking_file(failure: &Failure, files: &[PathBuf]) -> bool {
+    let has = |words: &str| failure.evidence.contains(words);
+    files.iter().any(|file| has("NotFound") || has("No such file") || has(&file.to_string_lossy()))
+}
+
+/// The latest first.
+fn listed(files: &[PathBuf]) -> String {
+    let names = Vec::from_iter(files.iter().rev().take(SHOWN_FILES).map(|file| file.to_string_lossy()));
+    names.join(", ")
+}
+
+/// Runs a failing seed again on the real date.
+#[expect(clippy::disallowed_methods, reason = "the real date decides only this note")]
+pub(super) fn of_date(simulation: Simulation, seed: u64) -> String {
+    let Ok(now) = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH) else { return String::new() };
+    if simulation.start_time(SystemTime::UNIX_EPOCH + now).run_seed(seed).findings.first().is_some() {
+        return String::new();
+    }
+
+    let (year, month, day) = calendar::date(now);
+    format!(
+        "\n  note: this seed passes on today's date. The simulation has a fixed one, by default 2020-01-01\
+         \n  help: add `start_date = \"{year}-{month:02}-{day:02}\"` to the attribute"
+    )
+}

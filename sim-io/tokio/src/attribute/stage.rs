@@ -1,0 +1,182 @@
+//! Chooses where the body of a test runs next. Each arrow starts the test again, in a new process:
+//!
+//! ```text
+//!   task node ──a later seed fails──► that seed alone ──passes──┐
+//!     │  ├──needs a process, hangs, or does not repeat──────────┴──► node process
+//!     │  └──crashes──► node process, after a crash
+//!     └──is written for `sim-io`, or lacks a real file or server──► real machine ──misses its runtime──► task node
+//! ```
+//!
+//! The last row also applies to node processes.
+//!
+//! Invariants: the failure of a task node is reported only if its seed also fails with fresh statics; a body that has used its runtime
+//! never reaches the real machine, so the stages form no circle.
+
+/// Where the seeds of a body run.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum Stage {
+    Tasks,
+    /// One seed in a task node, with fresh statics.
+    Alone(u64),
+    Processes,
+    /// A task node has ended the test's process. Node processes may show the seed and the stack.
+    AfterCrash,
+    /// On our executor and without a runtime, as under `sim_io::test`.
+    RealMachine,
+}
+
+/// How a run has ended.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum Ending {
+    Passes,
+    /// `has_fresh_statics`: no run came before it in this process.
+    Fails {
+        seed: u64,
+        has_fresh_statics: bool,
+    },
+    NeedsProcess,
+    EndsItsProcess,
+    DoesNotRepeat,
+    Hangs,
+}
+
+/// What the body has done in the runs so far.
+#[derive(Copy, Clone, Default, Debug)]
+pub(super) struct Conduct {
+    /// An argument of the attribute, such as `flavor`, counts too.
+    pub(super) uses_runtime: bool,
+    pub(super) calls_sim_io: bool,
+    pub(super) attempts_write: bool,
+    pub(super) lacks_file_or_server: bool,
+}
+
+/// Why a test starts again.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum Reason {
+    CallsSimIo,
+    LacksFileOrServer,
+    MissesRuntime,
+    MayUseStatics,
+    UsesStatics,
+    /// The evidence of the run says what the task node has refused.
+    Refusal,
+    NeverYields,
+}
+
+/// `None` if the ending stands.
+pub(super) fn next(stage: Stage, ending: Ending, conduct: Conduct) -> Option<(Stage, Reason)> {
+    let has_failed = matches!(ending, Ending::Fails { .. });
+    let may_leave_nodes = !conduct.uses_runtime;
+    let needs_real_input = has_failed && conduct.lacks_file_or_server && !conduct.attempts_write;
+
+    match (stage, ending) {
+        (Stage::RealMachine, _) => conduct.uses_runtime.then_some((Stage::Tasks, Reason::MissesRuntime)),
+        _ if may_leave_nodes && conduct.calls_sim_io => Some((Stage::RealMachine, Reason::CallsSimIo)),
+        _ if may_leave_nodes && needs_real_input => Some((Stage::RealMachine, Reason::LacksFileOrServer)),
+        (Stage::Processes | Stage::AfterCrash, _) => None,
+
+        (_, Ending::NeedsProcess) => Some((Stage::Processes, Reason::Refusal)),
+        (_, Ending::EndsItsProcess) => Some((Stage::AfterCrash, Reason::Refusal)),
+        (_, Ending::Hangs) => Some((Stage::Processes, Reason::NeverYields)),
+        (_, Ending::DoesNotRepeat) | (Stage::Alone(_), Ending::Passes) => {
+            Some((Stage::Processes, Reason::UsesStatics))
+        }
+        (Stage::Tasks, Ending::Fails { seed, has_fresh_statics: false }) => {
+            Some((Stage::Alone(seed), Reason::MayUseStatics))
+        }
+        (_, Ending::Passes | Ending::Fails { .. }) => None,
+    }
+}
+
+impl Stage {
+    /// For the variable that carries it into the next process.
+    pub(super) fn name(self) -> String {
+        match self {
+            Self::Tasks => "tasks".to_owned(),
+            Self::Alone(seed) => seed.to_string(),
+            Self::Processes => "processes".to_owned(),
+            Self::AfterCrash => "after a crash".to_owned(),
+            Self::RealMachine => "real machine".to_owned(),
+        }
+    }
+
+    pub(super) fn named(name: &str) -> Option<Self> {
+        let alone = name.parse().ok().map(Self::Alone);
+        let others = [Self::Tasks, Self::Processes, Self::AfterCrash, Self::RealMachine];
+        alone.or(others.into_iter().find(|stage| stage.name() == name))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Ending::*;
+    use super::Stage::*;
+    use super::*;
+
+    const FAILS_FIRST: Ending = Fails { seed: 1, has_fresh_statics: true };
+    const FAILS_LATER: Ending = Fails { seed: 7, has_fresh_statics: false };
+
+    const STAGES: [Stage; 5] = [Tasks, Alone(7), Processes, AfterCrash, RealMachine];
+    const ENDINGS: [Ending; 7] =
+        [Passes, FAILS_FIRST, FAILS_LATER, NeedsProcess, EndsItsProcess, DoesNotRepeat, Hangs];
+
+    fn conduct(words: &str) -> Conduct {
+        Conduct {
+            uses_runtime: words.contains("runtime"),
+            calls_sim_io: words.contains("sim-io"),
+            attempts_write: words.contains("writes"),
+            lacks_file_or_server: words.contains("lacks"),
+        }
+    }
+
+    #[test]
+    fn each_ending_leads_to_its_stage() {
+        for (stage, ending, words, expected) in [
+            (Tasks, Passes, "", None),
+            (Tasks, FAILS_FIRST, "", None),
+            (Tasks, FAILS_LATER, "", Some(Alone(7))),
+            (Tasks, NeedsProcess, "lacks", Some(Processes)),
+            (Tasks, EndsItsProcess, "", Some(AfterCrash)),
+            (Tasks, DoesNotRepeat, "", Some(Processes)),
+            (Tasks, Hangs, "", Some(Processes)),
+            (Alone(7), FAILS_FIRST, "", None),
+            (Alone(7), Passes, "", Some(Processes)),
+            (Processes, FAILS_LATER, "", None),
+            (Tasks, Passes, "sim-io, writes", Some(RealMachine)),
+            (Processes, FAILS_FIRST, "sim-io", Some(RealMachine)),
+            (Tasks, Passes, "sim-io, runtime", None),
+            (Tasks, FAILS_FIRST, "lacks", Some(RealMachine)),
+            (Processes, FAILS_FIRST, "lacks", Some(RealMachine)),
+            (Tasks, Passes, "lacks", None),
+            (Tasks, FAILS_FIRST, "lacks, writes", None),
+            (Tasks, FAILS_FIRST, "lacks, runtime", None),
+            (RealMachine, FAILS_LATER, "sim-io", None),
+            (RealMachine, Passes, "sim-io, runtime", Some(Tasks)),
+        ] {
+            let found = next(stage, ending, conduct(words)).map(|(stage, _)| stage);
+            assert_eq!(found, expected, "{stage:?}, {ending:?}, {words}");
+        }
+    }
+
+    /// Only the use of the runtime is remembered from stage to stage.
+    #[test]
+    fn every_test_comes_to_an_end() {
+        fn follow(stage: Stage, has_used_runtime: bool, starts: usize) {
+            assert!(starts <= 8, "{stage:?} is part of a circle");
+            for words in ["", "runtime", "sim-io", "lacks", "sim-io, runtime"] {
+                let mut conduct = conduct(words);
+                conduct.uses_runtime |= has_used_runtime;
+
+                let mut stages = Vec::from_iter(ENDINGS.iter().filter_map(|it| next(stage, *it, conduct)));
+                stages.dedup_by_key(|(stage, _)| *stage);
+                stages.iter().for_each(|(stage, _)| follow(*stage, conduct.uses_runtime, starts + 1));
+            }
+        }
+        follow(Tasks, false, 1);
+    }
+
+    #[test]
+    fn each_stage_is_found_by_its_name() {
+        STAGES.into_iter().for_each(|stage| assert_eq!(Stage::named(&stage.name()), Some(stage)));
+    }
+}

@@ -60,7 +60,8 @@ impl Executable {
         let (files, folder) = (self.recorded("flags.txt"), Path::new(self.releases));
         let lines: BTreeSet<_> = files.iter().flat_map(|file| file.lines()).collect();
         let mut commands = BTreeSet::new();
-        for line in lines {
+        // A start of the executable is the whole cost, and most lines of a release are a part of a later one.
+        for line in lines.iter().filter(|line| !lines.iter().any(|other| is_part_of(line, other))) {
             let (command, flags) = line.split_once(": ").expect("a command and flags");
             if commands.insert(command) {
                 let unknown = self.run(folder, &format!("{command} --no-such-flag --help"));
@@ -103,6 +104,15 @@ fn read(file: &Path) -> String {
     let text = fs::read_to_string(file).unwrap_or_default();
     assert!(!text.is_empty(), "{} is missing or empty", file.display());
     text
+}
+
+/// Whether the line `whole` of a `flags.txt` has the command and all flags of `part`, and further flags.
+fn is_part_of(part: &str, whole: &str) -> bool {
+    let (command, flags) = part.split_once(": ").expect("a command and flags");
+    let Some(all) = whole.strip_prefix(command).and_then(|rest| rest.strip_prefix(": ")) else {
+        return false;
+    };
+    all.len() > flags.len() && flags.split(' ').all(|flag| all.split(' ').any(|other| other == flag))
 }
 
 /// The entry of `flag` in a help text, in one line, under whichever heading it stands.

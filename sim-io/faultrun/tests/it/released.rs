@@ -16,10 +16,11 @@ pub const FAULTRUN: Executable = Executable {
     releases: concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released"),
 };
 
-const RELEASES: [&str; 4] = ["48ba09c", "bafe595", "29202fd", "89ce7dbb"];
+const RELEASES: [&str; 5] = ["48ba09c", "bafe595", "29202fd", "89ce7dbb", "c91491e9"];
 
 const CORPUS_FILE: &str = "corpus/2cfc7ab9a4f8eb1b-2.json";
 const RACE_FILE: &str = "corpus/0ad0e24d17564847-3.json";
+const ROWS_FILE: &str = "corpus/106a4f0fa572dc8a-3.json";
 
 pub fn released(name: &str) -> PathBuf {
     Path::new(FAULTRUN.releases).join(name)
@@ -126,32 +127,40 @@ fn assert_replays(project: &Project, file: &str) {
     assert!(is_reproduced || is_explained, "{}", ended.stderr);
 }
 
+fn with_corpus(folder: &str, names: &[&str]) -> Project {
+    let project = Project::empty();
+    fs::create_dir(project.path("corpus")).unwrap();
+    for name in names {
+        fs::copy(released(folder).join(name), project.path(name)).unwrap();
+    }
+    project
+}
+
 #[needs(python3)]
 #[test]
 fn a_timeline_of_a_corpus_replays() {
-    let project = Project::empty();
-    fs::create_dir(project.path("corpus")).unwrap();
-    for name in ["cluster.yaml", "client.py", "server.py", CORPUS_FILE] {
-        fs::copy(released("29202fd/store").join(name), project.path(name)).unwrap();
-    }
+    let project = with_corpus("29202fd/store", &["cluster.yaml", "client.py", "server.py", CORPUS_FILE]);
     assert_replays(&project, CORPUS_FILE);
 }
 
 #[needs(python3)]
 #[test]
 fn a_timeline_of_two_requests_at_once_replays() {
-    let project = Project::empty();
-    fs::create_dir(project.path("corpus")).unwrap();
-    for name in ["compose.yaml", "app.py", RACE_FILE] {
-        fs::copy(released("89ce7dbb/http").join(name), project.path(name)).unwrap();
-    }
+    let project = with_corpus("89ce7dbb/http", &["compose.yaml", "app.py", RACE_FILE]);
     assert_replays(&project, RACE_FILE);
 }
 
-/// That of 89ce7dbb has a date, and names the source line of its hold.
+#[needs(python3)]
+#[test]
+fn a_timeline_of_a_duplicated_row_replays() {
+    let project = with_corpus("c91491e9/forms", &["compose.yaml", "app.py", "store.py", "web.py", ROWS_FILE]);
+    assert_replays(&project, ROWS_FILE);
+}
+
+/// That of 89ce7dbb has a date, and names the source line of its hold. That of c91491e9 has `--max-delay`.
 #[test]
 fn timelines_of_test_commands_replay() {
-    for release in ["29202fd", "89ce7dbb"] {
+    for release in ["29202fd", "89ce7dbb", "c91491e9"] {
         let project = Project::empty()
             .with("counter.c", &stored(&format!("{release}/test/counter.c")))
             .with("timeline.json", &stored(&format!("{release}/test/timeline.json")));
@@ -185,6 +194,7 @@ fn results_of_campaigns_keep_their_contents() {
         "bafe595/known.json",
         "29202fd/store/campaign.json",
         "89ce7dbb/http/campaign.json",
+        "c91491e9/forms/campaign.json",
     ] {
         let merged = FAULTRUN.json(&released(""), &format!("merge {name}"));
         for key in ["failures", "inputs", "coverage", "run_digests", "not_checked", "traffic", "checks"] {

@@ -12,7 +12,8 @@
 //! | `view` | the real files that the command sees |
 //! | `seeds` | what each seed contains |
 //! | `order` | how a runner can vary the order of its tests |
-//! | `roster` | the tests that the runs of a search have named |
+//! | `tokio_tasks` | the warning that the order of tokio's tasks is not varied |
+//! | `roster` | the tests that the runs of a search have named, and the programs that they have started |
 //! | `verdict` | the failures that an exit and its output show |
 //! | `unjudged` | the failures of runs that have not ended |
 //! | `simulation` | a run, and its verdict |
@@ -32,6 +33,7 @@ mod alias;
 mod view;
 mod seeds;
 mod order;
+mod tokio_tasks;
 mod roster;
 mod verdict;
 mod unjudged;

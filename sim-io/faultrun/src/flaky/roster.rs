@@ -1,13 +1,16 @@
-//! Collects what the runs of `test` print about their tests, for its report. No run reads it.
+//! Collects what the runs of `test` print about their tests, and which programs they start, for its report. No run reads it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use sim_cli::app::Roster;
+use sim_cli::out::print_error;
 use sim_io::test_results::NamedResult;
 use sim_runtime::secrets::Secrets;
 
 use super::order::TestOrder;
+use super::tokio_tasks;
 use crate::load::tests::runners::named_results;
 
 /// Names with a random part would otherwise grow with each run.
@@ -21,6 +24,8 @@ struct Collected {
     order: TestOrder,
     wants_names: bool,
     tests: BTreeMap<String, NamedResult>,
+    /// By their real paths.
+    programs: BTreeSet<PathBuf>,
 }
 
 fn collected() -> MutexGuard<'static, Option<Collected>> {
@@ -49,7 +54,16 @@ pub(super) fn read(lines: &[&str], secrets: &Secrets) {
     }
 }
 
+pub(super) fn add_programs(real_paths: impl Iterator<Item = PathBuf>) {
+    if let Some(all) = &mut *collected() {
+        all.programs.extend(real_paths.take(MOST_NAMES - all.programs.len()));
+    }
+}
+
 pub(super) fn finish(command: &[String]) -> Roster {
     let all = collected().take().unwrap_or_default();
+    if let Some(warning) = tokio_tasks::warning(&all.programs) {
+        print_error(&warning);
+    }
     Roster { tests: all.tests.into_values().collect(), note: all.order.note(command) }
 }

@@ -174,7 +174,9 @@ impl TestCommand {
             world.fail_with(category, property, &shape, details.on(NODE));
         }
         world.count(Repetition::CONCURRENT, (Activity::threads_started(NODE) > 1).into());
-        self.programs.get_or_init(|| Activity::programs_started(NODE));
+        let programs = Activity::programs_started(NODE);
+        roster::add_programs(programs.iter().map(|program| self.view.real_path(program)));
+        self.programs.get_or_init(|| programs);
         world.end_run();
         std::future::pending().await
     }

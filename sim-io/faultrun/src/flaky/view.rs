@@ -125,9 +125,13 @@ impl View {
     /// They replace the real files at their paths.
     pub(super) fn add_files(&mut self, files: impl IntoIterator<Item = (PathBuf, AddedFile)>) {
         for (path, file) in files {
-            let real = self.alias.as_ref().map(|alias| alias.real_path(&path));
-            self.added.push((real.unwrap_or(path), file));
+            self.added.push((self.real_path(&path), file));
         }
+    }
+
+    /// The real path of a file of the node.
+    pub(super) fn real_path(&self, path: &Path) -> PathBuf {
+        self.alias.as_ref().map_or_else(|| path.to_owned(), |alias| alias.real_path(path))
     }
 
     /// Shows the paths in `words` and in the variables of `step`.

@@ -101,6 +101,32 @@ fn commands_that_test_no_race_are_reported_as_that() {
     assert!(!run(r#"--seeds 1 sh -c 'printf "not ok 1 \033]0;x\a\n"; false'"#).stdout.contains('\x1b'));
 }
 
+/// The programs have only the marks of rustc, tokio and `sim-tokio`, because a build with those crates takes a minute.
+#[test]
+fn a_program_with_tokio_causes_one_warning_unless_it_uses_sim_tokio() {
+    let source = r#"
+        __asm__(".ident \"rustc version 1.95.0\"");
+        const char MESSAGE[] = "Cannot start a runtime from within a runtime. This happens because ..";
+        void FUNCTION(void) {}
+        int main(void) { return 0; }"#;
+    let project = Project::empty().with("unit.c", source);
+    let build = "cc -s unit.c -o plain && cc -DFUNCTION=_ZN9sim_tokio3runE unit.c -o ordered && cp plain cargo-nextest";
+    shell(&project, build).expect(0, &[]);
+
+    let stderr =
+        |line: &str| shell(&project, &format!("faultrun test --seeds 2 {line}")).expect(0, &[]).stderr;
+    let warned = stderr("env ./plain");
+    assert_eq!(
+        warned.matches("warning: not covered: all orders of tokio's tasks: `plain`").count(),
+        1,
+        "{warned}"
+    );
+    assert!(warned.contains("`#[sim_tokio::test]`"), "{warned}");
+
+    let silent = stderr("./ordered") + &stderr("./cargo-nextest");
+    assert!(!silent.contains("tokio"), "{silent}");
+}
+
 #[needs(go)]
 #[test]
 #[ignore = "slow"]

@@ -30,7 +30,7 @@ fn a_full_disk_behind_standard_output_is_an_error() {
         &["replay", "1"],
         &["replay", "1", "--plan"],
         &["replay", "1", "--trace", "--format", "json"],
-        &["check-determinism", "--seeds", "1"],
+        &["check-determinism", "--seeds", "1", "--profile", "reference", "--duration-ms", "300"],
         &["mutants", "--only", "kv_no_dedup", "--budget", "1", "--repeat", "1"],
         &["merge", text(&part)],
         &["check-history", text(&history)],
@@ -51,6 +51,9 @@ fn on_a_full_disk(args: &[&str]) -> Output {
     Command::new("sh").args(limited).args(args).stdin(Stdio::null()).output().expect("it starts")
 }
 
+const SHRINK_SHORT_RUN: [&str; 8] =
+    ["shrink", "1", "--mutant", "canary", "--profile", "reference", "--duration-ms", "300"];
+
 #[test]
 fn a_full_disk_leaves_the_old_file_and_nothing_else() {
     const TRACE: &str = r#"{"displayTimeUnit": "ns", "traceEvents": [
@@ -68,7 +71,7 @@ fn a_full_disk_leaves_the_old_file_and_nothing_else() {
             (&["replay", "1", "--perfetto", text(file)], TRACE),
             (&["check-history", text(&history), "--html", text(file)], FIRST_RELEASED_PAGE),
             (
-                &["shrink", "1", "--mutant", "canary", "--profile", "reference", "--out", text(file)],
+                &[&SHRINK_SHORT_RUN[..], &["--out", text(file)]].concat(),
                 r#"{"seed": 1, "config": {}, "plan": {"faults": []}}"#,
             ),
         ] {

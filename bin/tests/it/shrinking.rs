@@ -19,7 +19,8 @@ fn without_defect(timeline: &RaftTimeline) -> RaftTimeline {
 }
 
 #[test]
-fn the_correct_raft_passes_the_shrunk_timelines_of_defects() {
+#[ignore = "slow"]
+fn slow_the_correct_raft_passes_the_shrunk_timelines_of_defects() {
     // The full number of runs gets near the end.
     let settings =
         Settings { seeds: 4, many_seeds: 8, most: quick_or_full(30, 1_500), ..Settings::default() };

@@ -5,14 +5,17 @@
 use std::process::{self, Child, Command, Stdio};
 use std::{env, fs};
 
-use test_support::signals;
+use test_support::{quick_or_full, signals};
 
 use crate::common::{command, folder, let_work, stdout, text};
 
-/// Starts a command and sends it a signal after a while.
-fn signalled(mut command: Command, signal: &str) -> Child {
+/// The CPU time after which a command has its handlers, and is in the middle of its seeds.
+const UNDER_WAY_MS: u64 = quick_or_full(250, 1_000);
+
+/// Starts a command, and sends it a signal when it has worked for `cpu_ms`.
+fn signalled(mut command: Command, cpu_ms: u64, signal: &str) -> Child {
     let child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("it starts");
-    let_work(&child, 1_000);
+    let_work(&child, cpu_ms);
     send(signal, &child);
     child
 }
@@ -30,7 +33,7 @@ fn every_signal_that_ends_a_campaign_leaves_its_results() {
         // The limit ends a campaign that misses the signal.
         let args = ["campaign", "--seeds", "1000000", "--time", "60s", "--json", text(&file)];
         let campaign = command(&args);
-        let output = signalled(campaign, signal).wait_with_output().expect("it ends");
+        let output = signalled(campaign, UNDER_WAY_MS, signal).wait_with_output().expect("it ends");
         let told = stdout(&output);
         assert_eq!(output.status.code(), Some(3), "{signal}: {told}");
         assert!(
@@ -60,7 +63,7 @@ fn a_second_signal_ends_the_process_at_once() {
     // `timeout` repeats its signal, which counts once.
     for (first, statuses) in [("INT", &[130, 143][..]), ("TERM", &[3])] {
         let mut child = command(&long).stdout(Stdio::null()).spawn().expect("it starts");
-        let_work(&child, 500);
+        let_work(&child, UNDER_WAY_MS);
         let both = format!("kill -{first} {0}; kill -TERM {0}", child.id());
         assert!(Command::new("sh").args(["-c", &both]).status().expect("it starts").success());
         let status = child.wait().expect("it ends");
@@ -73,7 +76,8 @@ fn nohup_keeps_a_campaign_running_when_the_terminal_is_closed() {
     let mut nohup = signals::command("nohup");
     nohup.stdin(Stdio::null());
     nohup.args([env!("CARGO_BIN_EXE_raft-sim"), "campaign", "--seeds", "1000000", "--time", "3s"]);
-    let output = signalled(nohup, "-HUP").wait_with_output().expect("it ends");
+    nohup.args(["--jobs", "1"]);
+    let output = signalled(nohup, UNDER_WAY_MS, "-HUP").wait_with_output().expect("it ends");
     assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
     assert!(stdout(&output).contains("time limit reached: "), "{}", stdout(&output));
 }
@@ -83,7 +87,8 @@ fn a_signal_during_a_campaign_prevents_shrinking() {
     let folder = folder("signal-shrink");
     let args =
         ["campaign", "--seeds", "1000000", "--mutant", "kv_no_dedup", "--shrink", "--corpus", text(&folder)];
-    let output = signalled(command(&args), "-TERM").wait_with_output().expect("it ends");
+    // A seed must have failed by then.
+    let output = signalled(command(&args), 1_000, "-TERM").wait_with_output().expect("it ends");
     assert_eq!(output.status.code(), Some(1), "{}", stdout(&output));
     let names = fs::read_dir(&folder).expect("it is there").map(|entry| entry.expect("readable").file_name());
     let names: Vec<_> = names.map(|name| name.to_string_lossy().into_owned()).collect();
@@ -93,7 +98,7 @@ fn a_signal_during_a_campaign_prevents_shrinking() {
 #[test]
 fn an_interrupted_check_of_determinism_reports_its_progress() {
     let args = ["check-determinism", "--seeds", "100000", "--profile", "reference"];
-    let output = signalled(command(&args), "-TERM").wait_with_output().expect("it ends");
+    let output = signalled(command(&args), UNDER_WAY_MS, "-TERM").wait_with_output().expect("it ends");
     let told = stdout(&output);
     assert_eq!(output.status.code(), Some(3), "{told}");
     assert!(told.contains("interrupted: ") && told.contains(" of 100000 seeds checked"), "{told}");
@@ -106,7 +111,7 @@ fn an_abort_names_the_seeds_in_flight_and_ends_the_process() {
         .stderr(Stdio::piped())
         .spawn()
         .expect("it starts");
-    let_work(&child, 500);
+    let_work(&child, UNDER_WAY_MS);
     send("-ABRT", &child);
     let output = child.wait_with_output().expect("it ends");
     assert_eq!(output.status.code(), None, "a signal ended it");

@@ -48,7 +48,8 @@ fn words<'a>(text: &'a str, start: &str) -> Vec<&'a str> {
 
 #[needs(script)]
 #[test]
-fn lines_fit_the_terminal_and_words_stay_whole() {
+#[ignore = "slow"]
+fn slow_lines_fit_the_terminal_and_words_stay_whole() {
     for (args, start) in [
         ("--help", "Tests Raft"),
         ("mutants --help", "Measure"),
@@ -70,7 +71,8 @@ fn lines_fit_the_terminal_and_words_stay_whole() {
 
 #[needs(script)]
 #[test]
-fn a_story_has_a_column_for_each_node() {
+#[ignore = "slow"]
+fn slow_a_story_has_a_column_for_each_node() {
     for columns in [80, 120] {
         let story = on_terminal(columns, "replay 6 --profile reference --mutant double_vote --trace");
         let head = story.lines().find(|line| line.starts_with("  record   time ms ")).expect("a head");

@@ -115,7 +115,8 @@ fn the_first_view_has_the_messages_of_the_violation_and_a_long_wait_takes_little
 
 #[needs(chromium)]
 #[test]
-fn filter_and_zoom_work_with_30_000_records() {
+#[ignore = "slow"]
+fn slow_filter_and_zoom_work_with_30_000_records() {
     milliseconds_of_actions(1);
 }
 

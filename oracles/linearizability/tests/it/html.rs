@@ -114,7 +114,8 @@ fn used(page: &str) -> String {
 
 #[needs(chromium)]
 #[test]
-fn keys_wheel_and_pointer_zoom_and_move_and_every_operation_can_be_reached() {
+#[ignore = "slow"]
+fn slow_keys_wheel_and_pointer_zoom_and_move_and_every_operation_can_be_reached() {
     let mut text = String::new();
     for value in 0..100 {
         let process = value % 3;

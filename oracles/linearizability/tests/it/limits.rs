@@ -3,6 +3,7 @@
 use crate::common::{Mix, Mixed, Rng, Shape, generate};
 use linearizability::models::kv::{Input, Kv, Output, Value};
 use linearizability::{History, Options, Outcome, Verdict, brute, check, check_keys, check_until_violation};
+use test_support::quick_or_full;
 
 const LONG: Shape = Shape {
     ops: 20_000,
@@ -187,6 +188,7 @@ fn unique_values_cost_no_nodes() {
         (Mix::LIST, 10_000),
     ] {
         let spec = Mixed(mix);
+        let ops = quick_or_full(ops / 5, ops);
         for lies in [0, 5_000_000 / ops as u64] {
             let shape = Shape { ops, clients: 50, lies_per_million: lies, ..LONG };
             let history = generate(&spec, shape, &mut Rng(1));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use test_support::seeds_or;
+use test_support::{quick_or_full, seeds_or};
 use transactions::{Initial, Level, MicroOp, Order, Outcome, Transaction, Value, check};
 
 use crate::database::{Engine, Random, Workload, run};
@@ -169,7 +169,7 @@ fn compare(seeds: u64) {
 
 #[test]
 fn verdicts_agree_with_brute_force() {
-    compare(3_000);
+    compare(quick_or_full(1_000, 3_000));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Data folders: those of earlier releases open, and those that would do harm are refused as they are.
 
 use std::collections::BTreeMap;
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::path::Path;
 
@@ -128,16 +128,21 @@ pub fn with_lost_files() -> impl Iterator<Item = Servers> {
         |name, _| !["hard-state", "raft-kv.json"].contains(&name),
         |name, _| name != "raft-kv.json",
     ];
-    losses.into_iter().map(|is_lost| {
-        let mut servers = with_released_among(3, &["format-1"]);
-        servers.start(1, "");
-        succeeds(&servers, "put 2 1");
-        servers.stop(1, Signal::KILL);
-        let names: Vec<_> =
-            files_in(&servers.data_dir(1)).into_keys().filter_map(|name| name.into_string().ok()).collect();
-        let last = names.iter().rfind(|name| name.starts_with("log-")).expect("there is a log");
-        for name in names.iter().filter(|name| is_lost(name, last)) {
-            fs::remove_file(servers.data_dir(1).join(name)).expect("removed");
+
+    let mut started = with_released_among(3, &["format-1"]);
+    started.start(1, "");
+    succeeds(&started, "put 2 1");
+    started.stop(1, Signal::KILL);
+    let files = files_in(&started.data_dir(1));
+
+    losses.into_iter().map(move |is_lost| {
+        let servers = Servers::new(3, QUICK);
+        fs::create_dir(servers.data_dir(1)).expect("created");
+
+        let names = || files.keys().filter_map(|name| name.to_str());
+        let last = names().rfind(|name| name.starts_with("log-")).expect("there is a log");
+        for name in names().filter(|name| !is_lost(name, last)) {
+            fs::write(servers.data_dir(1).join(name), &files[OsStr::new(name)]).expect("copied");
         }
         servers
     })

@@ -9,6 +9,7 @@ use std::thread;
 use std::time::Duration;
 
 use sim_engines::{Options, Workload, engine, engine_with};
+use sim_io::Scenario;
 use sim_io::simulation::Simulation;
 use sim_process::process;
 use sim_runtime::rng::hash_bytes;
@@ -129,7 +130,7 @@ impl Store {
             list(&self.changes.lock().unwrap());
         } else {
             let log = self.append(command)?;
-            if self.defect != Defect::NoSync && command.contains(" sync ") {
+            if self.defect != Defect::NoSync && command.split(' ').nth(1) == Some("sync") {
                 self.sync(log)?;
             }
         }
@@ -188,10 +189,25 @@ fn tested_with(options: Options, defect: Defect) -> Simulation<Workload> {
     engine_with(options, move || process(move || store(defect, options.clients)))
 }
 
-#[quick(seeds = 4, check_determinism = 1)]
+#[quick(seeds = 4)]
 #[sim_io::test(seeds = 100, check_determinism = 2)]
 fn a_correct_store_passes() -> Simulation<Workload> {
     tested(Defect::Nothing)
+}
+
+/// A check makes twenty runs, so it takes a seed with short values. The full sizes of the passing tests check other seeds too.
+#[sim_io::test]
+fn runs_of_a_correct_store_repeat() {
+    let simulation = tested_with(THREE_CLIENTS, Defect::Nothing);
+    let is_cheap = |seed: &u64| {
+        let config = simulation.config(*seed);
+        config.parameters.longest_value == 20 && config.faults.heal_at_ms == 40
+    };
+    let seed = (1..1_000).find(is_cheap).expect("one seed in 16 is cheap");
+
+    let checked = simulation.check_determinism([seed]);
+    checked.expect_deterministic();
+    assert!(checked.skipped.is_empty(), "{checked}");
 }
 
 /// The store takes long to create its database, and refuses one that is half made.
@@ -225,7 +241,7 @@ fn a_hole_is_found() -> Simulation<Workload> {
 
 const THREE_CLIENTS: Options = Options { clients: 3, creation: false, disk_errors: false };
 
-#[quick(seeds = 3, check_determinism = 1)]
+#[quick(seeds = 3)]
 #[sim_io::test(seeds = 50, check_determinism = 2)]
 fn a_correct_store_with_several_clients_passes() -> Simulation<Workload> {
     tested_with(THREE_CLIENTS, Defect::Nothing)

@@ -98,6 +98,8 @@ fn slow_tokens_and_ids_must_survive_a_restart() {
         ("workload: lock, consistency: fencing", "-token: "),
         ("workload: unique-ids", "a value is duplicated\n  duplicated: "),
     ] {
+        // A short duration leaves few restarts, each of which starts Python.
+        let keys = &format!("{keys}{}", quick_or_full(", duration: 1s", ""));
         lock_server("0.02 counter", keys).run(&runs).expect(1, &[failure]);
         lock_server("0.02 clock", keys).run(&runs).expect(0, &[]);
     }

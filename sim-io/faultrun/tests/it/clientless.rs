@@ -64,7 +64,7 @@ fn slow_the_unhealthy_dependency_is_named_and_not_its_application() {
     let services = "
   app: {command: sleep 1d, healthcheck: {test: ask db}, depends_on: [db]}
   db: {command: sh -c 'mkdir lock && listen; sleep 1d'}
-x-faultrun: {recovery_timeout: 1s}";
+x-faultrun: {start_timeout: 10s, recovery_timeout: 1s}";
     compose(services).run(&format!("{KILLS} --fail-fast")).expect(1, &["db-1 is not healthy"]);
 }
 

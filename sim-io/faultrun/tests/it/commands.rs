@@ -138,7 +138,13 @@ fn a_shrunk_failure_replays_and_notices_a_changed_cluster() {
     assert!(project.path("out/s-1/disk/home/user/lock").is_dir());
     let project = project.with("cluster.yaml", &LOCKING.replace("mkdir", "mkdir -p"));
     project.run(&format!("replay {shrunk}")).expect(3, &["cluster.yaml has changed"]);
-    project.run("campaign --seeds 1 --corpus found").expect(0, &["2 fixed"]);
+
+    // Each timeline of a corpus costs a search of 45 runs, and those around the unshrunk one are long.
+    if quick_or_full(true, false) {
+        std::fs::remove_file(shrunk.replace("-shrunk", "")).unwrap();
+    }
+    project.run("campaign --seeds 1 --corpus found").expect(0, &[quick_or_full("1 fixed", "2 fixed")]);
+
     let project = project.with("cluster.yaml", &LOCKING.replace("{command", "{scale: 2, command"));
     project.run(&format!("replay {shrunk}")).expect(2, &["hosts is 1, and that of the cluster file is 2"]);
 }

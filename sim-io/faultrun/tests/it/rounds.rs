@@ -1,6 +1,7 @@
 //! Focused seeds, their rounds, and the deadlines of aimed faults.
 
 use serde_json::{Value, json};
+use test_support::quick_or_full;
 
 use crate::project::Project;
 
@@ -227,7 +228,10 @@ x-faultrun: {http: false, faults: pause, recovery_timeout: 20m, first_start: fre
     let project = Project::new(CLUSTER).with("check", check);
     project.run("replay 2 --export out").expect(0, &[]);
     assert_eq!(project.read("out/app-1/log.txt").matches("checked").count(), 2);
+
+    // A failing check is repeated until the time is over.
     project
+        .edited("20m", quick_or_full("1m", "20m"))
         .with("check", &format!("{check}; touch broken"))
         .run("replay 2")
         .expect(1, &["app-1 is not healthy"]);

@@ -83,7 +83,8 @@ x-faultrun: {client: sh client.sh, clients: 1, faults: none, environment: [DB_PA
 
 #[needs(python3)]
 #[test]
-fn awkward_secrets_and_issued_tokens_reach_no_report_in_any_encoding() {
+#[ignore = "slow"]
+fn slow_awkward_secrets_and_issued_tokens_reach_no_report_in_any_encoding() {
     // Each secret begins with `Zq9`. The other two are that in hexadecimal and in Base64.
     const TRACES: [&str; 3] = ["Zq9", "5a7139", "WnE5"];
     let mut random = Stream::derive(1, "awkward secrets");

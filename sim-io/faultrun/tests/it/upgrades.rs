@@ -4,6 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 use test_needs::needs;
+use test_support::quick_or_full;
 
 use crate::checks::names;
 use crate::manual::{assert_prints, blocks};
@@ -128,7 +129,7 @@ fn a_busy_service_that_exits_long_after_a_rollback_is_found_in_the_second_seed()
     let cluster = "
 services:
   worker:
-    command: sh -c 'while ! test -e /data/new; do sleep 1; done; for i in $$(seq 300); do ls /; sleep 0.1; done >/dev/null; exit 1'
+    command: sh -c 'while ! test -e /data/new; do sleep 1; done; for i in $$(seq 120); do sleep 0.25; done; exit 1'
     volumes: [/data]
 x-faultrun:
   duration: 6s
@@ -226,13 +227,23 @@ x-faultrun:
     migrate: {command: psql -h db postgres -v ON_ERROR_STOP=1 -f /cluster/2.sql}";
     let project = Project::new(cluster).with("2.sql", block("sql"));
     let sweep = "sweep 1 --path /usr/lib/postgresql/15/bin";
-    let ended = project.run(&format!("{sweep} --fail-fast --shrink --strike kill --jobs 1")).expect(1, &[]);
-    assert_prints(&ended, block("text"));
+
+    // Shrinking starts the database many times, and the explanation does not need it.
+    let search = format!("{sweep} --fail-fast --strike kill --jobs 1");
+    let explained = if quick_or_full(true, false) {
+        let found = project.run(&search).expect(1, &[]);
+        project.run(&format!("{} --trace", found.reproduction()))
+    } else {
+        project.run(&format!("{search} --shrink"))
+    };
+    assert_prints(&explained.expect(1, &[]), block("text"));
+
     let project = project.with(
         "2.sql",
         &block("sql").replace("\\else\n", "\\else\nBEGIN;\n").replace("\\endif", "COMMIT;\n\\endif"),
     );
-    project.run(sweep).expect(0, &["tried, 0 fail"]);
+    let strikes = quick_or_full("--strike kill", "");
+    project.run(&format!("{sweep} {strikes}")).expect(0, &["tried, 0 fail"]);
 }
 
 #[test]

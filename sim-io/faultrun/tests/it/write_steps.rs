@@ -2,6 +2,8 @@
 
 use std::process::Command;
 
+use test_support::quick_or_full;
+
 use crate::project::Project;
 
 const CLUSTER: &str = r#"
@@ -55,7 +57,8 @@ fn seed_11_interrupts_each_step_of_a_write() {
 #[test]
 #[ignore = "slow"]
 fn slow_a_search_moves_a_kill_whose_call_is_gone() {
-    let project = store(REMOVE_THEN_RENAME);
+    let project =
+        store(REMOVE_THEN_RENAME).edited("operations: 30", quick_or_full("operations: 6", "operations: 30"));
     project.run("sweep 1 --no-planned-faults --strike kill --runs 24 --fail-fast").expect(1, &[]);
     let found = project.path("swept").read_dir().unwrap().next().unwrap().unwrap();
     std::fs::create_dir(project.path("failures")).unwrap();

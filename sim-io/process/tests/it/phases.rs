@@ -8,6 +8,7 @@ use sim_io::simulation::{Node, Phase, Simulation};
 use sim_io::{PlanConfig, checks};
 use sim_process::process;
 use test_needs::quick;
+use test_support::quick_or_full;
 
 /// Stores a value, and looks for it when the faults are over.
 fn client(me: &Node) {
@@ -26,4 +27,5 @@ fn a_client_waits_until_the_faults_are_over() -> Simulation {
         .workloads(1, |me| process(move || client(&me)))
         .invariant(|| checks::acknowledged_stays("stored", "found", "item"))
         .faults(PlanConfig::all())
+        .duration(Duration::from_millis(quick_or_full(1_500, 6_000)))
 }

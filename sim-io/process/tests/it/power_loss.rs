@@ -13,6 +13,10 @@ use sim_io::simulation::Simulation;
 use sim_io::{FaultKind, PlanConfig, checks};
 use sim_process::process;
 use test_needs::quick;
+use test_support::quick_or_full;
+
+/// The tests without a sync show that this is enough to lose data.
+const DURATION: Duration = Duration::from_millis(quick_or_full(1_500, 6_000));
 
 /// Counts on, from the number of bytes in a file.
 fn count_in_file(syncs: bool) -> io::Result<()> {
@@ -69,6 +73,7 @@ fn counts(
     Simulation::new(name)
         .processes(1, move |_| process(move || count(syncs)))
         .faults(faults)
+        .duration(DURATION)
         .invariant(|| checks::never_decreases("counted", "number"))
 }
 
@@ -84,6 +89,7 @@ fn writes_that_wait_for_the_disk_survive() -> Simulation {
     Simulation::new("O_DSYNC")
         .processes(1, |_| process(count_in_synced_file))
         .faults(PlanConfig::all())
+        .duration(DURATION)
         .invariant(|| checks::never_decreases("counted", "number"))
 }
 
@@ -130,6 +136,7 @@ fn counts_with(name: &'static str, sync: fn(&File)) -> Simulation {
     Simulation::new(name)
         .processes(1, move |_| process(move || count_with(sync)))
         .faults(PlanConfig::only(&[FaultKind::PowerOff]))
+        .duration(DURATION)
         .invariant(|| checks::never_decreases("counted", "number"))
 }
 

@@ -3,10 +3,15 @@
 // test: node-only short-hang
 #include "check.h"
 
+static volatile unsigned long result;
+
+// Each step takes four cycles, so the whole takes longer than the limit of one second on any processor.
 int main(void) {
     int f = open("f", O_WRONLY | O_CREAT, 0644);
-    for (int i = 0; i < 1000; i++) {
-        for (volatile unsigned long n = 0, x = 1; n < 4000000; n++) x = x * 3 + n;
+    for (int i = 0; i < 400; i++) {
+        unsigned long x = result;
+        for (unsigned long n = 0; n < 5000000; n++) x = x * x + n;
+        result = x;
         EQUAL(write(f, "x", 1), 1);
     }
 }

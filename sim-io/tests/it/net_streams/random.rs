@@ -10,11 +10,14 @@ use sim_io::net::{Net, NetConfig, TcpConfig, TcpListener, TcpStream, addr_of};
 use sim_runtime::rng::Stream;
 use sim_runtime::time::{sleep, timeout};
 use sim_runtime::{NodeId, Options, World, node, spawn};
+use test_support::quick_or_full;
 
 use super::{PORT, ms};
 
 const NODES: u16 = 4;
-const SEEDS: u64 = 60;
+const SEEDS: u64 = quick_or_full(12, 60);
+/// The first seed in which a reset destroys unread bytes.
+const RARE_SEED: u64 = 49;
 
 /// The byte at a place of the stream that `tag` names.
 fn byte(tag: u64, at: u64) -> u8 {
@@ -161,7 +164,7 @@ fn run(seed: u64) -> (Rc<Tally>, sim_runtime::verdict::RunReport) {
 fn many_streams_under_random_faults_are_exact() {
     let (mut whole, mut broken, mut bytes) = (0, 0, 0);
     let mut reached = sim_runtime::device::Coverage::default();
-    for seed in 1..=SEEDS {
+    for seed in (1..=SEEDS).chain(quick_or_full(Some(RARE_SEED), None)) {
         let (tally, report) = run(seed);
         whole += tally.whole.get();
         broken += tally.broken.get();
@@ -177,7 +180,7 @@ fn many_streams_under_random_faults_are_exact() {
 // No counterpart: a run is a function of its timeline.
 #[test]
 fn a_seed_is_a_run() {
-    for seed in 1..=5 {
+    for seed in 1..=quick_or_full(2, 5) {
         assert_eq!(run(seed).1.digest(), run(seed).1.digest(), "seed {seed}");
     }
 }

@@ -61,14 +61,38 @@ fn the_tutorial_shows_the_code_of_the_sample() {
     assert!(TUTORIAL.contains(&format!("src/raft.rs:{select}\n")));
 }
 
-#[test]
-fn the_commands_of_the_tutorial_print_what_it_shows() {
-    for example in blocks("console").iter().flat_map(|block| block.split("$ cargo run -- ").skip(1)) {
+/// Runs the commands of the tutorial that begin with `check-determinism`, or all others.
+fn assert_commands_print_what_is_shown(of_determinism: bool) {
+    let examples = blocks("console").into_iter().flat_map(|block| block.split("$ cargo run -- ").skip(1));
+    let chosen =
+        Vec::from_iter(examples.filter(|example| example.starts_with("check-determinism") == of_determinism));
+    assert!(!chosen.is_empty());
+
+    for example in chosen {
+        // A search for a bug ends at its first failure, but a campaign that passes runs all its seeds.
+        let seeds = quick_or_full(20, 200);
+        let example = example.replace("200\nno failure in 200 ", &format!("{seeds}\nno failure in {seeds} "));
+
         let (command, shown) = example.split_once('\n').unwrap();
         let output = run(command);
         for line in shown.lines().map(|line| line.replace("  ", " ")) {
             assert!(output.contains(&line), "{command} lacks {line:?}: {output}");
         }
+    }
+}
+
+mod commands {
+    use super::assert_commands_print_what_is_shown;
+
+    #[test]
+    fn the_commands_of_the_tutorial_print_what_it_shows() {
+        assert_commands_print_what_is_shown(false);
+    }
+
+    #[test]
+    #[ignore = "slow"]
+    fn slow_the_check_of_determinism_prints_what_the_tutorial_shows() {
+        assert_commands_print_what_is_shown(true);
     }
 }
 
@@ -95,7 +119,9 @@ fn each_bug_is_found_within_200_seeds_and_its_deciding_message_is_shown() {
 
 #[test]
 fn a_storm_is_named_also_after_a_merge() {
-    let shard = |nth| format!("campaign --seeds 200 --bug storm --shard {nth}/2 --json {nth}.json");
+    // Seed 165 has a storm.
+    let seeds = quick_or_full("156..176", "200");
+    let shard = |nth| format!("campaign --seeds {seeds} --bug storm --shard {nth}/2 --json {nth}.json");
     let output = run(&format!("{}; {}; merge 1.json 2.json --json all.json", shard(1), shard(2)));
     assert!(
         output.contains("warning: a storm in seed ") && output.contains(r#"% like `{"Append":"#),

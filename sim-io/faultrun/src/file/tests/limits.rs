@@ -1,5 +1,7 @@
 //! Small files that would expand to large ones.
 
+use test_support::quick_or_full;
+
 use super::*;
 
 const TOO_LARGE: &str = "the cluster expands to more than 32 MiB";
@@ -23,8 +25,13 @@ fn variables_are_limited() {
         ".env",
         "`$A` makes a value longer than 256 KiB",
     );
-    let copies = doubling(15) + &lines(200, |number| format!("B{number}=$A"));
+
+    // Each value is searched for secrets, which is slow. Each nested default counts as a further copy, and is not searched.
+    let depth = quick_or_full(30, 0);
+    let copy = format!("{}$A{}", "${UNSET:-".repeat(depth), "}".repeat(depth));
+    let copies = doubling(15) + &lines(200, |number| format!("B{number}={copy}"));
     expect_error(&[("cluster.yaml", ""), (".env", &copies)], ".env", TOO_LARGE);
+
     let inherited = format!("services: {{a: {{command: sh, environment: [{}]}}}}", "A,".repeat(200));
     expect_error(&[("cluster.yaml", &inherited), (".env", &doubling(15))], "cluster.yaml", TOO_LARGE);
 }

@@ -11,9 +11,7 @@ fn explained(command: &str) -> (Project, String) {
     let project =
         Project::empty().with("races.c", include_str!("races.c")).with("races.py", include_str!("races.py"));
     compile(&project, "cc -g -w -pthread -o races races.c");
-    let mut searches =
-        [16, 64, 256].into_iter().map(|seeds| project.run(&format!("test --seeds {seeds} {command}")));
-    let found = searches.find(|ended| ended.status != 0).expect("a seed fails");
+    let found = project.run(&format!("test --seeds 256 --jobs 1 --fail-fast {command}")).expect(1, &[]);
     let shrink = found.reproduction().replace("replay", "shrink --out shrunk.json");
     let explanation = project.run(&shrink).expect(1, &[]).stdout;
     (project, explanation)
@@ -101,7 +99,8 @@ fn a_lock_on_a_removed_file_is_blamed_before_later_errors() {
 
 #[needs(gdb)]
 #[test]
-fn gdb_does_not_see_the_breakpoints_of_holds() {
+#[ignore = "slow"]
+fn slow_gdb_does_not_see_the_breakpoints_of_holds() {
     let (project, _) = explained("./races update");
     let script = "watch hits\nreverse-continue\ndelete\ndisassemble count\nset $store = $pc\n\
                   stepi\nprint hits\nreverse-stepi\nprint $pc == $store\n\

@@ -29,7 +29,8 @@ fn causes_of(project: &Project, command: &str) -> (String, String) {
 }
 
 #[test]
-fn each_cause_is_found_and_named_and_no_other() {
+#[ignore = "slow"]
+fn slow_each_cause_is_found_and_named_and_no_other() {
     let project = project();
     for (mode, parts, words) in [
         ("hour", "time", "fails between 03:00 and 05:00 UTC"),

@@ -1,6 +1,7 @@
 //! The timeline of a test after edits of its code, and in other checkouts.
 
 use test_needs::needs;
+use test_support::quick_or_full;
 
 use super::{shell, timeline};
 use crate::project::Project;
@@ -285,8 +286,9 @@ assert stock == [0]
 #[test]
 #[ignore = "slow"]
 fn slow_a_race_in_python_is_found_again_by_its_function() {
-    let search = "faultrun test --seeds 500 --jobs 1 --fail-fast python3 -IS race.py";
-    let project = with_shrunk_failure(Project::empty().with("race.py", PYTHON), search);
+    let first_seed = quick_or_full(32, 1);
+    let search = format!("faultrun test --seeds {first_seed}..501 --jobs 1 --fail-fast python3 -IS race.py");
+    let project = with_shrunk_failure(Project::empty().with("race.py", PYTHON), &search);
     assert!(project.read("failures/bug.json").contains(r#""file": "race.py""#));
     let check = "faultrun replay failures/bug.json --nearby";
 
@@ -294,7 +296,8 @@ fn slow_a_race_in_python_is_found_again_by_its_function() {
         project.with("race.py", &PYTHON.replace("    with lock", "    print(sorted([3, 1]))\n    with lock"));
     shell(&project, check).expect(1, &[]);
     let project = project.with("race.py", &PYTHON.replace("contextlib.nullcontext", "threading.Lock"));
-    shell(&project, check).expect(0, &["runs that reached the place"]);
+    shell(&project, &format!("{check} {}", quick_or_full("12", "")))
+        .expect(0, &["runs that reached the place"]);
 }
 
 /// Its second test does `UNLUCKY` in about one run of four.

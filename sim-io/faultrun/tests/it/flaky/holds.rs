@@ -7,13 +7,15 @@ use test_support::quick_or_full;
 use super::{assert_repeats, shell, timeline};
 use crate::project::Project;
 
-/// Returns the timeline of the failure.
+/// Returns the timeline of the failure. At the quick size, the search begins at `failing_seed`.
 #[track_caller]
-fn assert_needs_holds(project: &Project, command: &str, seeds: u32) -> String {
+fn assert_needs_holds(project: &Project, command: &str, seeds: u32, failing_seed: u32) -> String {
     let test = |line: &str| shell(project, &format!("faultrun test {line}"));
     test(&format!("--seeds 2 --faults none {command}")).expect(0, &[]);
     test(&format!("--seeds {} {command} locked", quick_or_full(seeds, 10 * seeds))).expect(0, &[]);
-    let found = test(&format!("--seeds 300 --jobs 1 --fail-fast {command}")).expect(1, &["exit status 1"]);
+    let first_seed = quick_or_full(failing_seed, 1);
+    let found = test(&format!("--seeds {first_seed}..301 --jobs 1 --fail-fast {command}"))
+        .expect(1, &["exit status 1"]);
     assert_repeats(project, "", timeline(&found));
     timeline(&found).to_owned()
 }
@@ -27,7 +29,7 @@ fn slow_stripped_libraries_child_processes_and_exits_have_holds_that_shrink() {
     shell(&project, build).expect(0, &[]);
     let mut left = Vec::new();
     for mode in ["threads", "processes", "exit"] {
-        let file = assert_needs_holds(&project, &format!("./holds {mode}"), 20);
+        let file = assert_needs_holds(&project, &format!("./holds {mode}"), 20, 1);
         shell(&project, &format!("faultrun shrink {file} --json shrunk.json")).expect(1, &[]);
         let shrunk: Value = serde_json::from_str(&project.read("shrunk.json")).unwrap();
         left.push(shrunk["after"]["holds"].as_u64().unwrap());
@@ -42,7 +44,7 @@ fn slow_stripped_libraries_child_processes_and_exits_have_holds_that_shrink() {
 fn slow_a_jvm_has_holds_between_bytecodes() {
     let project = Project::empty().with("Holds.java", include_str!("Holds.java"));
     shell(&project, "javac Holds.java").expect(0, &[]);
-    assert_needs_holds(&project, "java Holds", 4);
+    assert_needs_holds(&project, "java Holds", 4, 10);
 }
 
 const SERVER: &str = r#"
@@ -77,7 +79,11 @@ fn slow_a_server_has_holds_during_requests() {
     assert!(has_holds("replay 7 --plan") && !has_holds("replay 6 --plan"));
     assert!(!has_holds("replay 7 --plan --faults no_hold_threads"));
     project.run("campaign --seeds 2 --faults none").expect(0, &[]);
-    project.run("campaign --faults hold_threads --fail-fast").expect(1, &["unique-ids: duplicated"]);
+    let search =
+        format!("campaign --seeds {}..201 --faults hold_threads --fail-fast --jobs 1", quick_or_full(4, 1));
+    project.run(&search).expect(1, &["unique-ids: duplicated"]);
     let locked = project.edited("server.py", "server.py locked");
-    locked.run("campaign --seeds 4 --faults hold_threads").expect(0, &["faults: hold_threads"]);
+    locked
+        .run(&format!("campaign --seeds {} --faults hold_threads", quick_or_full(2, 4)))
+        .expect(0, &["faults: hold_threads"]);
 }

@@ -4,7 +4,8 @@ use super::{assert_repeats, shell};
 use crate::project::Project;
 
 #[test]
-fn the_command_sees_the_present_files_at_the_recorded_path() {
+#[ignore = "slow"]
+fn slow_the_command_sees_the_present_files_at_the_recorded_path() {
     for home in ["", "export HOME=$PWD;"] {
         let project =
             Project::empty().with("script", "pwd -P; echo $0 >new; ls -i . ..; cat new ../data; false");

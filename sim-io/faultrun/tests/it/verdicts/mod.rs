@@ -9,6 +9,7 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use serde_json::{Value, json};
+use sim_runtime::rng::hash_name;
 use test_support::quick_or_full;
 
 use crate::project::{Ended, Project};
@@ -87,11 +88,17 @@ x-faultrun: {{duration: 6s, faults: [{faults}]{of_test}}}"
         project
     }
 
-    /// Under each load, a campaign has this exit status and output, and the same kind of failure.
+    /// At the quick size, a row runs without a load and under one other, which follows from its scripts.
+    fn loads(self) -> Vec<(&'static str, &'static str)> {
+        let other = 1 + hash_name(&[self.app, self.db, self.check].concat()) as usize % (LOADS.len() - 1);
+        quick_or_full(&[LOADS[0], LOADS[other]][..], &LOADS).to_vec()
+    }
+
+    /// Under each of its loads, a campaign has this exit status and output, and the same kind of failure.
     #[track_caller]
     fn expect(self, status: i32, parts: &[&str]) {
         let seeds = if status == 0 { quick_or_full(2, 16) } else { 16 };
-        let kinds = LOADS.map(|load| {
+        let kinds = Vec::from_iter(self.loads().into_iter().map(|load| {
             println!("load: {load:?}");
             let project = self.project(load);
             project
@@ -101,7 +108,7 @@ x-faultrun: {{duration: 6s, faults: [{faults}]{of_test}}}"
                 let result: Value = serde_json::from_str(&project.read("r.json")).unwrap();
                 result["failures"][0].get("fingerprint").unwrap().clone()
             })
-        });
+        }));
         assert!(kinds.iter().all(|kind| *kind == kinds[0]), "{kinds:?}");
     }
 }
@@ -242,8 +249,8 @@ fn slow_exits_while_its_peer_is_away() {
         ..connects
     };
     let holds = Row { app: "tool hold db; die 'connection lost'", keys: ALWAYS, ..connects };
-    for load in LOADS {
-        for (row, note) in [(connects, tried), (is_refused, tried), (holds, "app was restarted after")] {
+    for (row, note) in [(connects, tried), (is_refused, tried), (holds, "app was restarted after")] {
+        for load in row.loads() {
             with_kills(row.project(load), OVERLAPPING).expect(0, &[note]);
         }
     }

@@ -183,6 +183,8 @@ impl TaskThread {
     /// Refuses the uses of descriptors that the arguments alone do not show.
     fn check_indirect_uses(&self, number: c_long, [first, second, _, flags, fifth, _]: [u64; 6]) {
         let TaskNode { context, descriptors, .. } = &*self.node;
+        let is_writable =
+            |descriptor| context.file(Fd(descriptor as c_int)).is_ok_and(|file| file.is_writable());
         match number {
             libc::SYS_poll | libc::SYS_ppoll => {
                 let descriptor =
@@ -195,10 +197,8 @@ impl TaskThread {
                 }
             }
             // `mprotect` could make this mapping writable, and Linux runs that call unseen.
-            libc::SYS_mmap if flags as c_int & libc::MAP_SHARED != 0 => {
-                if context.file(Fd(fifth as c_int)).is_ok_and(|file| file.is_writable()) {
-                    self.refuse("maps a file that it has opened for writing");
-                }
+            libc::SYS_mmap if flags as c_int & libc::MAP_SHARED != 0 && is_writable(fifth) => {
+                self.refuse("maps a file that it has opened for writing")
             }
             _ => {}
         }

@@ -2,7 +2,6 @@
 //! workspaces, and of cargo's build.
 //!
 //! `cargo metadata` would know them, but takes longer than all seeds of a short test, and an archived test runs without cargo.
-#![expect(clippy::disallowed_methods, reason = "the manifests are real files")]
 
 use std::path::{Component, Path, PathBuf};
 use std::{env, fs};

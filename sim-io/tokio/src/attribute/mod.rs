@@ -129,7 +129,7 @@ impl Attempt<'_> {
         };
         if node == TokioNode::Task && *may_move {
             let note = note_of_processes(test, "a task node has crashed");
-            alone::start_again_after_crash(&note, &[(STAGE, &Stage::AfterCrash.name())]);
+            alone::start_again_after_crash(&note, &self.variables(&Stage::AfterCrash.name()));
         }
         node::simulation(test, body, node).into_core().run_as_supervised_test(test, &supervision);
 
@@ -213,8 +213,12 @@ impl Attempt<'_> {
             Reason::NeverYields => note_of_processes(test, "a task never yields, and may wait for a thread"),
         };
         eprint!("{note}");
-        let uses_runtime = if conduct.uses_runtime { "1" } else { "0" };
-        alone::start_again(&[(STAGE, &stage.name()), (USES_RUNTIME, uses_runtime)])
+        alone::start_again(&self.variables(&stage.name()))
+    }
+
+    /// The variables of the process for the stage with this name.
+    fn variables<'a>(&self, stage: &'a str) -> [(&'a str, &'a str); 2] {
+        [(STAGE, stage), (USES_RUNTIME, if self.body.conduct().uses_runtime { "1" } else { "0" })]
     }
 }
 

@@ -110,6 +110,14 @@ fn a_process_and_task_nodes_form_one_cluster() -> Simulation {
     under_faults(cluster.workloads(1, |_| on_tokio_task(send_bytes())))
 }
 
+#[sim_tokio::test(seeds = 2)]
+fn a_node_can_start_a_process_after_a_task_node() -> Simulation {
+    Simulation::new("in turn").workloads(1, |_| async {
+        on_tokio_task(async { std::fs::write("note", "kept") }).await.unwrap();
+        on_tokio(async { assert_eq!(std::fs::read("note").unwrap(), b"kept") }).await
+    })
+}
+
 #[test]
 fn datagrams_and_unknown_names_are_simulated() {
     let server = async || {

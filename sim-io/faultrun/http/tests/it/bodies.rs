@@ -203,7 +203,7 @@ fn a_lost_update_is_found_with_each_kind_of_patch() {
         let server = Server { patch, decode_patch, ..Server::plain() };
         assert!(server.campaign().pairs(1).run().failures.is_empty());
 
-        let ended = Server { has_race: true, ..server }.campaign().pairs(3).run();
+        let ended = Server { has_race: true, ..server }.campaign().pairs(8).run();
         ended.expect(1, &["PATCH /notes/{id} twice: an update is lost"]);
     }
 }

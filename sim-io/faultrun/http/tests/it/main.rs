@@ -5,6 +5,7 @@ mod cells;
 
 mod accounts;
 mod amounts;
+mod app;
 mod bodies;
 mod campaigns;
 mod discovery;
@@ -12,6 +13,7 @@ mod forms;
 mod layers;
 mod operations;
 mod queries;
+mod races;
 mod verdicts;
 mod learning;
 mod matrix;

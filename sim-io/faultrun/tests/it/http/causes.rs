@@ -1,6 +1,7 @@
 //! A loss is named by the unsynced file that has caused it, so that accepting it hides no other.
 
 use test_needs::needs;
+use test_support::quick_or_full;
 
 use super::assert_lacks;
 use crate::project::{Ended, Project};
@@ -41,7 +42,7 @@ while True:
             pass
 "#;
 
-fn campaign(mode: &str, collections: &[&str], known: &str) -> Ended {
+fn notes(mode: &str, collections: &[&str], known: &str) -> Project {
     let data = collections
         .iter()
         .map(|path| format!("{{create: {{post: {path}, json: {{title: '{{marker}}'}}}}, list: {path}}}"));
@@ -58,16 +59,27 @@ x-faultrun:
   http: {{data: [{}]}}",
         Vec::from_iter(data).join(", ")
     );
-    Project::new(&cluster).with("server.py", SERVER).run("campaign --seeds 6 --jobs 1 --fail-fast")
+    Project::new(&cluster).with("server.py", SERVER)
+}
+
+fn campaign(project: &Project, seeds: u64) -> Ended {
+    project.run(&format!("campaign --seeds {seeds} --jobs 1 --fail-fast"))
+}
+
+/// A campaign of more than two seeds begins with one of pairs, which has no power loss.
+fn first_failure(project: &Project) -> Ended {
+    Some(campaign(project, 2)).filter(|ended| ended.status == 1).unwrap_or_else(|| campaign(project, 6))
 }
 
 const OF_WAL: &str = "a write is lost with the unsynced data of /data/notes.db-wal";
 
 #[needs(python3)]
 #[test]
-fn a_loss_is_named_by_its_file() {
+#[ignore = "slow"]
+fn slow_a_loss_is_named_by_its_file() {
     let symptom = "POST /notes: a created item is lost";
-    let ended = campaign("wal", &["/notes"], "").expect(1, &[OF_WAL, symptom, "the power loss of web-1 at "]);
+    let ended = first_failure(&notes("wal", &["/notes"], ""))
+        .expect(1, &[OF_WAL, symptom, "the power loss of web-1 at "]);
     assert_lacks(&ended, &["panic"]);
 }
 
@@ -75,7 +87,7 @@ fn a_loss_is_named_by_its_file() {
 #[test]
 #[ignore = "slow"]
 fn slow_a_journal_that_is_back_is_a_cause() {
-    campaign("delete", &["/notes"], "")
+    first_failure(&notes("delete", &["/notes"], ""))
         .expect(1, &["a write is lost with the unsynced removal of /data/notes.db-journal"]);
 }
 
@@ -84,10 +96,10 @@ fn slow_a_journal_that_is_back_is_a_cause() {
 #[ignore = "slow"]
 fn slow_accepting_the_cause_hides_no_other_loss() {
     let known = format!("'stored data: {OF_WAL}'");
-    campaign("wal", &["/notes"], &known).expect(0, &["known"]);
+    campaign(&notes("wal", &["/notes"], &known), quick_or_full(2, 6)).expect(0, &["KNOWN"]);
 
-    let ended =
-        campaign("wal", &["/notes", "/tags"], &known).expect(1, &["POST /tags: a created item is lost"]);
+    let ended = first_failure(&notes("wal", &["/notes", "/tags"], &known))
+        .expect(1, &["POST /tags: a created item is lost"]);
     assert_lacks(&ended, &["lost with the unsynced data of /data/access.log"]);
 }
 
@@ -95,7 +107,7 @@ fn slow_accepting_the_cause_hides_no_other_loss() {
 #[test]
 fn a_write_that_has_survived_is_not_put_down_to_the_file() {
     let known = format!("'stored data: {OF_WAL}'");
-    campaign("wal 'delete from notes'", &["/notes"], &known)
+    first_failure(&notes("wal 'delete from notes'", &["/notes"], &known))
         .expect(1, &["POST /notes: a created item is lost"]);
 }
 
@@ -103,5 +115,6 @@ fn a_write_that_has_survived_is_not_put_down_to_the_file() {
 #[test]
 #[ignore = "slow"]
 fn slow_the_pattern_that_releases_have_proposed_still_matches() {
-    campaign("wal", &["/notes"], "'stored data: POST /notes: a created item is lost'").expect(0, &["known"]);
+    let project = notes("wal", &["/notes"], "'stored data: POST /notes: a created item is lost'");
+    campaign(&project, quick_or_full(2, 6)).expect(0, &["KNOWN"]);
 }

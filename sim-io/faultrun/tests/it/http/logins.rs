@@ -2,9 +2,7 @@
 
 use test_needs::needs;
 
-use super::{
-    PASSWORD, TOKEN, WEB, assert_lacks, campaign, checked, declared, web, with_kill, with_late_kill,
-};
+use super::{PASSWORD, TOKEN, assert_lacks, campaign, checked, declared, web, with_late_kill};
 
 const FORM: &str = "{page: /login, form: {user: ann, password: PASSWORD}}";
 
@@ -17,10 +15,11 @@ fn a_token_is_renewed_and_the_setup_saves_values() {
         "token signup",
         &format!("operations: 20, http: {{login: {TOKEN}, setup: {setup}, data: [{}]}}", declared(name)),
     );
-    with_kill(&project, WEB).expect(0, &[]);
-    assert_lacks(&project.run("logs timeline.json").expect(0, &["status 401"]), &["/signup"]);
-    project.run("replay 4 --faults none").expect(0, &[]);
     campaign(&project, "").expect(0, &[&checked(name)]);
+    assert_lacks(&project.run("logs 1").expect(0, &["status 401"]), &["/signup"]);
+
+    // This seed makes the first start, and so the set-up.
+    project.run("replay 4 --faults none").expect(0, &[]);
 }
 
 #[needs(python3)]
@@ -75,22 +74,6 @@ fn slow_no_output_of_a_failure_has_a_secret() {
 
 #[needs(python3)]
 #[test]
-fn a_limit_on_logins_hides_no_loss() {
-    let keys = format!("operations: 6, http: {{login: {TOKEN}, data: [{}]}}", declared("lost"));
-    with_late_kill(&web("token few-logins", &keys)).expect(1, &["a created item is lost"]);
-}
-
-#[needs(python3)]
-#[test]
-fn without_a_login_status_401_means_that_an_account_is_missing() {
-    let data =
-        "{create: {post: /api/accounts-lost, json: {title: '{marker}'}}, read: '/api/accounts-lost/{id}'}";
-    with_late_kill(&web("", &format!("operations: 6, http: {{data: [{data}]}}")))
-        .expect(1, &["a created item is lost", "status 401"]);
-}
-
-#[needs(python3)]
-#[test]
 fn a_wrong_password_is_an_error() {
     for (option, login, cause) in [
         ("token", TOKEN, "status 401"),
@@ -103,11 +86,4 @@ fn a_wrong_password_is_an_error() {
             &["Wr0ngPw81x"],
         );
     }
-}
-
-#[needs(python3)]
-#[test]
-fn cookies_keep_to_their_paths_and_lifetimes() {
-    let keys = "operations: 4, http: {login: {post: /login, json: {user: ann}}, pages: [/about]}";
-    campaign(&web("cookies", keys), "--faults none").expect(0, &["[held] pages"]);
 }

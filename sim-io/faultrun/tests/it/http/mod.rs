@@ -1,17 +1,14 @@
 //! The HTTP client, `tests` and the saved installation, against the small application in `server.py`.
+//!
+//! Each test starts whole commands, so it has only what needs them: the keys of the cluster file, real processes, disks and
+//! databases, masked outputs, shrinking and `init`. The verdicts of the client are tested in process, in the crate `faultrun-http`.
 
 mod causes;
-mod data;
-mod excuses;
-mod fields;
-mod finding;
 mod installation;
 mod logins;
 mod matrix;
 mod pages;
-mod progress;
 mod races;
-pub mod reasons;
 mod rows;
 mod server_errors;
 mod settings;
@@ -54,13 +51,11 @@ fn web(options: &str, keys: &str) -> Project {
 }
 
 /// The server never connects to its database a second time.
-fn web_with_database(options: &str, keys: &str) -> Project {
-    let services = format!(
-        "
-  web: {{command: SERVER database {options}, depends_on: [db]}}
-  db: {{command: DATABASE 5432}}"
-    );
-    stack(&services, keys)
+fn web_with_database(keys: &str) -> Project {
+    let services = "
+  web: {command: SERVER database, depends_on: [db]}
+  db: {command: DATABASE 5432}";
+    stack(services, keys)
 }
 
 /// An item of `data` with all five requests.
@@ -99,7 +94,7 @@ fn campaign(project: &Project, flags: &str) -> Ended {
     ended
 }
 
-/// An OpenAPI document. The collections with the word `listed` have only a create and a list.
+/// An OpenAPI document.
 fn document(names: &[&str]) -> String {
     let text = json!({"type": "string"});
     let schema =
@@ -107,12 +102,8 @@ fn document(names: &[&str]) -> String {
     let write = json!({"requestBody": {"content": {"application/json": {"schema": schema}}}});
     let mut paths = json!({});
     for name in names {
-        let paging = name.split('-').filter(|word| ["page", "offset", "cursor"].contains(word));
-        let parameters = Vec::from_iter(paging.map(|word| json!({"name": word, "in": "query"})));
-        paths[format!("/api/{name}")] = json!({"post": write, "get": {"parameters": parameters}});
-        if !name.contains("listed") {
-            paths[format!("/api/{name}/{{id}}")] = json!({"get": {}, "patch": write, "delete": {}});
-        }
+        paths[format!("/api/{name}")] = json!({"post": write, "get": {}});
+        paths[format!("/api/{name}/{{id}}")] = json!({"get": {}, "patch": write, "delete": {}});
     }
     json!({"openapi": "3.0.3", "info": {"title": "Notes", "version": "1"}, "paths": paths}).to_string()
 }

@@ -1,34 +1,26 @@
 //! Operations that keep getting 5xx without faults.
 
 use test_needs::needs;
+use test_support::quick_or_full;
 
-use super::{campaign, checked, document, web};
+use super::{assert_lacks, campaign, checked, document, web};
 use crate::project::Project;
 
 fn documented(options: &str, collections: &[&str]) -> Project {
-    web(&format!("document {options}"), "operations: 4, known: []")
-        .with("openapi.json", &document(collections))
+    web(&format!("document {options}"), "operations: 4").with("openapi.json", &document(collections))
 }
 
 #[needs(python3)]
 #[test]
-fn it_is_a_failure_until_it_is_known_or_needs_the_internet() {
-    let project = documented("fails:/api/orders", &["notes", "orders"]);
-    let parts = [
-        "GET /api/orders at web-1:8000 gets status 500 even without faults",
-        "curl ",
-        "no such table",
-        "[broken] data of /api/orders",
-        &checked("notes"),
-    ];
-    campaign(&project, "--faults none").expect(1, &parts);
+fn it_is_no_failure_if_it_is_known_or_needs_the_internet() {
+    // The server does not serve the document, so this is also the test of one in the project.
+    let known =
+        "known: ['server error: page /api/orders keeps getting 5xx', 'undecided: data of /api/orders']";
+    let project = web("fails:/api/orders calls-out:/api/rates", &format!("operations: 4, {known}"))
+        .with("openapi.json", &document(&["notes", "orders", "rates"]));
 
-    let known = "['server error: page /api/orders keeps getting 5xx', 'undecided: data of /api/orders']";
-    let accepted = campaign(&project.edited("[]", known), "--faults none").expect(0, &[]);
-    super::assert_lacks(&accepted, &["cannot pass"]);
-
-    campaign(&documented("calls-out:/api/orders", &["notes", "orders"]), "--faults none")
-        .expect(0, &["no exchange rates", "only some seeds have this check"]);
+    let parts = ["KNOWN", "no exchange rates", "only some seeds have this check", &checked("notes")];
+    assert_lacks(&campaign(&project, "--faults none").expect(0, &parts), &["cannot pass"]);
 }
 
 #[needs(python3)]
@@ -50,15 +42,21 @@ fn a_worse_failure_comes_first_and_is_not_fixed_by_removing_its_page() {
     let project = documented("breaks:/about fails:/api/orders", &["notes", "orders"]);
     campaign(&project, "--corpus found").expect(1, &["GET /about at web-1:8000 gets status 404"]);
     let saved = project.path("found").read_dir().unwrap().next().unwrap().unwrap().file_name();
-    let check = format!("replay found/{} --nearby 1", saved.display());
+    let saved = format!("found/{}", saved.display());
 
-    let released = crate::fixes::without_broken_check(&project.read(&format!("found/{}", saved.display())));
-
+    // The full size also has the file in the form of release 89ce7dbb.
+    let released = crate::fixes::without_broken_check(&project.read(&saved));
     let project = project.with("old.json", &released).edited("breaks:/about", "drops:/about");
-    project.run(&check).expect(3, &["page /about"]);
-    project.run("replay old.json --nearby 1").expect(3, &["page /about"]);
+    let check = |project: &Project, file: &str| project.run(&format!("replay {file} --nearby 1"));
+    let released_file = quick_or_full(None, Some("old.json"));
+
+    for file in released_file.into_iter().chain([&*saved]) {
+        check(&project, file).expect(3, &["page /about"]);
+    }
 
     let project = project.edited("drops:/about", "");
-    project.run("replay old.json --nearby 1").expect(0, &["not found"]);
-    project.run(&check).expect(0, &["does not count against this fix", "not found"]);
+    check(&project, &saved).expect(0, &["does not count against this fix", "not found"]);
+    if let Some(file) = released_file {
+        check(&project, file).expect(0, &["not found"]);
+    }
 }

@@ -1,6 +1,7 @@
 //! The keys of `http`, their errors, and the draft of `faultrun init`.
 
 use test_needs::needs;
+use test_support::quick_or_full;
 
 use super::{PASSWORD, SERVER, assert_lacks, campaign, checked, declared, document, stack, web};
 use crate::project::Project;
@@ -30,7 +31,8 @@ fn the_keys_refer_to_the_server_of_url() {
 
 #[needs(python3)]
 #[test]
-fn data_replaces_a_document_unless_that_is_named() {
+#[ignore = "slow"]
+fn slow_data_replaces_a_document_unless_that_is_named() {
     for (key, uses_document) in [("", false), ("openapi: /openapi.json", true)] {
         let project =
             web("document", &format!("operations: 4, http: {{data: [{}], {key}}}", declared("own")))
@@ -70,29 +72,17 @@ fn invalid_sections_are_refused() {
 
 #[needs(python3)]
 #[test]
-fn a_declared_request_that_does_not_work_is_an_error() {
-    let data = |old: &str, new: &str| format!("data: [{}]", declared("notes").replace(old, new));
-    for (keys, error) in [
-        ("url: 'http://web:8001'", "`url` fails"),
-        ("pages: [/typo]", "an item of `pages` fails"),
-        ("openapi: /typo", "`openapi` fails"),
-        ("setup: [/typo]", "a request of `setup` fails"),
-        ("setup: [{post: /signup, save: {user: $.id}}]", "an answer without `$.id`"),
-        (&data("post: '/api", "post: '/typo"), "a create gets status 404"),
-        (&data("read: '/api", "read: '/typo"), "/typo/notes/"),
-        (&data("patch: '/api", "patch: '/typo"), "/typo/notes/"),
+fn a_declared_request_that_does_not_work_is_an_error_and_is_shown_as_it_was_sent() {
+    // Placeholders can stand in keys.
+    let data = |body: &str| format!("data: [{{create: {{post: /typo, {body}}}, list: /typo}}]");
+    for (keys, parts) in [
+        ("pages: [/typo]", ["an item of `pages` fails", "/typo"]),
+        (&data("json: {a: {'{marker}': b}}"), ["a create gets status 404", r#"{"a":{"fr"#]),
+        (&data("form: {'a{marker}': b}"), ["a create gets status 403", "afr"]),
     ] {
         let project = web("", &format!("first_start: saved, http: {{{keys}}}"));
-        assert_lacks(&project.run(CALM_RUN).expect(2, &[error, "curl"]), &["`first_start` has no effect"]);
-    }
-}
-
-#[needs(python3)]
-#[test]
-fn placeholders_can_stand_in_keys() {
-    for (body, sent) in [("json: {a: {'{marker}': b}}", r#"{"a":{"fr"#), ("form: {'a{marker}': b}", "afr")] {
-        let keys = format!("http: {{data: [{{create: {{post: /typo, {body}}}, list: /typo}}]}}");
-        web("", &keys).run(CALM_RUN).expect(2, &[sent]);
+        let ended = project.run(CALM_RUN).expect(2, &parts).expect(2, &["curl"]);
+        assert_lacks(&ended, &["`first_start` has no effect"]);
     }
 }
 
@@ -112,7 +102,8 @@ fn uncommented(project: Project, keys: &[&str]) -> Project {
 
 #[needs(python3)]
 #[test]
-fn the_draft_runs_as_it_is_and_uncommented() {
+#[ignore = "slow"]
+fn slow_the_draft_runs_as_it_is_and_uncommented() {
     let project = compose("token signup");
     project.run("init").expect(0, &["wrote cluster.yaml"]);
     campaign(&project, NO_FAULTS).expect(0, &["it shows only its login"]);
@@ -124,7 +115,8 @@ fn the_draft_runs_as_it_is_and_uncommented() {
 
 #[needs(python3)]
 #[test]
-fn the_draft_has_a_login_by_form_without_its_password() {
+#[ignore = "slow"]
+fn slow_the_draft_has_a_login_by_form_without_its_password() {
     let project = compose(&format!("form, environment: {{ADMIN_PASSWORD: {PASSWORD}}}"));
     project.run("init").expect(0, &["the requests for an account"]);
 
@@ -134,7 +126,8 @@ fn the_draft_has_a_login_by_form_without_its_password() {
 
 #[needs(python3)]
 #[test]
-fn the_draft_has_the_requests_of_a_document_in_the_project() {
+#[ignore = "slow"]
+fn slow_the_draft_has_the_requests_of_a_document_in_the_project() {
     let project = compose("").with("openapi.json", &document(&["books"]));
     project.run("init").expect(0, &[]);
     campaign(&project, NO_FAULTS).expect(0, &[&checked("books")]);
@@ -143,7 +136,8 @@ fn the_draft_has_the_requests_of_a_document_in_the_project() {
 
 #[needs(python3)]
 #[test]
-fn the_draft_has_a_parent_from_a_document_that_is_only_served() {
+#[ignore = "slow"]
+fn slow_the_draft_has_a_parent_from_a_document_that_is_only_served() {
     let project = compose("document").with("served.json", &document(&["books", "books/{book}/notes"]));
     let project = project.with(
         "server.py",
@@ -159,15 +153,16 @@ fn the_draft_has_a_parent_from_a_document_that_is_only_served() {
 #[test]
 #[ignore = "slow"]
 fn slow_what_init_has_learned_works_as_settings() {
-    for style in [
+    let styles = [
         "sign-up",
+        "admin-account",
+        "existing-parent",
+        "foreign-key",
         "token-prefix",
         "cookie-login",
         "basic-login",
-        "admin-account",
-        "foreign-key",
-        "existing-parent",
-    ] {
+    ];
+    for style in &styles[..quick_or_full(3, styles.len())] {
         let compose = format!(
             "services:
   web:

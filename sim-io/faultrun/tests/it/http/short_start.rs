@@ -6,15 +6,8 @@ use super::{campaign, checked, document, web};
 
 #[needs(python3)]
 #[test]
-fn a_costly_collection_is_left_out_if_others_are_checked() {
-    let names = ["a", "b", "c", "d", "very-costly"];
-    let project = web("", "operations: 4").with("openapi.json", &document(&names));
-    campaign(&project, "--faults none").expect(0, &["data of /api/very-costly: one create costs as much"]);
-}
-
-#[needs(python3)]
-#[test]
-fn the_pilot_run_does_not_restart_a_large_application() {
+#[ignore = "slow"]
+fn slow_the_pilot_run_does_not_restart_a_large_application() {
     let project = web("large", "operations: 4").with("openapi.json", &document(&["notes"]));
     campaign(&project, "--verbose").expect(0, &["starts again within", &checked("notes")]);
 }

@@ -53,7 +53,7 @@ fn tests_must_pass_without_faults() {
 #[needs(python3)]
 #[test]
 fn an_outage_that_a_restart_cures_is_a_failure() {
-    interrupted(&web_with_database("", &suite("tests", "notes 0.5")), DB, 3..4).expect(
+    interrupted(&web_with_database(&suite("tests", "notes 0.5")), DB, 3..4).expect(
         1,
         &[FAILED, "assert 500 == 201", "the tests pass after a restart of the services that call others"],
     );

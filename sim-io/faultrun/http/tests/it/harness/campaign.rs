@@ -6,6 +6,7 @@
 
 use std::fmt;
 use std::sync::Arc;
+use std::time::Duration;
 
 use faultrun_http::context::Purpose;
 use faultrun_http::context::study::Study;
@@ -15,6 +16,7 @@ use faultrun_http::plan::pairs::Pairs;
 use sim_io::Category;
 use sim_io::runner::campaign::Summary;
 use sim_io::runner::conclusion::{Ending, Evidence, lasting_gap};
+use sim_io::test_results::SERVER_ERROR;
 use sim_runtime::check::{CheckRow, CheckTable};
 use sim_runtime::counter::Counter;
 use sim_runtime::verdict::{Failure, RunReport};
@@ -22,7 +24,7 @@ use sim_runtime::verdict::{Failure, RunReport};
 use super::message::{Request, Response};
 use super::run::run;
 use super::server::Process;
-use super::testbed::{Cluster, RunSettings};
+use super::testbed::{Cluster, Faults, RunSettings};
 
 /// The budget of a seed with pairs in system calls, as in faultrun.
 const CALLS_OF_PAIRS: u64 = 350_000;
@@ -59,6 +61,10 @@ impl Campaign {
             replicas: 1,
             has_upgrade: false,
             has_database: false,
+            has_fresh_installation: true,
+            faults: Faults::Restarts,
+            watch: Duration::ZERO,
+            known: Default::default(),
         };
         Self { cluster, seeds: 2, pairs: None, seeds_with_gap: u64::MAX }
     }
@@ -97,6 +103,29 @@ impl Campaign {
         self
     }
 
+    /// The new version only migrates, so its first start fails.
+    pub(crate) fn without_fresh_installation(mut self) -> Self {
+        self.cluster.has_fresh_installation = false;
+        self
+    }
+
+    pub(crate) fn faults(mut self, faults: Faults) -> Self {
+        self.cluster.faults = faults;
+        self
+    }
+
+    /// Each seed waits for a minute before its last reads, as the first seed of faultrun does.
+    pub(crate) fn long_watch(mut self) -> Self {
+        self.cluster.watch = Duration::from_secs(60);
+        self
+    }
+
+    /// Adds a pattern to `known`.
+    pub(crate) fn known(mut self, pattern: &str) -> Self {
+        self.cluster.known.add(pattern).unwrap();
+        self
+    }
+
     /// Sets the number of seeds with restarts. None is needed for a look at the plan.
     pub(crate) fn seeds(self, seeds: u64) -> Self {
         Self { seeds, ..self }
@@ -116,7 +145,12 @@ impl Campaign {
     #[track_caller]
     pub(crate) fn check_fix_of(self, broken: &Ended) -> Ended {
         let pairs = broken.narrowed.first().unwrap_or_else(|| panic!("no pair has failed:\n{broken}"));
-        Self { seeds: 0, pairs: Some(pairs.clone()), ..self }.run()
+        self.replay(pairs.clone())
+    }
+
+    /// Runs one seed, which has this plan.
+    pub(crate) fn replay(self, pairs: Pairs) -> Ended {
+        Self { seeds: 0, pairs: Some(pairs), ..self }.run()
     }
 
     /// Runs until a seed fails.
@@ -134,23 +168,30 @@ impl Campaign {
         let mut summary = Summary::default();
         let mut failures = Vec::new();
         let mut narrowed = Vec::new();
+        let mut has_failure = false;
         for (seed, pairs) in (1..).zip(seeds) {
-            let report = run(RunSettings { seed, pairs, ..settings(&cluster, Purpose::Seed, &plan) });
+            let mut report = run(RunSettings { seed, pairs, ..settings(&cluster, Purpose::Seed, &plan) });
             assert_is_verdict(&report);
+            let is_complete =
+                report.findings.category() != Category::Stuck || has_only_server_errors(&report);
+            cluster.known.mark(&mut report, is_complete);
             summary.add(&report, &[]);
 
+            has_failure = report.findings.has_new_failure();
             narrowed.extend(narrowed_pairs(&report));
             failures.extend(report.findings.failures);
-            let has_failed = failures.iter().any(|failure| failure.category.is_failure());
             let cannot_pass =
                 lasting_gap(&summary).is_some() || plan.gaps.iter().any(|gap| gap.undecided.is_some());
-            if has_failed || (seed >= self.seeds_with_gap && cannot_pass) {
+            if has_failure || (seed >= self.seeds_with_gap && cannot_pass) {
                 break;
             }
         }
 
-        let evidence =
-            Evidence { idle_allowed_per_million: IDLE_ALLOWED_PER_MILLION, ..Evidence::of(&summary) };
+        let evidence = Evidence {
+            has_failure,
+            idle_allowed_per_million: IDLE_ALLOWED_PER_MILLION,
+            ..Evidence::of(&summary)
+        };
         let conclusion = evidence.conclude();
         let status = match conclusion.ending {
             Ending::Passed => 0,
@@ -171,6 +212,7 @@ fn settle(cluster: &Arc<Cluster>) -> Result<Plan, String> {
     let mut plan = learn(cluster, Purpose::Pilot, &explored)?;
 
     if cluster.has_upgrade
+        && cluster.has_fresh_installation
         && plan.has_requests()
         && let Ok(new) = learn(cluster, Purpose::FirstStartOfNewVersion, &plan)
     {
@@ -198,6 +240,11 @@ fn learn(cluster: &Arc<Cluster>, purpose: Purpose, plan: &Plan) -> Result<Plan, 
 fn narrowed_pairs(RunReport { findings, .. }: &RunReport) -> impl Iterator<Item = Pairs> {
     let proposed = findings.failures.iter().filter_map(|it| findings.details(it).simpler_parameters);
     proposed.map(|json| serde_json::from_str(&json).unwrap())
+}
+
+/// Such failures are added when the run has ended, so they do not cut it short.
+fn has_only_server_errors(report: &RunReport) -> bool {
+    report.findings.failures.iter().all(|failure| failure.property == SERVER_ERROR)
 }
 
 /// A panic of the client or of a handler must not count as a defect that was found.
@@ -236,6 +283,21 @@ impl Ended {
         self
     }
 
+    /// Asserts that the report contains none of `parts`.
+    #[track_caller]
+    pub(crate) fn lacks(&self, parts: &[&str]) -> &Self {
+        let report = self.to_string();
+        for part in parts {
+            assert!(!report.contains(part), "`{part}` is in:\n{report}");
+        }
+        self
+    }
+
+    /// The sum of a counter over all seeds.
+    pub(crate) fn count(&self, name: &str) -> u64 {
+        self.summary.coverage.get(name)
+    }
+
     #[track_caller]
     pub(crate) fn check(&self, name: &str) -> &CheckRow {
         self.checks.get(name).unwrap_or_else(|| panic!("no check `{name}`:\n{self}"))
@@ -257,6 +319,18 @@ impl Ended {
     }
 }
 
+/// `[held] NAME: SCOPE`, `[broken] NAME`, `[not_applicable] NAME: WHY`, or `[REASON] NAME: WHY`.
+fn headline(CheckRow { name, scope, held, broken, example, .. }: &CheckRow) -> String {
+    match example {
+        _ if *broken > 0 => format!("[broken] {name}"),
+        Some(example) if *held == 0 => {
+            let reason = serde_json::json!(example.reason);
+            format!("[{}] {name}: {}", reason.as_str().unwrap_or("not_applicable"), example.why.text)
+        }
+        _ => format!("[held] {name}: {}", scope.as_deref().unwrap_or_default()),
+    }
+}
+
 impl fmt::Display for Ended {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "status {} after {} seeds {}", self.status, self.summary.runs, self.reasons.join("; "))?;
@@ -264,8 +338,9 @@ impl fmt::Display for Ended {
             writeln!(f, "{category:?}: {property}: {shape}\n  {evidence}")?;
         }
 
-        for CheckRow { name, scope, held, broken, undecided, example, .. } in self.checks.rows() {
-            writeln!(f, "{name}: {held} held, {broken} broken, {undecided} undecided")?;
+        for row @ CheckRow { name, scope, held, broken, undecided, example, .. } in self.checks.rows() {
+            writeln!(f, "{}", headline(row))?;
+            writeln!(f, "  {name}: {held} held, {broken} broken, {undecided} undecided")?;
             let why = example.iter().flat_map(|it| [&it.why.text].into_iter().chain(&it.why.help));
             scope.iter().chain(why).try_for_each(|line| writeln!(f, "  {line}"))?;
         }

@@ -16,6 +16,9 @@ use sim_runtime::rng::{Stream, mix};
 
 use super::testbed::{DURATION, FakeTestbed, RunSettings};
 
+/// The name of the counter of the operations that have succeeded.
+pub(crate) const ACKNOWLEDGED: &str = "operations acknowledged";
+
 const WORKERS: u32 = 2;
 /// A run is idle if fewer than one in so many writes were acknowledged.
 const IDLE_BELOW_ONE_IN: usize = 20;
@@ -59,6 +62,10 @@ pub(super) async fn run(testbed: &FakeTestbed, begin_faults: impl FnOnce()) {
     }
 
     within(testbed, "recovery", testbed.patience(), client.recover()).await;
+    if !cluster.watch.is_zero() {
+        sleep(cluster.watch).await;
+    }
+
     let judge = async {
         client.judge_pages().await;
         client.judge_data().await;
@@ -101,6 +108,7 @@ async fn work(testbed: &FakeTestbed, client: &Client<'_>, worker: u32) -> Vec<bo
 
         let operation = Operation::draw(failures, &mut stream);
         let (is_write, is_ok) = client.perform(worker.into(), operation, &mut stream).await;
+        Handle::current().count(ACKNOWLEDGED, is_ok.into());
         writes.extend(is_write.then_some(is_ok));
         failures = if is_ok { 0 } else { failures + 1 };
     }

@@ -1,17 +1,22 @@
 //! Requests and responses, as a handler sees them.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
+use futures::{AsyncReadExt, FutureExt};
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
+use sim_io::net::TcpStream;
 
-#[derive(Debug)]
 pub(crate) struct Request {
     pub(crate) method: String,
     /// The path as it was sent, without the query.
     pub(crate) path: String,
     pub(crate) query: BTreeMap<String, String>,
     pub(crate) body: String,
+    /// The connection, while the handler runs.
+    pub(super) peer: Rc<RefCell<Option<TcpStream>>>,
     headers: BTreeMap<String, String>,
     segments: Vec<String>,
 }
@@ -33,6 +38,7 @@ impl Request {
             path: path.to_owned(),
             query: form_urlencoded::parse(query.as_bytes()).into_owned().collect(),
             body: body.to_owned(),
+            peer: Rc::default(),
             headers: headers.map(|(name, value)| (name.to_lowercase(), value.trim().to_owned())).collect(),
             segments: segments.map(|it| percent_decode_str(it).decode_utf8_lossy().into_owned()).collect(),
         };
@@ -44,6 +50,11 @@ impl Request {
     /// The method and the decoded segments of the path, to be matched as in `["GET", "notes", id]`.
     pub(crate) fn route(&self) -> Vec<&str> {
         [&self.method].into_iter().chain(&self.segments).map(String::as_str).collect()
+    }
+
+    /// Whether the client has closed its connection.
+    pub(crate) fn has_client_left(&self) -> bool {
+        self.peer.borrow_mut().as_mut().is_some_and(|peer| peer.read(&mut [0]).now_or_never().is_some())
     }
 
     /// `name` is in lower case.

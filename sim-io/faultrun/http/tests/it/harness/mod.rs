@@ -22,5 +22,7 @@ mod campaign;
 
 pub(crate) use campaign::{Campaign, Ended};
 pub(crate) use database::{Columns, FakeDatabase, NULL, Record};
+pub(crate) use load::ACKNOWLEDGED;
 pub(crate) use message::{Request, Response};
 pub(crate) use server::Process;
+pub(crate) use testbed::Faults;

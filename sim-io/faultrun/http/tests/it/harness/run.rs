@@ -1,11 +1,12 @@
 //! Builds the world of one run, and restarts its servers.
 
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
 use faultrun_http::checks::{scope, server_errors};
+use faultrun_http::context::Purpose;
 use faultrun_http::context::testbed::Testbed;
-use faultrun_http::context::{Context, Purpose};
 use faultrun_http::judge::history;
 use faultrun_http::pairs;
 use sim_io::net::{Net, NetConfig};
@@ -20,7 +21,7 @@ use sim_runtime::{Handle, Options, World};
 
 use super::load;
 use super::server::{self, Process};
-use super::testbed::{DURATION, FakeTestbed, RunSettings, UPGRADE};
+use super::testbed::{DURATION, FakeTestbed, Faults, RunSettings, UPGRADE};
 
 /// faultrun has the same limit.
 const LONGEST_RUN: Duration = Duration::from_secs(12 * 3_600);
@@ -49,7 +50,11 @@ pub(super) fn run(settings: RunSettings) -> RunReport {
             (1..world.node_count()).for_each(|node| world.boot(NodeId(node)));
 
             faults_begin.notified().await;
-            restart_servers(&testbed).await;
+            match &testbed.settings.cluster.faults {
+                Faults::None => sleep(DURATION).await,
+                Faults::Restarts => restart_servers(&testbed).await,
+                Faults::Outage(seconds) => interrupt_server(seconds).await,
+            }
             testbed.state.has_faults.set(false);
             std::future::pending::<()>().await;
         });
@@ -63,7 +68,7 @@ fn add_checks(testbed: &FakeTestbed, world: &mut World) {
     if has_requests {
         history::watch(testbed.context(), world, Vec::new);
     }
-    world.attach(AtEnd(testbed.context(), world.handle()));
+    world.attach(AtEnd(testbed.clone(), world.handle()));
 }
 
 fn add_servers(testbed: &FakeTestbed, world: &Handle) {
@@ -128,8 +133,19 @@ async fn restart_servers(testbed: &FakeTestbed) {
     sleep(DURATION.saturating_sub(began.elapsed()).max(Duration::from_millis(100))).await;
 }
 
+async fn interrupt_server(seconds: &Range<u64>) {
+    let world = Handle::current();
+    let began = Instant::now();
+
+    sleep(Duration::from_secs(seconds.start)).await;
+    world.kill(NodeId(1), 0);
+    sleep(Duration::from_secs(seconds.end - seconds.start)).await;
+    world.boot(NodeId(1));
+    sleep(DURATION.saturating_sub(began.elapsed()) + Duration::from_secs(1)).await;
+}
+
 /// Completes the failures of a seed that has ended.
-struct AtEnd(Context, Handle);
+struct AtEnd(FakeTestbed, Handle);
 
 impl Invariant for AtEnd {
     fn name(&self) -> &'static str {
@@ -143,8 +159,9 @@ impl Invariant for AtEnd {
     fn observe(&mut self, _view: &View<'_>, _found: &mut Findings) {}
 
     fn finish(&mut self, _view: &View<'_>, found: &mut Findings) {
-        let Self(context, world) = self;
+        let Self(testbed, world) = self;
+        let context = &testbed.context();
         pairs::conclude(context, "exited", found);
-        server_errors::report(context, &[], world, found);
+        server_errors::report(context, testbed.settings.cluster.known.patterns(), world, found);
     }
 }

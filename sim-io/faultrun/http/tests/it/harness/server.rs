@@ -43,7 +43,16 @@ impl Process {
     pub(crate) fn in_memory<T: Default + 'static>(&self) -> Rc<RefCell<T>> {
         self.memory.get()
     }
+
+    /// Adds so many system calls to the cost that the client sees.
+    pub(crate) fn spend(&self, calls: u64) {
+        self.storage.get::<SpentCalls>().0.update(|spent| spent + calls);
+    }
 }
+
+/// The system calls of a run beyond the usual ones of its requests.
+#[derive(Default)]
+pub(super) struct SpentCalls(pub(super) Cell<u64>);
 
 /// One value of each type.
 #[derive(Default)]
@@ -82,7 +91,11 @@ async fn answer(mut stream: TcpStream, process: Process, handler: Handler) {
         }
     };
 
+    let peer = request.peer.clone();
+    peer.replace(Some(stream));
     let response = handler(process, request).await;
+
+    let mut stream = peer.take().expect("no handler keeps the connection");
     // The client may have stopped waiting.
     _ = stream.write_all(&response.into_bytes()).await;
 }

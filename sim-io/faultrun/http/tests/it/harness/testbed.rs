@@ -3,6 +3,7 @@
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::net::IpAddr;
+use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,13 +18,14 @@ use faultrun_http::plan::hosts::{Environment, Host, Hosts, Service};
 use faultrun_http::plan::learned::Plan;
 use faultrun_http::plan::pairs::Pairs;
 use sim_io::net::addr_of;
+use sim_io::runner::known::KnownFailures;
 use sim_io::time::sleep;
 use sim_io::{Category, NodeId};
 use sim_runtime::Handle;
 use sim_runtime::details::Details;
 
 use super::database::FakeDatabase;
-use super::server::{Handler, PORT, Process, Values};
+use super::server::{Handler, PORT, Process, SpentCalls, Values};
 
 /// The name of the check of the upgrade.
 pub(super) const UPGRADE: &str = "upgrade";
@@ -42,6 +44,21 @@ pub(super) struct Cluster {
     pub(super) replicas: u16,
     pub(super) has_upgrade: bool,
     pub(super) has_database: bool,
+    /// Whether a first start of the new version works.
+    pub(super) has_fresh_installation: bool,
+    pub(super) faults: Faults,
+    /// The time between the recovery and the last reads.
+    pub(super) watch: Duration,
+    pub(super) known: KnownFailures,
+}
+
+/// The faults of each seed without pairs.
+pub(crate) enum Faults {
+    None,
+    /// Each replica is restarted, at times that the seed chooses.
+    Restarts,
+    /// The first replica is down during these seconds. They count from the beginning of the requests, which take six seconds.
+    Outage(Range<u64>),
 }
 
 impl Cluster {
@@ -161,7 +178,7 @@ impl Testbed for FakeTestbed {
     }
 
     fn work(&self) -> u64 {
-        self.state.served.get() * CALLS_OF_REQUEST
+        self.state.served.get() * CALLS_OF_REQUEST + self.state.storage.get::<SpentCalls>().0.get()
     }
 
     fn effort(&self) -> u64 {

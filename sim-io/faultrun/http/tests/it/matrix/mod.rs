@@ -89,6 +89,34 @@ fn hard_combinations_are_decided() {
 }
 
 #[test]
+fn each_verdict_has_its_own_words() {
+    for line in include_str!("evidence.txt").lines().filter(|line| !line.is_empty() && !line.starts_with('#'))
+    {
+        let [name, status, parts @ ..] = &Vec::from_iter(line.split(" | "))[..] else { panic!("{line}") };
+        println!("{name}");
+        Cell::named(name).run().expect(status.parse().unwrap(), parts);
+    }
+}
+
+#[test]
+fn no_style_or_schema_hides_a_total_loss() {
+    let styles =
+        "forced-deflate capitals slash-id list-only+https-next limit-403 token-400 pattern undocumented";
+    for style in styles.split(' ') {
+        println!("{style}");
+        Cell::named(&format!("{style}/loses-all/restart"))
+            .run()
+            .expect(1, &["POST /notes: a created item is lost"]);
+    }
+}
+
+#[test]
+fn a_report_has_neither_the_password_nor_the_token_of_a_sign_up() {
+    let ended = Cell::named("sign-up/loses-all/restart").run();
+    ended.expect(1, &["a created item is lost", "Authorization: ***"]).lacks(&["Only-for"]);
+}
+
+#[test]
 fn the_witnessed_cells_have_their_statuses() {
     for line in include_str!("witnessed.txt").lines().filter(|line| !line.starts_with('#')) {
         let (name, status) = line.split_once(' ').unwrap();

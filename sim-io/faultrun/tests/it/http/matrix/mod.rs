@@ -1,4 +1,4 @@
-//! A store of notes in Python, in many correct styles and with many defects. A cell is a whole campaign with no settings.
+//! A store of notes in Python, in several correct styles and with many defects. A cell is a whole campaign with no settings.
 //!
 //! The whole matrix runs against a fake server, in the tests of `faultrun-http`. This server shares no code with that one, and runs
 //! under the real command, so it shows whether the fake one and its harness give true verdicts.
@@ -7,6 +7,7 @@
 
 use test_needs::needs;
 
+use super::{PASSWORD, assert_lacks};
 use crate::project::{Ended, Project};
 
 const OPERATIONS: [&str; 6] = ["create", "read", "list", "update", "delete", "page"];
@@ -98,7 +99,7 @@ impl<'a> Cell<'a> {
             When::Upgrade => format!("-f upgrade.yaml --set 'OLD={style} none later' --set 'NEW={own}'"),
             When::Restyle => format!("-f upgrade.yaml --set 'OLD=plain none later' --set 'NEW={own}'"),
         };
-        let replicas = if *style == "replicas" || defect.starts_with("replica") { 2 } else { 1 };
+        let replicas = if defect.starts_with("replica") { 2 } else { 1 };
 
         let flags = format!("-f cluster.yaml {versions} --set REPLICAS={replicas}");
         let project = project();
@@ -139,19 +140,26 @@ pub(super) fn project() -> Project {
 }
 
 /// Runs the cell with this name, as in `gzip/loses-all/restart`.
-pub(super) fn run(name: &str) -> Ended {
+fn run(name: &str) -> Ended {
     let cell = Cell::named(name);
     cell.run(cell.usual_seeds())
-}
-
-pub(super) fn run_seeds(name: &str, seeds: u64) -> Ended {
-    Cell::named(name).run(seeds)
 }
 
 #[needs(python3)]
 #[test]
 #[ignore = "slow"]
-fn slow_the_witnessed_cells_have_their_statuses() {
+fn slow_the_second_replica_is_read_with_the_account_in_the_environment_which_is_masked() {
+    let ended = run("admin-account/replica-2-misses/restart");
+    assert_lacks(
+        &ended.expect(1, &["a created item is lost at web-2:8000", "Authorization: ***"]),
+        &[PASSWORD],
+    );
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "the long suite `styles`"]
+fn long_the_witnessed_cells_have_their_statuses() {
     for row in rows(include_str!("../../../../http/tests/it/matrix/witnessed.txt")) {
         let (name, expected) = row.split_once(' ').unwrap();
         let Ended { status, stdout, stderr } = run(name);

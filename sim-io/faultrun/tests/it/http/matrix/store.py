@@ -8,7 +8,6 @@ import fcntl
 import json
 import os
 import sys
-import time
 
 REPLICA, STYLE, DEFECT, WHEN = sys.argv[1:]
 NAME = DEFECT.removesuffix("-sometimes")
@@ -23,19 +22,19 @@ def catch_up():
     global position, writes
     data = os.pread(log, 1 << 22, position)
     position += len(data)
-    for kind, key, fields, moment in map(json.loads, data.splitlines()):
+    for kind, key, fields in map(json.loads, data.splitlines()):
         if kind == "account":
             accounts[key] = fields
             continue
         writes += 1
         if kind == "create":
             notes.pop(key, None)
-            notes[key] = {"key": key, "time": moment, "rank": writes, "versions": []}
+            notes[key] = {"key": key, "rank": writes, "versions": []}
         notes[key]["versions"].append((writes, fields))
 
 
 def append(kind, key, fields):
-    os.write(log, json.dumps([kind, key, fields, time.time()]).encode() + b"\n")
+    os.write(log, json.dumps([kind, key, fields]).encode() + b"\n")
     os.fsync(log)
     catch_up()
 
@@ -70,12 +69,6 @@ def is_old(write):
     return WHEN == "always" or write <= writes_at_start
 
 
-def has_expired(note):
-    if STYLE == "cleanup":
-        return note["time"] < time.time() // 900 * 900 - 60
-    return STYLE == "lifetime" and note["time"] < time.time() - 900
-
-
 def is_lost(note, view):
     keys = list(notes) if WHEN == "always" else keys_at_start
     return (
@@ -99,7 +92,7 @@ def current(note, view):
     """The fields of `note` as `view` has them, or None."""
     (_, first), *later = note["versions"]
     fields = [first, *(it for write, it in later if not is_skipped(write, it, view))][-1]
-    if fields is None or is_lost(note, view) or has_expired(note):
+    if fields is None or is_lost(note, view):
         return None
     return damaged(dict(fields), note, view) if is_old(note["versions"][-1][0]) else dict(fields)
 

@@ -58,7 +58,8 @@ fn a_race_is_found_in_sqlite_unless_the_site_has_a_lock() {
 
 #[needs(python3)]
 #[test]
-fn awkward_rows_of_sqlite_are_restored_exactly() {
+#[ignore = "slow"]
+fn slow_awkward_rows_of_sqlite_are_restored_exactly() {
     assert_restores(&sqlite("awkward"));
 }
 

@@ -20,7 +20,7 @@ MISSING = 404, {"detail": "no such order"}
 
 def document():
     def taking(*names):
-        schema = {"type": "object", "properties": dict.fromkeys(names, {"type": "string"}), "required": []}
+        schema = {"type": "object", "properties": {name: {"type": "string"} for name in names}, "required": []}
         return {"requestBody": {"content": {"application/json": {"schema": schema}}}}
 
     of_order = {"delete": {}}

@@ -22,6 +22,8 @@ use crate::objects::pipe::Fifos;
 use crate::objects::socket::{Socket, SocketNames, Sockets, Summary};
 use crate::objects::{OpenFile, WaitQueue};
 
+type CheckOfNames = fn(&[&str]);
+
 #[derive(Default)]
 pub(crate) struct Machine {
     /// With the zombies.
@@ -37,6 +39,8 @@ pub(crate) struct Machine {
     pub(crate) host_name: RefCell<Option<String>>,
     /// The process of its latest task node. It is not among [`Machine::processes`], since it is no real one.
     pub(crate) task_process: RefCell<Weak<Process>>,
+    /// Once a task node has started: sees the names below `/proc/PID` of each lookup there, and `*` for a listing.
+    pub(crate) check_of_proc: Cell<Option<CheckOfNames>>,
     pub(crate) attempts: super::attempts::AttemptLog,
     pub(crate) container: Container,
     pub(crate) sockets: Sockets,

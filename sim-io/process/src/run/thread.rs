@@ -25,6 +25,7 @@ use crate::native::host_call::HostCall;
 use crate::native::seccomp::Answer;
 use crate::native::tracee::Event;
 use crate::objects::refuse;
+use crate::syscalls::attempts::note_attempt;
 use crate::syscalls::{Context, delay, host, is_tapped_write, table};
 
 /// Never returns: the scheduler drops it when the thread has ended.
@@ -55,7 +56,7 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
                 let is_logging = is_logging(&ctx);
                 let began_ns = Handle::current().now_ns();
                 let result = handle(&ctx, is_logging).await;
-                ctx.machine.attempts.note_call(&ctx.call, &result);
+                note_attempt(&ctx.machine.attempts, &ctx.call, &result);
                 guest::note_result(&ctx, &result);
                 debugged::note_result(&ctx, &result);
                 if !is_logging && !process.has_ended() {

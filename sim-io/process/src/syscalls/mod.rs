@@ -14,9 +14,11 @@
 //! | `process`, `credentials`, `prctl` | their attributes |
 //! | `signal`, `futex`, `semaphores` | signals, futexes and System V semaphores |
 //! | `tap` | the files of reports that a test listens to |
+//! | `attempts` | notes the calls that try to write a file or to reach a server |
 //!
 //! Invariant: each call, flag and option is modelled, listed as harmless to ignore, or refused.
 
+pub(crate) mod attempts;
 pub(crate) mod table;
 mod context;
 mod files;

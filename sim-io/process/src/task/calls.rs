@@ -20,6 +20,7 @@ use crate::native::seccomp::{Answer, SystemCall};
 use crate::objects::eventfd::EventFd;
 use crate::objects::refuse;
 use crate::run::call_trace;
+use crate::syscalls::attempts::note_attempt;
 use crate::syscalls::table::{Kind, Row};
 use crate::syscalls::{Context, table};
 
@@ -153,7 +154,7 @@ impl TaskThread {
         };
         let result = result?;
 
-        node.context.machine.attempts.note_call(&call, &result);
+        note_attempt(&node.context.machine.attempts, &call, &result);
         // The files of a test's body are copies of the real ones, and no value leaves its node.
         if result.is_ok() && node.test.is_none() {
             escaped::note_success(number, arguments);

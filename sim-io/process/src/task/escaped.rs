@@ -21,8 +21,8 @@ use sim_runtime::Handle;
 use sim_runtime::export::is_exporting;
 
 use super::node::TaskNodes;
-use crate::machine::attempts::changes_named_file;
 use crate::native::memory::Memory;
+use crate::syscalls::attempts::changes_named_file;
 use crate::syscalls::table;
 
 /// The real files and folders whose paths a task node has created on its disk. Only existing ones are listed, so random names of

@@ -67,12 +67,12 @@ pub fn refuse_in_task(what: &str) {
 }
 
 /// In a task node, ends the run unless the entry of `/proc/PID` with these `names` can do without a real process.
-pub(crate) fn check_entry_of_proc(names: &[&str]) {
-    let is_real_descriptor =
-        |number: &str| number.parse().is_ok_and(|number: c_int| number < FIRST_DESCRIPTOR);
+fn check_entry_of_proc(names: &[&str]) {
+    let is_own_descriptor =
+        |number: &str| number.parse().is_ok_and(|number: c_int| number >= FIRST_DESCRIPTOR);
     match names {
         [] | ["cgroup" | "cwd" | "exe" | "fd" | "maps" | "mountinfo" | "mounts" | "net" | "root"] => {}
-        ["fd", number] if !is_real_descriptor(number) => {}
+        ["fd", number] if is_own_descriptor(number) => {}
         _ => refuse_in_task(&format!("reads /proc/self/{}", names.join("/"))),
     }
 }

@@ -70,6 +70,7 @@ impl TaskNode {
         // Signals, debuggers and reports look for real processes in the machine's list.
         process.reap();
         machine.task_process.replace(Rc::downgrade(&process));
+        machine.check_of_proc.set(Some(super::check_entry_of_proc));
         process.descriptors.confine_to(descriptors.clone());
         process
             .actions

@@ -157,8 +157,7 @@ impl Vfs<'_> {
     /// The entry at `/proc/{path}`.
     pub(super) fn process_entry(self, path: &str) -> Option<Generated> {
         let Some((process, id, names)) = self.subject(path) else { return self.init_entry(path) };
-        #[cfg(task_nodes)]
-        crate::task::check_entry_of_proc(&names);
+        self.machine.check_of_proc.get().inspect(|check| check(&names));
         let shortcut = |target| (!process.has_ended()).then(|| Generated::Shortcut(Rc::new(target)));
         let text = |generate: BoxedGenerate| {
             let process = Rc::downgrade(&process);
@@ -213,8 +212,7 @@ impl Vfs<'_> {
             let of_init = INIT_TEXTS.iter().map(|(name, _)| *name).chain(COMMON_TEXTS);
             return of_init.filter(|_| path == "1").map(String::from).collect();
         };
-        #[cfg(task_nodes)]
-        crate::task::refuse_in_task("lists a folder of /proc/self");
+        self.machine.check_of_proc.get().inspect(|check| check(&[&names[..], &["*"]].concat()));
         match names[..] {
             [] => TEXTS.iter().map(|(name, _)| *name).chain(OTHER_NAMES).map(String::from).collect(),
             ["task"] => process.threads().iter().map(|thread| thread.id().0.to_string()).collect(),

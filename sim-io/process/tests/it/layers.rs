@@ -10,6 +10,7 @@ const LAYERS: &[&str] = &[
     "effect",
     "elf",
     "fork_hooks",
+    "test_environment",
     "abi",
     "cause",
     "frozen",

@@ -159,6 +159,7 @@ mod user {
         }
 
         async fn check(&self, outer_span: &str) {
+            self.0.lock().unwrap().clear();
             let _entered = tracing::info_span!("session", user = 7).entered();
             tokio::spawn(async { tracing::info!("logs in") }).await.unwrap();
             tracing::debug!("below the level of the subscriber");

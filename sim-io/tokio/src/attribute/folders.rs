@@ -107,6 +107,7 @@ mod tests {
     }
 
     #[test]
+    #[expect(clippy::disallowed_methods, reason = "manifests are real files")]
     fn a_dependency_brings_its_workspace_and_its_own_dependencies() {
         let temporary = tempfile::tempdir().unwrap();
         let root = temporary.path();

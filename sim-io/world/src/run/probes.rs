@@ -90,7 +90,7 @@ impl<P> Probes<P> {
         Self { write: call(write), read: call(read), takeover: None, seeds: None }
     }
 
-    /// Names the [point](crate::probe::point) at which a process takes over, such as its election. Each is followed by one write
+    /// Names the [point](sim_runtime::probe::point) at which a process takes over, such as its election. Each is followed by one write
     /// at that process, and then the reads. That replaces the writes that are repeated during and after outages.
     pub fn at_takeovers(self, point: Moment) -> Self {
         Self { takeover: Some(point), ..self }

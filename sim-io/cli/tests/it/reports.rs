@@ -24,7 +24,7 @@ struct Flags {
     /// No run is decided.
     #[arg(long)]
     undecided: bool,
-    /// Each run creates this file.
+    /// Seed 1 creates this file.
     #[arg(long)]
     touch: Option<PathBuf>,
 }
@@ -34,7 +34,12 @@ fn simulation(flags: &Flags) -> Simulation {
     let touch = flags.touch.clone();
     let simulation = Simulation::new("store").duration(Duration::from_secs(2)).known_failure("slow start");
     let simulation =
-        simulation.observe(move |_, _| touch.iter().for_each(|file| fs::write(file, "").unwrap()));
+        simulation.observe(move |_, world| {
+            // The announcement builds a world too, before the campaign handles signals.
+            if let Some(file) = touch.as_ref().filter(|_| world.handle().seed() == 1) {
+                fs::write(file, "").unwrap();
+            }
+        });
     simulation.faults(PlanConfig::only(&[FaultKind::Kill])).processes(1, move |me| async move {
         let world = Handle::current();
         world.count("caches filled", 0);

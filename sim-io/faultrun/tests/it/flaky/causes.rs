@@ -29,8 +29,7 @@ fn causes_of(project: &Project, command: &str) -> (String, String) {
 }
 
 #[test]
-#[ignore = "slow"]
-fn slow_each_cause_is_found_and_named_and_no_other() {
+fn each_cause_is_found_and_named_and_no_other() {
     let project = project();
     for (mode, parts, words) in [
         ("hour", "time", "fails between 03:00 and 05:00 UTC"),

@@ -75,8 +75,7 @@ const OF_WAL: &str = "a write is lost with the unsynced data of /data/notes.db-w
 
 #[needs(python3)]
 #[test]
-#[ignore = "slow"]
-fn slow_a_loss_is_named_by_its_file() {
+fn a_loss_is_named_by_its_file() {
     let symptom = "POST /notes: a created item is lost";
     let ended = first_failure(&notes("wal", &["/notes"], ""))
         .expect(1, &[OF_WAL, symptom, "the power loss of web-1 at "]);

@@ -102,8 +102,7 @@ fn uncommented(project: Project, keys: &[&str]) -> Project {
 
 #[needs(python3)]
 #[test]
-#[ignore = "slow"]
-fn slow_the_draft_runs_as_it_is_and_uncommented() {
+fn the_draft_runs_as_it_is_and_uncommented() {
     let project = compose("token signup");
     project.run("init").expect(0, &["wrote cluster.yaml"]);
     campaign(&project, NO_FAULTS).expect(0, &["it shows only its login"]);

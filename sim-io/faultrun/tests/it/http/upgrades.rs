@@ -49,8 +49,7 @@ fn a_first_start_that_fails_excuses_nothing() {
 
 #[needs(python3)]
 #[test]
-#[ignore = "slow"]
-fn slow_errors_of_an_old_replica_during_the_upgrade_are_noted() {
+fn errors_of_an_old_replica_during_the_upgrade_are_noted() {
     let services = "
   migrate: {command: 'true', volumes: [schema:/schema]}
   web:

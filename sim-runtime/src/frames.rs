@@ -90,9 +90,17 @@ impl Frame {
 
     /// The same if this frame stands at an `.await`. Symbols name closures and async bodies alike, so its `callers` must tell.
     fn awaiting_function(&self, callers: &[Frame]) -> Option<&str> {
+        // With line tables alone, an inlined function has only the last part of its name.
+        if self.function.starts_with("{async_") {
+            return Some("async");
+        }
         let function = self.enclosing_function()?;
+        let last_part = function.rsplit("::").next();
+
         // An async function has returned before its body runs.
-        let is_closure = callers.iter().any(|caller| caller.function == function);
+        let is_itself =
+            |caller: &Frame| caller.function == function || caller.function.split('<').next() == last_part;
+        let is_closure = callers.iter().any(is_itself);
 
         // Macros such as `select!` add closures whose lines are in their own files.
         let outermost = callers.iter().rfind(|caller| caller.enclosing_function() == Some(function));
@@ -298,6 +306,18 @@ mod tests {
 
         let awaits = Frames::of_stack(&frames).awaits_above("poll_watched");
         assert_eq!(awaits, ["`shop::load` (/shop/cache.rs:7)", "`shop::get` (/shop/cache.rs:7)"]);
+    }
+
+    #[test]
+    fn line_tables_alone_show_the_awaits() {
+        let stack = [
+            ("{async_fn#0}", "/shop/cache.rs"),
+            ("tokio::Core<T>::poll::{{closure}}", "/registry/src/index/tokio-1/core.rs"),
+            ("poll<shop::get::{async_fn_env#0}>", "/registry/src/index/tokio-1/core.rs"),
+            ("poll_watched", "/sim/watch.rs"),
+        ];
+        let frames = stack.map(|(function, path)| (function.to_owned(), Some((path.to_owned(), 7))));
+        assert_eq!(Frames::of_stack(&frames).awaits_above("poll_watched"), ["`async` (/shop/cache.rs:7)"]);
     }
 
     #[test]

@@ -71,6 +71,8 @@
 // | `backend` | the choice between the simulated main loop and that of `real` |
 // | `yielding` | `yield_now`: lets other tasks run |
 // | `tokio_order` | the order of the ready tasks of a tokio runtime |
+// | `freedom` | its other freedoms: budgets, new wakers, late jobs |
+// | `reporting_waker` | shows where a future waits |
 // | `cancel` | `cancellable`: futures that the seed may drop |
 // | `decision` | orders of tasks and cancellations as parts of a timeline |
 // | `blocking` | virtual time for code that blocks or spins |
@@ -126,6 +128,9 @@ mod yielding;
 pub mod schedule;
 #[doc(hidden)]
 pub mod tokio_order;
+#[doc(hidden)]
+pub mod freedom;
+mod reporting_waker;
 mod cancel;
 #[doc(hidden)]
 pub mod decision;

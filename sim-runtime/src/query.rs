@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::cancel::{self, Report};
 use crate::export::interned;
+use crate::freedom;
 use crate::handle::Handle;
 use crate::panics::without_task_ids;
 use crate::tokio_order;
@@ -28,6 +29,7 @@ pub(crate) enum Topic<'a> {
     Point(String),
     Future(Report<'a>),
     TokioOrder(tokio_order::Request),
+    Freedom(freedom::Request),
     /// The main future has panicked with this message.
     FatalPanic(String),
     /// The body of a test has returned this error.
@@ -45,6 +47,8 @@ pub struct Reply {
     pub(crate) fate: cancel::Reply,
     /// For [`Topic::TokioOrder`].
     pub(crate) number: Option<u64>,
+    /// For [`Topic::Freedom`].
+    pub(crate) freedom: freedom::Reply,
 }
 
 /// One frame of a stack: its function, and its file and line if they are known.
@@ -76,11 +80,12 @@ impl Handle {
     /// Answers a process of the current node. `stack` reads the frames of the thread that asks, the innermost first.
     #[doc(hidden)]
     pub fn answer(&self, Question(topic): Question<'_>, stack: &dyn Fn() -> Vec<StackFrame>) -> Reply {
-        let mut reply = Reply { fate: cancel::Reply::GoOn, number: None };
+        let mut reply = Reply { fate: cancel::Reply::GoOn, number: None, freedom: freedom::Reply::Nothing };
         match topic {
             Topic::Future(report) => reply.fate = self.hear_of_future(report, Some(stack)),
             Topic::Point(name) => self.pass_point(interned(&name), self.owner().node),
             Topic::TokioOrder(request) => reply.number = self.order_tokio_tasks(request),
+            Topic::Freedom(request) => reply.freedom = self.hear_of_freedom(request, Some(stack)),
             Topic::FatalPanic(message) => self.end_with_imported_panic(&message),
             Topic::PassedTest => self.core.has_passed_test.set(true),
             Topic::UsedRuntime => self.core.has_used_runtime.set(true),

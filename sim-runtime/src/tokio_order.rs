@@ -18,6 +18,7 @@ use sim_ordered::{OrderedMap, OrderedSet};
 
 use crate::decision::{self, DecisionKind, Pins};
 use crate::device::Coverage;
+use crate::freedom;
 use crate::handle::Handle;
 use crate::node::Owner;
 use crate::query::{self, Topic};
@@ -32,8 +33,9 @@ const LONGEST_WAIT: u64 = 128;
 
 const REORDERED: &str = "tokio tasks that overtook others";
 const NOT_FOUND: &str = "tokio runtimes whose tasks were not found";
-const FOREIGN: &str = "tokio runtimes with threads, or of the program's own";
-crate::declare_counters!(Nodes: REORDERED, NOT_FOUND, FOREIGN);
+const FOREIGN: &str = "tokio runtimes of the program's own";
+const THREADS: &str = "tokio runtimes with threads";
+crate::declare_counters!(Nodes: REORDERED, NOT_FOUND, FOREIGN, THREADS);
 
 /// One poll of a task.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -62,8 +64,10 @@ pub struct Turn {
 pub enum Obstacle {
     /// The executable has no symbols, or tokio's private functions have changed.
     NotFound,
-    /// The program has built the runtime, or it has several threads.
+    /// The program has built the runtime.
     Foreign,
+    /// It has several threads, where a held task could wait behind one that blocks.
+    Threads,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -95,18 +99,19 @@ fn ask(request: Request) -> Option<u64> {
 /// Turns [`Step::code`] into words, such as "async block at src/pool.rs:12".
 pub static NAME_OF_CODE: OnceLock<fn(u64) -> Option<String>> = OnceLock::new();
 
-/// Whether a task has overtaken another in these runs.
+/// Whether a task has overtaken another in these runs, or tokio has taken a freedom.
 pub fn is_changed_in(coverage: &Coverage) -> bool {
-    coverage.get(REORDERED) > 0
+    coverage.get(REORDERED) > 0 || freedom::is_taken_in(coverage)
 }
 
 /// The warning for runs that had an [`Obstacle`].
 pub fn warning(coverage: &Coverage) -> Option<String> {
     let reasons = [
         (NOT_FOUND, "this executable is stripped, or its version of tokio is not supported"),
+        (FOREIGN, "in a runtime of the program's own, only the order of threads varies"),
         (
-            FOREIGN,
-            "in a runtime with several threads or of the program's own, only the order of threads varies",
+            THREADS,
+            "in a runtime with several threads, the seed switches threads, and each takes its tasks in tokio's order",
         ),
     ];
     let (_, reason) = reasons.into_iter().find(|(counter, _)| coverage.get(counter) > 0)?;
@@ -222,20 +227,23 @@ impl Handle {
             Request::Choose(turn) => return self.choose_tokio_task(turn),
             Request::Note(Obstacle::NotFound) => NOT_FOUND,
             Request::Note(Obstacle::Foreign) => FOREIGN,
+            Request::Note(Obstacle::Threads) => THREADS,
         };
         self.count(counter, 1);
         self.count(REORDERED, 0);
         None
     }
 
+    /// Whether this seed keeps tokio's order and takes no freedom, unless a timeline says otherwise.
+    pub(crate) fn is_seed_with_own_order(&self) -> bool {
+        self.seed() % OWN_ORDER_EVERY == 1 || self.core.options.schedule == Schedule::Fifo
+    }
+
     fn open_tokio_queue(&self) -> Option<u64> {
-        let options = &self.core.options;
-        let pins = decision::pins(DecisionKind::TokioOrder, &options.overrides);
-        let keeps_order = match &pins {
-            Some(pins) => pins.is_empty(),
-            None => self.seed() % OWN_ORDER_EVERY == 1 || options.schedule == Schedule::Fifo,
-        };
-        if keeps_order {
+        let pins = decision::pins(DecisionKind::TokioOrder, &self.core.options.overrides)
+            .or_else(|| self.is_seed_with_own_order().then(Pins::new));
+        // The keys of freedoms name steps, which only a runtime with a queue counts.
+        if pins.as_ref().is_some_and(Pins::is_empty) && !self.core.freedoms.has_pins() {
             return None;
         }
 

@@ -66,6 +66,13 @@ impl Process {
         self
     }
 
+    /// Has no effect.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_threads_of_tokio(self, _has_threads: bool) -> Self {
+        self
+    }
+
     /// On Linux with glibc: lets the program read real files.
     #[must_use]
     pub fn reads(self, _path: impl Into<PathBuf>) -> Self {

@@ -68,12 +68,18 @@ impl Core {
 /// Lets the seed order the tasks and drop futures again, if the failure needs that. A pin names one step of one task, and after an edit
 /// of the program it may name none.
 fn unpin(timeline: &mut CoreTimeline) {
-    for kind in [DecisionKind::Cancellation, DecisionKind::Order, DecisionKind::TokioOrder] {
+    for kind in
+        [DecisionKind::Cancellation, DecisionKind::Freedom, DecisionKind::Order, DecisionKind::TokioOrder]
+    {
         if kind.pinned_in(&timeline.overrides).is_none_or(|kept| kept.is_empty()) {
             continue;
         }
 
-        timeline.overrides.retain(|edit| !kind.has(edit));
+        // With a pinned order of tokio's tasks, a seed takes no freedom.
+        let is_freedom = kind == DecisionKind::Freedom;
+        timeline
+            .overrides
+            .retain(|edit| !(kind.has(edit) || is_freedom && DecisionKind::TokioOrder.has(edit)));
         if kind != DecisionKind::Cancellation {
             timeline.config.schedule = Schedule::Shuffled;
         }

@@ -197,7 +197,7 @@ impl Core {
         (report, outline)
     }
 
-    /// The dropped futures and the orders of tasks that the failure needs.
+    /// The dropped futures, the freedoms of tokio and the orders of tasks that the failure needs.
     fn blame(
         &self,
         timeline: &CoreTimeline,
@@ -211,6 +211,9 @@ impl Core {
             (None, DecisionKind::Cancellation) => {
                 Handle::cancelled_in(&report.coverage) > 0 && case.has_few_faults()
             }
+            (None, DecisionKind::Freedom) => {
+                sim_runtime::freedom::is_taken_in(&report.coverage) && case.has_no_faults()
+            }
             (None, DecisionKind::TokioOrder) => {
                 sim_runtime::tokio_order::is_changed_in(&report.coverage) && case.has_no_faults()
             }
@@ -219,7 +222,12 @@ impl Core {
         // A run that hangs takes long, and ends by real time.
         let is_repeatable = !self.is_costly && report.findings.category() != Category::Hung;
 
-        let mut kinds = vec![DecisionKind::Cancellation, DecisionKind::Order, DecisionKind::TokioOrder];
+        let mut kinds = vec![
+            DecisionKind::Cancellation,
+            DecisionKind::Freedom,
+            DecisionKind::Order,
+            DecisionKind::TokioOrder,
+        ];
         kinds.retain(|kind| is_repeatable && is_suspect(kind));
         as_repeat(|| shrink::blame(self, timeline, &kinds, name))
     }

@@ -120,7 +120,8 @@ where
     output.take().expect("the future has ended")
 }
 
-/// Lets the tasks of the calling node run in tokio's own order from now on, in every seed.
+/// Lets the tasks of the calling node run in tokio's own order from now on, in every seed. The seed then also leaves their budgets,
+/// wakers, blocking jobs and threads alone.
 ///
 /// Call it at the start of a test, or of the main future of a node, that may rely on that order. Outside a simulation it does nothing.
 pub fn keep_task_order() {

@@ -29,6 +29,7 @@
 //! | `page` | recognizes our HTML pages |
 //! | `printed` | the one run of a test whose output is shown |
 //! | [`testing`] | engine of the attribute [`macro@test`] |
+//! | `unusual` | which unusual behaviour of tokio a failed test needs |
 //! | [`shrink`] | reduction of a failing timeline |
 //! | [`explore`] | guided search |
 //! | [`determinism`] | `check_determinism`, and a list of common causes |
@@ -63,6 +64,7 @@ pub mod page;
 #[doc(hidden)]
 pub mod printed;
 pub mod testing;
+mod unusual;
 #[doc(hidden)]
 pub mod should_panic;
 pub mod shrink;

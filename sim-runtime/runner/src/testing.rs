@@ -55,6 +55,7 @@ use crate::should_panic;
 use crate::shrink;
 use crate::summary::FailureSummary;
 use crate::traffic::Traffic;
+use crate::unusual;
 use crate::variables::{self, TokioNode};
 
 /// What is known of a test.
@@ -352,7 +353,7 @@ where
     } else if matches!(wanted, Wanted::One(_)) || page.is_some() || summary.is_some() {
         as_repeat(|| explain(&*scenario, run.seed, test, &what, page, summary));
     }
-    let order = if is_reordered && passes_in_tokio_order(&*scenario, run) { UNUSUAL_ORDER } else { "" };
+    let order = if is_reordered { unusual::note(&*scenario, run) } else { String::new() };
     let message =
         format!("seed {}: {what}{notes}{order}\n  reproduce: {}", run.seed, test.reproduce(run.seed));
     eprintln!("{}", printable(&message));
@@ -368,20 +369,6 @@ where
 
 fn needs_process(failure: &Failure) -> bool {
     failure.property == NEEDS_PROCESS
-}
-
-const UNUSUAL_ORDER: &str = "
-  note: this seed has an unusual order of tasks, and passes with tokio's own. tokio promises no order, and has others with several threads
-  help: if the test may rely on the usual order, call `sim_tokio::keep_task_order()` at its start";
-
-fn passes_in_tokio_order<S: Scenario>(scenario: &S, run: &FailedRun) -> bool {
-    if matches!(run.first.category, Category::Hung | Category::Nondeterministic) {
-        return false;
-    }
-
-    let mut timeline = scenario.timeline(run.seed);
-    DecisionKind::TokioOrder.pin(&mut timeline.overrides, []);
-    as_repeat(|| scenario.replay(&timeline)).findings.category() == Category::Pass
 }
 
 /// Ends a test if the runs of one of these seeds differ.

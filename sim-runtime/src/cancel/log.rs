@@ -36,23 +36,27 @@ impl MarkedWait {
     }
 }
 
-pub(super) enum Stack {
+pub(crate) enum Stack {
     /// Its names are looked up after the run, since that reads files.
     Own(Backtrace),
     OfProcess(Vec<StackFrame>),
 }
 
 impl Stack {
-    pub(super) fn of_caller(in_process: Option<&dyn Fn() -> Vec<StackFrame>>) -> Self {
+    pub(crate) fn of_caller(in_process: Option<&dyn Fn() -> Vec<StackFrame>>) -> Self {
         in_process.map_or_else(|| Self::Own(Backtrace::force_capture()), |read| Self::OfProcess(read()))
     }
 
-    fn awaits(&self) -> Vec<String> {
+    /// The `.await`s that the function `caller` polls, as the details of a sentence.
+    pub(crate) fn lines_above(&self, caller: &str) -> Vec<String> {
         let frames = match self {
             Self::Own(backtrace) => Frames::parse(&backtrace.to_string()),
             Self::OfProcess(frames) => Frames::of_stack(frames),
         };
-        frames.awaits_above(MARK_FRAME)
+        let line = |(depth, place)| {
+            format!("  {} the `.await` in {place}", if depth == 0 { "at" } else { "within" })
+        };
+        frames.awaits_above(caller).into_iter().take(MOST_AWAITS).enumerate().map(line).collect()
     }
 }
 
@@ -138,7 +142,6 @@ impl CancellationLog {
         let who = if future.node == NodeId::HOST { "the test".to_owned() } else { name(future.node) };
         let of_function = future.function.as_ref().map(|name| format!(" of `{name}`")).unwrap_or_default();
         let stage = if dropped.was_woken { "after it had been woken" } else { "before it was woken" };
-        let awaits = future.stack.as_ref().map(Stack::awaits).unwrap_or_default();
 
         let mut lines = vec![format!(
             "At {} ms, {who} dropped the future{of_function} that is marked at {}, in its wait {}, {stage}.",
@@ -146,10 +149,7 @@ impl CancellationLog {
             future.place,
             dropped.strike.wait,
         )];
-        let line = |(depth, place)| {
-            format!("  {} the `.await` in {place}", if depth == 0 { "at" } else { "within" })
-        };
-        lines.extend(awaits.into_iter().take(MOST_AWAITS).enumerate().map(line));
+        lines.extend(future.stack.iter().flat_map(|stack| stack.lines_above(MARK_FRAME)));
         lines
     }
 }

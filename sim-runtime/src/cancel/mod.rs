@@ -10,7 +10,7 @@
 //! | `fate.rs` | the run's part: which future is dropped, and where |
 //! | `log.rs` | the dropped futures as decisions, and in words |
 //!
-//! Invariant: a spared future is polled as if it had no mark.
+//! Invariant: a spared future is polled as if it had no mark, but for the freedoms of tokio (`freedom/polls.rs`).
 
 mod watch;
 mod fate;
@@ -25,17 +25,18 @@ use std::task::{Context, Poll, ready};
 use pin_project_lite::pin_project;
 
 pub(crate) use self::fate::{Cancellations, Reply, Report};
-pub(crate) use self::log::CancellationLog;
 pub use self::log::MarkedWait;
+pub(crate) use self::log::{CancellationLog, Stack};
 use self::watch::{Ending, Watch};
+use crate::freedom;
 
 /// Marks a future that its caller may drop, as a timeout, a `select!` or a client that leaves would.
 ///
 /// The seed decides whether the future runs to its end, or is dropped at one of its waits: as soon as the wait has begun, after
 /// other tasks had a turn, or when it has been woken but not yet polled. The result is `None` if it was dropped.
 ///
-/// It works in tasks and in tokio nodes. A `Simulation` drops futures only in its phase of faults. Outside a simulation, the future
-/// always runs to its end.
+/// It works in tasks and in tokio nodes. In the latter, the seed may also spend the future's budget, or change its waker. A `Simulation`
+/// drops futures only in its phase of faults. Outside a simulation, the future always runs to its end.
 ///
 /// ```
 /// use std::cell::Cell;
@@ -85,10 +86,11 @@ impl<F: Future> Future for Cancellable<F> {
             *this.watch = Watch::begin(place, type_name::<F>(), cx.waker());
         }
         let mut future = this.future.as_mut().as_pin_mut().expect("a future that has ended is not polled");
-        let Some(watch) = this.watch else { return future.poll(cx).map(Some) };
-
         let mut output = None;
-        let mut poll = |cx: &mut Context<'_>| future.as_mut().poll(cx).map(|value| output = Some(value));
+        let mut plain = |cx: &mut Context<'_>| future.as_mut().poll(cx).map(|value| output = Some(value));
+        let mut poll = |cx: &mut Context<'_>| freedom::poll_marked(cx, &mut plain);
+        let Some(watch) = this.watch else { return poll(cx).map(|()| output) };
+
         if ready!(watch.poll_watched(cx.waker(), &mut poll)) == Ending::Dropped {
             this.future.set(None);
         }

@@ -3,17 +3,16 @@
 //! A *wait* begins when the future returns `Pending` for the first time, or after it was woken. A task also polls it when something
 //! else has woken the task, as within a `join`. Those polls do not count, so the future gets a waker of its own.
 //!
-//! A future that waits stores a clone of its waker. At that moment, every `.await` that leads to the wait is on the stack. So the
-//! poll that reaches the chosen wait gets a waker that reports its clones, and an explanation can name those lines.
+//! The poll that reaches the chosen wait gets a waker that reports its clones, so that an explanation can name the `.await`s.
 
 use std::borrow::Cow;
-use std::mem::ManuallyDrop;
 use std::panic::Location;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::task::{Context, Poll, RawWaker, RawWakerVTable, Wake, Waker};
+use std::task::{Context, Poll, Wake, Waker};
 
 use super::fate::{Fate, Reply, Report, Stage, Strike};
+use crate::reporting_waker;
 
 /// The name of the function below which a stack has no frame of the marked future.
 pub(super) const MARK_FRAME: &str = "poll_watched";
@@ -82,8 +81,9 @@ impl Watch {
 
         let waker = Waker::from(self.relay.clone());
         let next_stage = self.stage_at(self.waits + 1);
+        let key = self.fate.key;
         let result = match next_stage {
-            Some(_) => Reporting { key: self.fate.key, waker: &waker }.lend(poll),
+            Some(_) => reporting_waker::lend(&waker, &|| _ = Report::Stands { key }.send(), poll),
             None => poll(&mut Context::from_waker(&waker)),
         };
         if result.is_ready() || !is_woken {
@@ -111,44 +111,5 @@ impl Watch {
     fn may_drop(&mut self, is_woken: bool) -> bool {
         let Some(strike) = self.fate.strike.take() else { return false };
         Report::Due { key: self.fate.key, strike, is_woken }.send() == Reply::Drop
-    }
-}
-
-/// A waker that reports each use, and is otherwise `waker`. Its clones are those of `waker`.
-struct Reporting<'a> {
-    key: u64,
-    waker: &'a Waker,
-}
-
-#[allow(unsafe_code, reason = "`Wake` does not show when a waker is cloned")]
-impl Reporting<'_> {
-    const TABLE: RawWakerVTable =
-        RawWakerVTable::new(Self::clone_raw, Self::wake_raw, Self::wake_raw, |_| {});
-
-    fn lend(&self, poll: &mut dyn FnMut(&mut Context<'_>) -> Poll<()>) -> Poll<()> {
-        // SAFETY: the functions of the table only read `self`, which is `Sync`. The waker is only lent and its clones do not refer
-        // to `self`, so nothing uses the pointer after this call.
-        let waker = unsafe { Waker::new(std::ptr::from_ref(self).cast(), &Self::TABLE) };
-        poll(&mut Context::from_waker(&waker))
-    }
-
-    /// # Safety
-    /// `data` is that of the waker in [`Self::lend`].
-    unsafe fn used<'a>(data: *const ()) -> &'a Waker {
-        // SAFETY: by the contract of this function.
-        let this = unsafe { &*data.cast::<Reporting<'a>>() };
-        Report::Stands { key: this.key }.send();
-        this.waker
-    }
-
-    unsafe fn clone_raw(data: *const ()) -> RawWaker {
-        // SAFETY: only that waker has this function in its table.
-        let clone = ManuallyDrop::new(unsafe { Self::used(data) }.clone());
-        RawWaker::new(clone.data(), clone.vtable())
-    }
-
-    unsafe fn wake_raw(data: *const ()) {
-        // SAFETY: as above.
-        unsafe { Self::used(data) }.wake_by_ref();
     }
 }

@@ -8,22 +8,28 @@
 //! |---|---|---|
 //! | [`DecisionKind::ScriptedFault`] | a fault that the test has asked for strikes | it is left out |
 //! | [`DecisionKind::Cancellation`] | a marked future is dropped at one of its waits | it runs to its end |
+//! | [`DecisionKind::Freedom`] | tokio spends a budget, changes a waker, or takes another of its freedoms | it does what it usually does |
 //! | [`DecisionKind::Order`] | a ready task waits until a task that was woken later has run | tasks run in the order of waking |
 //! | [`DecisionKind::TokioOrder`] | the same among the tasks of a tokio runtime | they run in tokio's own order |
+//! | [`DecisionKind::SwitchPlace`] | threads may switch at an instruction | they pass it |
+//! | [`DecisionKind::Switch`] | they do so at one of its hits | the thread goes on |
 //!
 //! A timeline *pins* a kind with one override that disables its condition, and one more for each decision that it keeps.
 //!
 //! Invariants: a timeline that pins all decisions of a run repeats that run; the log changes nothing in a run.
 //! Not here: the search for the few decisions that matter (`shrink/decisions.rs` in crate `sim-runner`).
 
+mod freedoms;
 mod order;
 mod tokio_order;
 
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use sim_ordered::OrderedMap;
+use sim_ordered::{OrderedMap, OrderedSet};
 
+use self::freedoms::FreedomLog;
+pub(crate) use self::freedoms::TakenFreedom;
 pub(crate) use self::order::OrderLog;
 use self::tokio_order::TokioOrderLog;
 use crate::cancel::CancellationLog;
@@ -39,10 +45,16 @@ pub enum DecisionKind {
     ScriptedFault,
     /// The key names the future, and the value its wait.
     Cancellation,
+    /// The key names a poll or a job, and the value the [`Freedom`](crate::freedom::Freedom) and its amount.
+    Freedom,
     /// The key names the step of a task that is overtaken, and the value the last step that overtakes it.
     Order,
     /// Key and value are as for [`Self::Order`].
     TokioOrder,
+    /// Key and value are those of the condition `PLACE` of a hold (`holds.rs` in crate `sim-world`).
+    SwitchPlace,
+    /// The same for its condition `HIT`.
+    Switch,
 }
 
 /// One choice of a run.
@@ -55,15 +67,26 @@ pub struct Decision {
 
 impl DecisionKind {
     /// All kinds. Leaving out an earlier one changes more of a run.
-    pub const ALL: [Self; 4] = [Self::ScriptedFault, Self::Cancellation, Self::Order, Self::TokioOrder];
+    pub const ALL: [Self; 7] = [
+        Self::ScriptedFault,
+        Self::Cancellation,
+        Self::Freedom,
+        Self::Order,
+        Self::TokioOrder,
+        Self::SwitchPlace,
+        Self::Switch,
+    ];
 
     /// The condition under which timelines hold its decisions.
     pub const fn condition(self) -> Condition {
         Condition::new(match self {
             Self::ScriptedFault => "scripted fault",
             Self::Cancellation => "cancellation",
+            Self::Freedom => "tokio freedom",
             Self::Order => "task order",
             Self::TokioOrder => "tokio task order",
+            Self::SwitchPlace => "hold place",
+            Self::Switch => "hold hit",
         })
     }
 
@@ -112,8 +135,16 @@ pub struct Decisions {
     /// The time and the id of each.
     scripted: Vec<(u64, u64)>,
     pub(crate) cancellations: CancellationLog,
+    pub(crate) freedoms: FreedomLog,
     pub(crate) order: OrderLog,
     pub(crate) tokio_order: TokioOrderLog,
+    switches: Vec<Switch>,
+}
+
+struct Switch {
+    at_ns: u64,
+    place: Decision,
+    hit: Decision,
 }
 
 impl Decisions {
@@ -135,29 +166,36 @@ impl Decisions {
                 in_time.map(|(_, id)| Decision { key: *id, value: 1 }).collect()
             }
             DecisionKind::Cancellation => self.cancellations.decisions(end_ns),
+            DecisionKind::Freedom => self.freedoms.decisions(end_ns),
             DecisionKind::Order => self.order.decisions(end_ns),
             DecisionKind::TokioOrder => self.tokio_order.decisions(end_ns),
+            DecisionKind::SwitchPlace | DecisionKind::Switch => {
+                let in_time = self.switches.iter().filter(|switch| switch.at_ns <= end_ns);
+                let all = in_time.map(|it| if kind == DecisionKind::Switch { it.hit } else { it.place });
+                let mut seen = OrderedSet::new();
+                all.filter(|decision| seen.insert(decision.key)).collect()
+            }
         }
     }
 
     /// Values that would disturb the run less than that of `decision`, the mildest first.
     pub fn milder(&self, kind: DecisionKind, decision: Decision) -> Vec<u64> {
         match kind {
-            DecisionKind::ScriptedFault | DecisionKind::Cancellation => Vec::new(),
             DecisionKind::Order => self.order.earlier_overtakers(decision),
             DecisionKind::TokioOrder => self.tokio_order.earlier_overtakers(decision),
+            _ => Vec::new(),
         }
     }
 
     /// Decisions like `decision` at other places of the run. Other decisions may be needed only to lead the run to it.
     pub fn elsewhere(&self, kind: DecisionKind, decision: Decision) -> Vec<Decision> {
         match kind {
-            DecisionKind::ScriptedFault | DecisionKind::Order | DecisionKind::TokioOrder => Vec::new(),
             DecisionKind::Cancellation => self.cancellations.elsewhere(decision),
+            _ => Vec::new(),
         }
     }
 
-    /// A sentence about `decision`, and perhaps indented details. Scripted faults have none, since stories tell them as faults.
+    /// A sentence about `decision`, and perhaps indented details. Scripted faults and switches have none, since stories tell them.
     pub fn describe(
         &self,
         kind: DecisionKind,
@@ -165,8 +203,9 @@ impl Decisions {
         name: &dyn Fn(NodeId) -> String,
     ) -> Vec<String> {
         match kind {
-            DecisionKind::ScriptedFault => Vec::new(),
+            DecisionKind::ScriptedFault | DecisionKind::SwitchPlace | DecisionKind::Switch => Vec::new(),
             DecisionKind::Cancellation => self.cancellations.describe(decision, name),
+            DecisionKind::Freedom => self.freedoms.describe(decision, name),
             DecisionKind::Order => Vec::from_iter(self.order.describe(decision, name)),
             DecisionKind::TokioOrder => Vec::from_iter(self.tokio_order.describe(decision, name)),
         }
@@ -175,6 +214,13 @@ impl Decisions {
 
 #[doc(hidden)]
 impl Handle {
+    /// A thread is held, so that others overtake it.
+    pub fn note_switch(&self, place: Decision, hit: Decision) {
+        if let Some(log) = &self.core.decisions {
+            log.borrow_mut().switches.push(Switch { at_ns: self.now_ns(), place, hit });
+        }
+    }
+
     /// Decides whether the scripted fault with this id strikes.
     pub fn admits_scripted_fault(&self, id: u64) -> bool {
         let kept = DecisionKind::ScriptedFault.pinned_in(&self.core.options.overrides);

@@ -40,22 +40,23 @@ impl TokioOrderLog {
 
     pub(super) fn describe(&self, decision: Decision, name: &dyn Fn(NodeId) -> String) -> Option<String> {
         self.0.iter().find_map(|queue| {
-            let label = |task| queue.label(task as u64, &name(queue.node));
+            let label = |task| {
+                let task = task as u64;
+                label_of_task(task, queue.codes.get(&task).copied().unwrap_or(0), &name(queue.node))
+            };
             let overtaking = queue.order.overtaking(decision, &label)?;
             Some(format!("{overtaking}, which tokio usually runs first."))
         })
     }
 }
 
-impl QueueLog {
-    /// "tokio task 2 of n1 (async block at src/pool.rs:12)".
-    fn label(&self, task: u64, node: &str) -> String {
-        if task == 0 {
-            return format!("the main future of {node}");
-        }
-
-        let future = NAME_OF_CODE.get().zip(self.codes.get(&task)).and_then(|(name, code)| name(*code));
-        let future = future.map(|future| format!(" ({future})")).unwrap_or_default();
-        format!("tokio task {task} of {node}{future}")
+/// "tokio task 2 of n1 (async block at src/pool.rs:12)". See [`Step`] for the arguments.
+pub(super) fn label_of_task(task: u64, code: u64, node: &str) -> String {
+    if task == 0 {
+        return format!("the main future of {node}");
     }
+
+    let future = NAME_OF_CODE.get().and_then(|name| name(code));
+    let future = future.map(|future| format!(" ({future})")).unwrap_or_default();
+    format!("tokio task {task} of {node}{future}")
 }

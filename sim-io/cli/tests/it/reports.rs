@@ -33,13 +33,12 @@ fn simulation(flags: &Flags) -> Simulation {
     let &Flags { broken, undecided, .. } = flags;
     let touch = flags.touch.clone();
     let simulation = Simulation::new("store").duration(Duration::from_secs(2)).known_failure("slow start");
-    let simulation =
-        simulation.observe(move |_, world| {
-            // The announcement builds a world too, before the campaign handles signals.
-            if let Some(file) = touch.as_ref().filter(|_| world.handle().seed() == 1) {
-                fs::write(file, "").unwrap();
-            }
-        });
+    let simulation = simulation.observe(move |_, world| {
+        // The announcement builds a world too, before the campaign handles signals.
+        if let Some(file) = touch.as_ref().filter(|_| world.handle().seed() == 1) {
+            fs::write(file, "").unwrap();
+        }
+    });
     simulation.faults(PlanConfig::only(&[FaultKind::Kill])).processes(1, move |me| async move {
         let world = Handle::current();
         world.count("caches filled", 0);

@@ -12,13 +12,24 @@ pub(crate) const MAX_PROCESSORS: u32 = u64::BITS;
 /// One in this many seeds has the slowest settings that the user has left open.
 const SEEDS_PER_THOROUGH_SEED: u64 = 16;
 
+/// Whether threads switch between system calls.
+#[derive(Copy, Clone, PartialEq, Eq, Default)]
+pub(crate) enum Switches {
+    #[default]
+    None,
+    /// See [`crate::Process::switches_at_atomics`].
+    Always,
+    /// In the seeds that take this freedom of tokio, until the program renounces it.
+    AsFreedom,
+}
+
 /// The user's choices: see [`crate::Process::fast`].
 #[derive(Copy, Clone, Default)]
 pub(crate) struct TimingOptions {
     pub(crate) processors: Option<u32>,
     pub(crate) timer_slack: Option<Duration>,
     pub(crate) is_fast: bool,
-    pub(crate) switches_at_atomics: bool,
+    pub(crate) switches: Switches,
 }
 
 /// The settings of one program in one run.
@@ -31,8 +42,7 @@ pub(crate) struct Timing {
     pub(crate) polling_slack: Duration,
     /// Another thread may run whenever an executable reads a clock.
     pub(crate) switches_at_clocks: bool,
-    /// See [`crate::Process::switches_at_atomics`].
-    pub(crate) switches_at_atomics: bool,
+    pub(crate) switches: Switches,
 }
 
 impl Default for Timing {
@@ -42,7 +52,7 @@ impl Default for Timing {
             timer_slack: Duration::from_micros(50),
             polling_slack: Duration::from_millis(1),
             switches_at_clocks: false,
-            switches_at_atomics: false,
+            switches: Switches::None,
         }
     }
 }
@@ -65,7 +75,10 @@ impl TimingOptions {
             processors: self.processors.unwrap_or(drawn.processors),
             timer_slack: self.timer_slack.unwrap_or(drawn.timer_slack),
             polling_slack: if self.timer_slack.is_some() { Duration::ZERO } else { drawn.polling_slack },
-            switches_at_atomics: self.switches_at_atomics,
+            switches: match self.switches {
+                Switches::AsFreedom if !Handle::current().takes_switches() => Switches::None,
+                switches => switches,
+            },
             ..drawn
         }
     }

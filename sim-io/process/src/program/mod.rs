@@ -35,6 +35,7 @@ use crate::effect::Effect;
 use crate::engine::KeptNamespaces;
 use crate::explanation::Explanation;
 use crate::input::Input;
+use crate::machine::timing::Switches;
 use crate::machine::timing::{MAX_PROCESSORS, TimingOptions};
 use crate::machine::{CrashListener, Launch, Machine, Role, facts};
 use crate::native::grants::Program;
@@ -389,10 +390,18 @@ impl Process {
     }
 
     /// Lets threads also switch between system calls, as at atomic instructions, throughout the run. These are the holds of
-    /// [`hold_threads`](crate::hold_threads), but too short for a timer to expire.
+    /// [`hold_threads`](crate::hold_threads), but they last at most two microseconds.
     #[must_use]
     pub fn switches_at_atomics(mut self) -> Self {
-        self.settings.timing.switches_at_atomics = true;
+        self.settings.timing.switches = Switches::Always;
+        self
+    }
+
+    /// The same in some seeds, if the program has a tokio runtime with several threads.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_threads_of_tokio(mut self, has_threads: bool) -> Self {
+        self.settings.timing.switches = if has_threads { Switches::AsFreedom } else { Switches::None };
         self
     }
 

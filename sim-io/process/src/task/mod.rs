@@ -32,13 +32,14 @@ use std::ffi::{c_int, c_long};
 use std::future::pending;
 use std::sync::{Arc, LazyLock};
 use std::task::Waker;
+use std::time::Duration;
 
 use sim_runtime::Handle;
 use sim_runtime::external::needs_process;
 
 pub use self::node::FIRST_DESCRIPTOR;
 use self::node::{TaskNode, TaskNodes};
-use self::thread::{TaskThread, with_current};
+use self::thread::{TaskThread, Wait, with_current};
 pub use crate::native::fiber::system_call;
 use crate::native::fiber::{Fiber, is_fiber};
 use crate::test_environment::TestEnvironment;
@@ -106,6 +107,20 @@ pub fn begin_event_loop(waker: &Waker) {
 /// the next run.
 pub fn permit_thread() {
     with_current(|thread| thread.may_start_thread.set(thread.node.event_loop.get().is_some()));
+}
+
+/// In the event loop of a task node: lets its jobs run until they wait or end. It returns at once after a kill.
+pub fn let_jobs_run() {
+    with_current(|thread| {
+        if thread.node.jobs.borrow().iter().any(|job| !job.is_finished()) {
+            let _ = thread.wait(Wait::EventLoop, sim_runtime::yield_now());
+        }
+    });
+}
+
+/// In a job of a task node: waits. Unlike `thread::sleep`, it does not panic after a kill.
+pub fn delay_job(delay: Duration) {
+    with_current(|thread| thread.wait(Wait::Call, sim_runtime::time::sleep(delay)));
 }
 
 /// If `descriptor` is an `eventfd` of a task node in this run, adds to it. Any node may hold a waker that does this.

@@ -58,9 +58,11 @@ fn start(
             native::run_in_task(builder, Some(environment), Box::pin(body.in_node())).map(Ok).boxed_local()
         }
         TokioNode::Process => {
+            let has_threads = body.settings.flavor.is_some_and(|flavor| flavor.has_threads);
             let printer = Printer::of_run();
             crate::process(move || native::run_in_process(builder, pin!(body.in_node())))
                 .as_test(&environment)
+                .with_threads_of_tokio(has_threads)
                 .on_line(move |line| printer.print(StandardStream::Output, format!("{line}\n").as_bytes()))
                 .map_ok(|()| fail_if_unfinished())
                 .boxed_local()

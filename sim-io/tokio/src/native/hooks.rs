@@ -7,17 +7,16 @@ use std::mem::ManuallyDrop;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use sim_io::runtime::export::is_exporting;
-use sim_io::runtime::tokio_order::{self, Obstacle};
+use sim_io::runtime::{freedom, tokio_order};
 use sim_ordered::CompactSort;
 use sim_process::task;
 use tokio::runtime::{Runtime, RuntimeMetrics};
 
-use super::order;
 use super::raw_task::{RawTask, replace_functions};
 use super::symbols::Symbols;
+use super::{order, wakers, workers};
 
-/// Only a node process sets these.
-static SWITCHES_THREADS: AtomicBool = AtomicBool::new(false);
+/// Only a node process sets this.
 static NEEDS_NO_WARNING: AtomicBool = AtomicBool::new(false);
 
 /// Only the process of a test sets this.
@@ -36,18 +35,13 @@ thread_local! {
 }
 
 pub(super) fn install(symbols: &Symbols) -> bool {
-    replace_functions(symbols, poll, shutdown).is_some()
-}
-
-/// In a process whose runtime has several threads, where a held task could wait behind one that blocks.
-pub(super) fn switch_threads_before_polls() {
-    SWITCHES_THREADS.store(tokio_order::open_queue().is_some(), Ordering::Relaxed);
+    replace_functions(symbols, poll, shutdown).inspect(|()| _ = wakers::install(symbols)).is_some()
 }
 
 /// The node wants no other orders.
 pub(super) fn leave_foreign_runtimes_alone() {
     if is_exporting() {
-        SWITCHES_THREADS.store(false, Ordering::Relaxed);
+        workers::keep_order();
         NEEDS_NO_WARNING.store(true, Ordering::Relaxed);
     }
 }
@@ -68,20 +62,27 @@ pub(super) fn begin_poll() -> bool {
 }
 
 fn poll(task: RawTask) {
+    let is_job = task.owner() == 0;
+    // The threads of a process begin their jobs in the seed's order in any case.
+    if is_job
+        && task::is_inside()
+        && !task::is_killed()
+        && let Some(delay) = freedom::delay_of_job()
+    {
+        task::delay_job(delay);
+    }
     if !begin_poll() {
         return task.shutdown();
     }
-    let Err(task) = order::offer(task) else { return };
 
-    if is_exporting() && task.owner() != 0 {
-        if !NEEDS_NO_WARNING.swap(true, Ordering::Relaxed) {
-            tokio_order::note_obstacle(Obstacle::Foreign);
-        }
-        if SWITCHES_THREADS.load(Ordering::Relaxed) {
-            std::thread::yield_now();
-        }
+    let Err(task) = order::offer(task) else { return };
+    if is_job || !is_exporting() {
+        return task.poll();
     }
-    task.poll();
+    if !NEEDS_NO_WARNING.swap(true, Ordering::Relaxed) {
+        tokio_order::note_obstacle(workers::obstacle());
+    }
+    workers::poll(task);
 }
 
 /// Calls `end`, so that it drops the tasks in the order of their spawning. tokio's order depends on their ids, and so on earlier runs.

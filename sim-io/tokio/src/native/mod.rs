@@ -3,6 +3,11 @@
 //! | module | contents |
 //! |---|---|
 //! | `order` | holds ready tasks back, and polls the one that the run chooses |
+//! | `gather` | makes tokio offer the tasks that are ready outside its local queue |
+//! | `workers` | polls the tasks of a runtime with several threads |
+//! | `budget` | spends the cooperative budget of a task |
+//! | `self_test` | tries `order` before it is used |
+//! | `wakers` | our function in the table of tokio's wakers |
 //! | `hooks` | our functions in the tables of tokio's tasks |
 //! | `raw_task` | those tables, and the fields of a task |
 //! | `statics` | tokio's counters and its pipe for signals |
@@ -10,10 +15,26 @@
 //! | `libc_calls` | the functions of libc that a task node calls most, and those that change files |
 //! | `runtime_use` | whether the body of a test needs its runtime |
 //!
-//! Invariant: nothing is assumed of tokio's private types. Their layout is measured, and reordering is tried before it is used.
+//! This is what we assume of tokio's private code:
+//!
+//! | assumption | check |
+//! |---|---|
+//! | `task::raw::{poll, schedule, shutdown}` exist, and each type of task has a constant table of them | their symbols are looked up, and their places in the table are measured |
+//! | a task begins with a header, which points to that table, and has the id of its owner | both places are measured, as is the offset of the task's own id |
+//! | each of the three functions takes only a pointer to the header | none: another signature would crash `self_test` |
+//! | each takes over one reference to the task | `self_test` counts the references of a task |
+//! | a task may be polled in place of another one of the same owner | `self_test` reverses three tasks |
+//! | the statics `rand::COUNTER` and `task::id::NEXT_ID` count seeds and tasks | each must move when one is made |
+//!
+//! If a check fails, tasks keep tokio's order, and the test warns of that.
 #![allow(unsafe_code, reason = "it calls private functions of tokio, and replaces some of libc")]
 
 mod order;
+mod gather;
+mod workers;
+mod budget;
+mod self_test;
+mod wakers;
 mod hooks;
 mod raw_task;
 mod statics;
@@ -33,6 +54,7 @@ use std::time::Duration;
 
 use futures::future::LocalBoxFuture;
 use sim_io::runtime::external::{needs_process, without_watchdog};
+use sim_io::runtime::freedom::{self, Freedoms};
 use sim_io::runtime::guest;
 use sim_io::runtime::tokio_order::{self, Obstacle};
 use sim_io::runtime::words::panic_message;
@@ -65,7 +87,8 @@ static PREPARED: LazyLock<Prepared> = LazyLock::new(|| {
 
         let symbols = Symbols::of_executable().unwrap_or_default();
         let statics = Statics::find(&symbols);
-        Prepared { statics, can_reorder: hooks::install(&symbols) && order::works() }
+        budget::measure();
+        Prepared { statics, can_reorder: hooks::install(&symbols) && self_test::passes() }
     };
     // On another thread, so that the first run has the same thread-locals as later ones.
     let on_new_thread = || thread::scope(|scope| scope.spawn(prepare).join());
@@ -80,14 +103,15 @@ inventory::submit! {
 pub(crate) fn run_in_process(builder: fn() -> Builder, main: Main<'_>) {
     let runtime = build(builder().thread_name_fn(|| {
         note_use_of_runtime();
+        gather::note_thread();
         THREAD_NAME.to_owned()
     }));
+    PREPARED.statics.seed_select_of_futures();
     if runtime.handle().runtime_flavor() == RuntimeFlavor::CurrentThread {
         return block_on(&runtime, main);
     }
 
-    hooks::switch_threads_before_polls();
-    runtime.block_on(main);
+    workers::block_on(&runtime, main);
 }
 
 /// Returns only if `main` does.
@@ -161,7 +185,8 @@ fn block_on(runtime: &Runtime, main: Main<'_>) {
     }
 
     let chooser = PREPARED.can_reorder.then(order::Chooser::of_run).flatten();
-    order::with_order(runtime, chooser, main, &mut |mut main| {
+    let freedoms = chooser.as_ref().and_then(|_| Freedoms::of_run(budget::leave, true));
+    order::with_order(runtime, chooser, freedoms, main, &mut |mut main| {
         let mut is_first_poll = true;
         runtime.block_on(pin!(poll_fn(|cx| {
             if std::mem::take(&mut is_first_poll) {
@@ -172,7 +197,7 @@ fn block_on(runtime: &Runtime, main: Main<'_>) {
     });
 }
 
-/// Makes the choices of `tokio::select!` on the thread of a run follow from its seed.
+/// Makes the choices of `select!` on the thread of a run follow from its seed.
 pub(crate) fn seed_this_thread() {
     let statics = &PREPARED.statics;
     if let Ok(runtime) = statics.seeded(Builder::new_current_thread).build() {
@@ -182,6 +207,7 @@ pub(crate) fn seed_this_thread() {
 
 /// See [`crate::keep_task_order`].
 pub(crate) fn keep_order() {
+    freedom::renounce();
     order::keep();
     hooks::leave_foreign_runtimes_alone();
 }

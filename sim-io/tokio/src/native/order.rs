@@ -6,8 +6,9 @@
 //!         └────the sentinel────┘
 //! ```
 //!
-//! tokio's queue cannot be read. So one held task, the *sentinel*, goes to its end again. When it comes round, all tasks that were ready
-//! before have been offered. The sentinel also keeps the runtime from going to sleep, or from moving a paused clock.
+//! tokio's queue cannot be read. So one held task, the *sentinel*, goes to its end again. When it comes round, all tasks that were in
+//! that queue have been offered. The sentinel also keeps the runtime from going to sleep, or from moving a paused clock. Before some
+//! turns it takes a longer way, on which it gathers the tasks that are ready elsewhere (`gather.rs`).
 //!
 //! The main future takes part as task 0. Each `LocalSet` has turns of its own, within the poll of the main future.
 //!
@@ -18,18 +19,19 @@ use std::cell::{Cell, OnceCell, RefCell};
 use std::future::poll_fn;
 use std::pin::pin;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Wake, Waker};
 
+use sim_io::runtime::freedom::{Freedoms, StepOutcome};
 use sim_io::runtime::tokio_order::{self, Step, Turn};
 use sim_ordered::OrderedMap;
-use tokio::runtime::{Builder, Runtime, RuntimeMetrics};
+use tokio::runtime::{Runtime, RuntimeMetrics};
 
-use super::Main;
 use super::raw_task::RawTask;
+use super::{Main, gather};
 
-const MAIN: u64 = 0;
+pub(super) const MAIN: u64 = 0;
 
 #[derive(Copy, Clone)]
 enum Mode {
@@ -55,6 +57,11 @@ impl Chooser {
     pub(super) fn of_run() -> Option<Self> {
         Some(Self { queue: tokio_order::open_queue()?, choose: tokio_order::choose })
     }
+
+    /// One that needs no run.
+    pub(super) fn with(choose: fn(Turn) -> u64) -> Self {
+        Self { queue: 0, choose }
+    }
 }
 
 /// The ready tasks of a runtime or of a `LocalSet`.
@@ -64,6 +71,8 @@ struct Scheduler {
     held: OrderedMap<u64, RawTask>,
     /// Its number and its address.
     sentinel: Option<(u64, usize)>,
+    /// The sentinel is on its longer way. Tasks that are woken with it may come behind it.
+    is_gathering: bool,
     /// The steps that the chooser has not heard of, and the number of those that it has.
     arrived: Vec<Step>,
     announced: usize,
@@ -75,6 +84,7 @@ impl Scheduler {
             chooser,
             held: OrderedMap::new(),
             sentinel: None,
+            is_gathering: false,
             arrived: Vec::new(),
             announced: 0,
         })
@@ -134,25 +144,36 @@ enum MainState {
     Returned,
 }
 
+/// The task at an address, which can be reused once that task is freed.
+struct KnownTask {
+    id: usize,
+    step: Step,
+    /// Of its latest poll.
+    outcome: StepOutcome,
+}
+
 struct Order<'a> {
     main: RefCell<Main<'a>>,
     main_state: Cell<MainState>,
     main_polls: Cell<u64>,
+    main_outcome: Cell<StepOutcome>,
     main_waker: OnceCell<(Arc<MainWaker>, Waker)>,
     metrics: RuntimeMetrics,
     runtime: RefCell<Scheduler>,
     /// By their [`RawTask::owner`].
     local_sets: RefCell<OrderedMap<usize, Rc<RefCell<Scheduler>>>>,
-    /// By address: the id of the latest task there, and its latest step.
-    tasks: RefCell<OrderedMap<usize, (usize, Step)>>,
+    tasks: RefCell<OrderedMap<usize, KnownTask>>,
     task_count: Cell<u64>,
     is_kept: Cell<bool>,
+    freedoms: Option<Rc<Freedoms>>,
+    is_gather_due: Cell<bool>,
 }
 
 /// Calls `block_on` with a future that stands for `main`. Without a `chooser`, tasks keep tokio's order.
 pub(super) fn with_order(
     runtime: &Runtime,
     chooser: Option<Chooser>,
+    freedoms: Option<Rc<Freedoms>>,
     main: Main<'_>,
     block_on: &mut dyn FnMut(Main<'_>),
 ) {
@@ -171,6 +192,7 @@ pub(super) fn with_order(
         main: RefCell::new(main),
         main_state: Cell::new(MainState::Waiting),
         main_polls: Cell::new(0),
+        main_outcome: Cell::default(),
         main_waker: OnceCell::new(),
         metrics: runtime.metrics(),
         runtime: Scheduler::new(chooser),
@@ -178,6 +200,8 @@ pub(super) fn with_order(
         tasks: RefCell::default(),
         task_count: Cell::new(0),
         is_kept: Cell::new(false),
+        freedoms,
+        is_gather_due: Cell::new(false),
     };
     let _restore = Restore(MODE.replace(Mode::Chosen((&raw const order).cast())));
     block_on(pin!(poll_fn(|cx| order.offer_main(cx))));
@@ -227,7 +251,7 @@ impl Order<'_> {
         let step = self.next_step(&task);
         if self.has_no_rival() {
             drop(ready);
-            return task.poll();
+            return self.poll(task);
         }
 
         ready.arrived.push(step);
@@ -243,22 +267,34 @@ impl Order<'_> {
         self.metrics.num_alive_tasks() == 1
             && self.main_state.get() == MainState::Waiting
             && !self.is_main_woken()
+            && !self.is_gather_due.get()
+    }
+
+    fn poll(&self, task: RawTask) {
+        let Some(freedoms) = &self.freedoms else { return task.poll() };
+        let address = task.address();
+        let known = self.tasks.borrow().get(&address).map(|known| (known.step, known.outcome));
+        let (step, previous) = known.expect("an offered task has a step");
+
+        let outcome = freedoms.poll_task(step, previous, || task.poll());
+        self.is_gather_due.set(outcome.is_gather_due);
+        if let Some(known) = self.tasks.borrow_mut().get_mut(&address) {
+            known.outcome = outcome;
+        }
     }
 
     /// Tasks are numbered as they are first offered, which is the order of their spawning.
     fn next_step(&self, task: &RawTask) -> Step {
         let id = task.id();
         let mut tasks = self.tasks.borrow_mut();
-        if let Some((known_id, step)) = tasks.get_mut(&task.address())
-            && *known_id == id
-        {
-            step.polls += 1;
-            return *step;
+        if let Some(known) = tasks.get_mut(&task.address()).filter(|known| known.id == id) {
+            known.step.polls += 1;
+            return known.step;
         }
 
         self.task_count.set(self.task_count.get() + 1);
         let step = Step { task: self.task_count.get(), polls: 0, code: task.code() };
-        tasks.insert(task.address(), (id, step));
+        tasks.insert(task.address(), KnownTask { id, step, outcome: StepOutcome::default() });
         step
     }
 
@@ -267,6 +303,17 @@ impl Order<'_> {
         if self.main_state.get() == MainState::Returned {
             ready.held.insert(number, sentinel);
             return;
+        }
+
+        if std::mem::take(&mut ready.is_gathering) {
+            return ready.send_sentinel(number, sentinel);
+        }
+        if self.is_gather_due.take() {
+            ready.is_gathering = true;
+            ready.sentinel = Some((number, sentinel.address()));
+            drop(ready);
+            gather::let_jobs_run();
+            return gather::defer(sentinel);
         }
 
         let chosen = ready.choose(self.is_main_woken().then(|| self.main_step()));
@@ -278,7 +325,7 @@ impl Order<'_> {
         };
         drop(ready);
         match task {
-            Some(task) => task.poll(),
+            Some(task) => self.poll(task),
             None => self.poll_main(),
         }
 
@@ -319,8 +366,13 @@ impl Order<'_> {
                 cx.waker().wake_by_ref();
             }
         } else if self.main_state.get() == MainState::Ready && self.runtime.borrow().sentinel.is_none() {
-            self.runtime.borrow_mut().choose(None);
-            self.poll_main();
+            if self.is_gather_due.take() {
+                gather::let_jobs_run();
+                cx.waker().wake_by_ref();
+            } else {
+                self.runtime.borrow_mut().choose(None);
+                self.poll_main();
+            }
         }
         if self.main_state.get() == MainState::Returned { Poll::Ready(()) } else { Poll::Pending }
     }
@@ -328,38 +380,21 @@ impl Order<'_> {
     fn poll_main(&self) {
         let (shared, waker) = self.main_waker.get().expect("tokio polls the main future first");
         shared.is_woken.store(false, Ordering::Release);
-        self.main_polls.set(self.main_polls.get() + 1);
+        let step = self.main_step();
+        self.main_polls.set(step.polls + 1);
 
         self.main_state.set(MainState::Running);
-        let poll = self.main.borrow_mut().as_mut().poll(&mut Context::from_waker(waker));
+        let mut poll_once = |cx: &mut Context<'_>| self.main.borrow_mut().as_mut().poll(cx);
+        let poll = match &self.freedoms {
+            None => poll_once(&mut Context::from_waker(waker)),
+            Some(freedoms) => {
+                let (poll, outcome) =
+                    freedoms.poll_main(step, self.main_outcome.get(), waker, &mut poll_once);
+                self.main_outcome.set(outcome);
+                self.is_gather_due.set(outcome.is_gather_due);
+                poll
+            }
+        };
         self.main_state.set(if poll.is_ready() { MainState::Returned } else { MainState::Waiting });
     }
-}
-
-/// Whether three tasks can be made to run in reverse.
-pub(super) fn works() -> bool {
-    thread_local!(static READY: RefCell<Vec<Step>> = const { RefCell::new(Vec::new()) });
-    let youngest = |turn: Turn| {
-        READY.with_borrow_mut(|ready| {
-            ready.extend(turn.arrived);
-            ready.pop().map_or(MAIN, |step| step.task)
-        })
-    };
-
-    let log = Arc::new(Mutex::new(Vec::new()));
-    let spawn = |number: u8| {
-        let log = log.clone();
-        tokio::spawn(async move { log.lock().into_iter().for_each(|mut log| log.push(number)) })
-    };
-    let main = pin!(async {
-        for task in [1, 2, 3].map(spawn) {
-            let _ = task.await;
-        }
-    });
-
-    let Ok(runtime) = Builder::new_current_thread().build() else { return false };
-    with_order(&runtime, Some(Chooser { queue: 0, choose: youngest }), main, &mut |main| {
-        runtime.block_on(main)
-    });
-    log.lock().is_ok_and(|log| *log == [3, 2, 1])
 }

@@ -7,6 +7,7 @@
 //!
 //! Each of those three functions takes over one reference to the task, so one can be called in place of another.
 
+use std::arch::asm;
 use std::future::poll_fn;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{OnceLock, mpsc};
@@ -64,6 +65,19 @@ unsafe fn word_at(address: usize, index: usize) -> usize {
     unsafe { *((address + index * WORD) as *const usize) }
 }
 
+/// Reads a word that may be padding, which Rust itself must not read as an integer.
+///
+/// # Safety
+/// The word is mapped.
+unsafe fn any_word_at(address: usize) -> usize {
+    let word;
+    // SAFETY: the instruction only reads that word.
+    unsafe {
+        asm!("mov {}, [{}]", out(reg) word, in(reg) address, options(nostack, readonly, preserves_flags))
+    };
+    word
+}
+
 /// # Safety
 /// That word is one of the three functions.
 #[inline(always)]
@@ -77,7 +91,7 @@ impl RawTask {
         TABLES.get().expect("only a replaced function gets a task")
     }
 
-    /// Another task may have it later.
+    /// The address of the task's header. It can be reused once the task is freed.
     pub(super) fn address(&self) -> usize {
         self.0 as usize
     }
@@ -117,7 +131,7 @@ impl RawTask {
 
     /// Puts a task that was ready at the end of its scheduler's queue.
     pub(super) fn schedule(self) {
-        // SAFETY: the layout has been measured.
+        // SAFETY: this slot holds tokio's `raw::schedule`. That takes over one reference, which `self` owns.
         unsafe { function_at(self.table(), Self::tables().layout.schedule)(self) };
     }
 
@@ -194,7 +208,8 @@ impl Sample {
             let distance = (std::hint::black_box(&ballast).as_ptr() as usize).wrapping_sub(header);
             if distance < SAMPLE_BYTES && header.is_multiple_of(WORD) {
                 // SAFETY: these words end within the ballast.
-                let words = (0..SAMPLE_BYTES / WORD).map(|index| unsafe { word_at(header, index) });
+                let words =
+                    (0..SAMPLE_BYTES / WORD).map(|index| unsafe { any_word_at(header + index * WORD) });
                 let _ = sender.send(words.collect());
             }
             Poll::Ready(())

@@ -1,15 +1,19 @@
-//! The statics of tokio through which one run would affect the next.
+//! The statics of tokio and of the crate `futures` through which one run would affect the next.
 //!
 //! | static | effect | cure |
 //! |---|---|---|
 //! | the number of seeds drawn | decides which branch `select!` polls first | it is reset before each seed is drawn |
+//! | the same number in `futures` | decides that for its `select!` | it is set from the run before a thread draws its seed |
 //! | the next id of a task | decides the order in which a runtime drops its tasks | `hooks.rs` orders them; a process begins at 1 |
 //! | the pipe for signals | each runtime copies its descriptor, which a later node lacks | it is made once, under numbers that each node provides |
 
 use std::ffi::c_int;
+use std::hash::{BuildHasher, RandomState};
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
+use futures::FutureExt;
+use futures::future::ready;
 use tokio::runtime::{Builder, Handle};
 
 use super::libc_calls;
@@ -18,6 +22,7 @@ use super::symbols::Symbols;
 pub(super) struct Statics {
     seed_counter: Option<&'static AtomicU32>,
     next_task_id: Option<&'static AtomicU64>,
+    seed_counter_of_futures: Option<&'static AtomicU64>,
     /// `None` without tokio's feature `signal`, or if the test has run a runtime of its own before.
     pub(super) signal_pipe: Option<[c_int; 2]>,
 }
@@ -44,6 +49,10 @@ impl Statics {
         Self {
             seed_counter: counters.into_iter().find(counts_seeds),
             next_task_id: ids.into_iter().find(counts_tasks),
+            // SAFETY: the symbol is a static of this size, whose every value is a valid seed.
+            seed_counter_of_futures: symbols
+                .seed_counter_of_futures
+                .map(|at| unsafe { AtomicU64::from_ptr(at as *mut u64) }),
             signal_pipe,
         }
     }
@@ -65,12 +74,27 @@ impl Statics {
 
     /// A thread draws a seed of its own when it first enters a runtime.
     pub(super) fn seed_thread(&self, runtime: &Handle) {
-        self.seeded(|| runtime.block_on(async {}));
+        self.seeded(|| {
+            runtime.block_on(async {});
+            self.seed_select_of_futures();
+        });
+    }
+
+    /// For the calling thread. In a process, later threads get the following seeds.
+    pub(super) fn seed_select_of_futures(&self) {
+        let from_run = RandomState::new().hash_one(());
+        self.seed_counter_of_futures.inspect(|counter| counter.store(from_run, Ordering::Relaxed));
+
+        async {
+            futures::select! { () = ready(()) => {}, () = ready(()) => {} }
+        }
+        .now_or_never();
     }
 
     /// In a new node process.
     pub(super) fn reset(&self) {
         self.seed_counter.inspect(|counter| counter.store(1, Ordering::Relaxed));
         self.next_task_id.inspect(|id| id.store(1, Ordering::Relaxed));
+        self.seed_counter_of_futures.inspect(|counter| counter.store(0, Ordering::Relaxed));
     }
 }

@@ -1,5 +1,6 @@
 //! Finds private functions and statics of tokio in the symbols of this executable.
 
+use std::ffi::CStr;
 use std::fs::File;
 use std::ops::Range;
 
@@ -7,6 +8,8 @@ use sim_ordered::CompactSort;
 use sim_process::elf::{self, Header};
 
 const SHT_SYMTAB: u64 = 2;
+
+const SEED_COUNTER_OF_FUTURES: &CStr = c"12futures_util11async_await6random6random9prng_seed7COUNTER";
 
 /// Addresses in this process. A generic function has one for each of its instances, in ascending order.
 #[derive(Default)]
@@ -18,6 +21,8 @@ pub(super) struct Symbols {
     pub(super) seed_counter: Vec<usize>,
     /// Of 64 bits.
     pub(super) next_task_id: Vec<usize>,
+    /// Of 64 bits. It enters the seed of `futures::select!` on each thread.
+    pub(super) seed_counter_of_futures: Option<usize>,
     /// The constants that contain addresses, such as the tables of tasks.
     pub(super) constants: Range<usize>,
 }
@@ -49,10 +54,14 @@ impl Symbols {
             let symbol: libc::Elf64_Sym = unsafe { std::mem::transmute(*entry) };
             let name = names.get(symbol.st_name as usize..).filter(|name| !name.is_empty())?;
             // SAFETY: the names end with a zero. Unlike our code, libc's search is fast in a debug build.
-            let path = unsafe { libc::strstr(name.as_ptr().cast(), c"5tokio".as_ptr()) };
+            let find = |part: &CStr| unsafe { libc::strstr(name.as_ptr().cast(), part.as_ptr()) };
+            if symbol.st_size == 8 && !find(SEED_COUNTER_OF_FUTURES).is_null() {
+                symbols.seed_counter_of_futures = Some((base + symbol.st_value) as usize);
+            }
+            let path = find(c"5tokio");
             if !path.is_null() {
                 // SAFETY: it is the end of that name.
-                let path = unsafe { std::ffi::CStr::from_ptr(path) }.to_bytes();
+                let path = unsafe { CStr::from_ptr(path) }.to_bytes();
                 symbols.add(path, (base + symbol.st_value) as usize, symbol.st_size);
             }
         }

@@ -4,6 +4,8 @@
 #[cfg(target_arch = "x86_64")]
 mod attribute;
 #[cfg(target_arch = "x86_64")]
+mod freedoms;
+#[cfg(target_arch = "x86_64")]
 mod orders;
 #[cfg(target_arch = "x86_64")]
 mod ordinary_calls;

@@ -1,4 +1,5 @@
-//! Leaves the few decisions of a failing run that matter: scripted faults, dropped futures, and tasks that overtake others.
+//! Leaves the few decisions of a failing run that matter: scripted faults, dropped futures, freedoms of tokio, tasks that overtake
+//! others, and switches of threads.
 //!
 //! ```text
 //!   run with a log ──its decisions──► none of them, halves, quarters, .., then milder ones ──the first that fails alike──► again
@@ -106,7 +107,7 @@ fn milder(log: &Decisions, kind: DecisionKind, decisions: &[Decision]) -> Vec<Ch
 }
 
 /// The decisions of a run. `None` if the scenario panics.
-fn log_of<S: Scenario>(scenario: &S, timeline: &Run<S>) -> Option<Decisions> {
+pub(crate) fn log_of<S: Scenario>(scenario: &S, timeline: &Run<S>) -> Option<Decisions> {
     let run = || {
         isolated(|context| {
             let log = DecisionLog::default();
@@ -237,7 +238,9 @@ pub fn blame<S: Scenario>(
     let given = timeline;
     let mut timeline = given.clone();
     let mut failed_ns = failure.time_ns;
-    for &kind in kinds {
+    // Under the seed's order, one freedom less moves all later tasks. Under a pinned one, more freedoms can be left out.
+    let again = kinds.iter().filter(|kind| **kind == DecisionKind::Freedom);
+    for &kind in kinds.iter().chain(again) {
         let mut search =
             Search { scenario, runner: &runner, wanted: &wanted, left: RUNS_FOR_BLAME, may_move: false };
         if let Some((fewer, failed)) = search.reduce(&timeline, failed_ns, kind) {

@@ -46,6 +46,7 @@ use sim_runtime::verdict::{Failure, RunReport};
 use crate::scenario::{Scenario, Timeline};
 #[doc(hidden)]
 pub use decisions::blame;
+pub(crate) use decisions::log_of;
 pub use disable::{disable_conditions, disable_in_part};
 use large::Estimates;
 pub use large::{LargeReduction, Part};

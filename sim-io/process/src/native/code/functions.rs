@@ -6,9 +6,11 @@ use std::fs::File;
 use std::sync::OnceLock;
 
 use sim_ordered::{CompactSort, OrderedMap};
+use sim_runtime::external::without_watchdog;
 use sim_runtime::rng::hash_name;
 
 use super::packages::Package;
+use super::shared::{self, SharedSite};
 use super::sites::{Site, sites_in};
 use crate::elf::{self, Header, Section, number};
 
@@ -17,6 +19,7 @@ pub(crate) struct Code {
     pub(crate) functions: Vec<Function>,
     /// The size of each package.
     pub(crate) package_bytes: OrderedMap<Package, u64>,
+    shared_sites: OnceLock<Vec<SharedSite>>,
 }
 
 pub(crate) struct Function {
@@ -41,6 +44,12 @@ impl Function {
 type Entry = (u64, u64, Package, Option<u64>);
 
 impl Code {
+    /// Other runs wait here for the first, so each is excused.
+    pub(crate) fn shared_sites(&self, file: &File) -> &[SharedSite] {
+        let find = || shared::sites(self, file).unwrap_or_default();
+        without_watchdog(|| sim_guard::unwatched(|| self.shared_sites.get_or_init(find)))
+    }
+
     /// That of the function which begins at `offset`.
     pub(crate) fn package_at(&self, offset: u64) -> Option<Package> {
         self.function_at(offset).filter(|it| it.offset == offset).map(|it| it.package)
@@ -90,7 +99,7 @@ fn number_at(bytes: &[u8], at: u64, len: usize) -> Option<u64> {
     Some(number(bytes.get(at as usize..)?.get(..len)?))
 }
 
-fn name_at(names: &[u8], at: u64) -> &str {
+pub(super) fn name_at(names: &[u8], at: u64) -> &str {
     let name = names.get(at as usize..).and_then(|rest| std::ffi::CStr::from_bytes_until_nul(rest).ok());
     name.and_then(|name| name.to_str().ok()).unwrap_or_default()
 }

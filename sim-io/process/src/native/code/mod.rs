@@ -5,12 +5,14 @@
 //! | `functions` | where functions are, from tables that a stripped file keeps |
 //! | `packages` | whose code a function is |
 //! | `sites` | the calls and accesses to memory in a function |
-//! | `hotspot` | the same in the interpreter of a JVM |
+//! | `shared` | those among them that use what threads share |
+//! | `hotspot` | sites in the interpreter of a JVM |
 //! | `breakpoints` | breakpoints at those, in the memory of a process |
 
 mod functions;
 mod packages;
 mod sites;
+mod shared;
 mod hotspot;
 mod breakpoints;
 
@@ -19,6 +21,7 @@ use std::os::unix::fs::MetadataExt;
 use std::sync::{Arc, Mutex};
 
 use sim_ordered::OrderedMap;
+use sim_runtime::external::without_watchdog;
 
 pub(crate) use breakpoints::{Breakpoints, CodeMemory, Trap};
 pub(crate) use functions::{Code, Function};
@@ -47,7 +50,8 @@ impl<T: Clone + Default> ByFile<T> {
             if let Some(result) = known().get(&version) {
                 return result.clone();
             }
-            let result = compute();
+            // In a debug build that can take seconds, which are not the program's.
+            let result = without_watchdog(compute);
             if status.nlink() > 0 {
                 known().insert(version, result.clone());
             }

@@ -26,6 +26,7 @@ use std::time::Duration;
 use sim_io::holds::{COUNTER, Decision, FunctionSite, HIT, Hold, Holds, PATTERN, PLACE};
 use sim_runtime::Handle;
 use sim_runtime::condition::Condition;
+use sim_runtime::decision;
 use sim_runtime::device::DeviceApi;
 use sim_runtime::rng::mix;
 use sim_runtime::time::sleep;
@@ -33,6 +34,7 @@ use sim_runtime::time::sleep;
 use super::{lateness, witness};
 use crate::abi::SigInfo;
 use crate::machine::holds::{Interpreter, Place, Places, Position, Window};
+use crate::machine::timing::Switches;
 use crate::machine::{Machine, Thread};
 use crate::native::code::Trap;
 use crate::native::seccomp::SystemCall;
@@ -57,7 +59,12 @@ fn decide(condition: Condition, key: u64) -> Option<Decision> {
 
 fn window(machine: &Machine, thread: &Thread) -> Option<Window> {
     let of_fault = machine.shared.hold_faults.borrow().get(&machine.files.node).copied();
-    let switches = thread.process.launch.timing.switches_at_atomics.then_some((u64::MAX, budget::SHORTEST));
+    let has_switches = match thread.process.launch.timing.switches {
+        Switches::None => false,
+        Switches::Always => true,
+        Switches::AsFreedom => !Handle::current().has_renounced_freedoms(),
+    };
+    let switches = has_switches.then_some((u64::MAX, budget::SHORTEST));
     let (fault, longest) = of_fault.or(switches)?;
     Some(Window { fault, pattern: decide(PATTERN, machine.files.node.0.into())?, longest })
 }
@@ -193,11 +200,16 @@ fn note_hit(thread: &Thread, places: &mut Places, window: Window, position: Posi
     let is_parent = thread.holds.is_parent.get();
     let probability = match counted.interpreter {
         Some(Interpreter::Python) if focus::is_set() => pattern.probability_in_python_function(),
+        _ if pattern.is_aimed(thread) => pattern.probability_when_aimed(position),
         _ => pattern.probability(position, counted, place.bits, is_parent),
     };
     happens(hit.bits, probability).then(|| {
         let bits = [place.bits, hit.bits, thread.id().0 as u64];
-        let lasts = pattern.length(position, counted.interpreter, bits, is_parent);
+        let lasts = if pattern.is_aimed(thread) {
+            pattern.length_when_aimed(hit.bits)
+        } else {
+            pattern.length(position, counted.interpreter, bits, is_parent).min(window.longest)
+        };
         let focused_place = match position {
             Position::Site(_) => counted.site.map(FunctionSite::key),
             _ => Some(place.key),
@@ -206,7 +218,7 @@ fn note_hit(thread: &Thread, places: &mut Places, window: Window, position: Posi
             pattern: window.pattern,
             place,
             hit,
-            lasts: lasts.min(window.longest),
+            lasts,
             site: counted.site,
             focused_keys: focused_place.map(|place| [place, key_of_hit(place)]),
         }
@@ -214,7 +226,7 @@ fn note_hit(thread: &Thread, places: &mut Places, window: Window, position: Posi
 }
 
 fn counter(thread: &Thread) -> &'static str {
-    if thread.process.launch.timing.switches_at_atomics { SWITCHES } else { COUNTER }
+    if thread.process.launch.timing.switches == Switches::None { COUNTER } else { SWITCHES }
 }
 
 pub(super) async fn hold(machine: &Machine, thread: &Thread, due: Due) {
@@ -226,6 +238,11 @@ pub(super) async fn hold(machine: &Machine, thread: &Thread, due: Due) {
     let world = Handle::current();
     world.count(counter(thread), 1);
     Holds::of(&world).all.borrow_mut().push(hold);
+    if thread.process.launch.timing.switches != Switches::None {
+        let [place, hit] =
+            [hold.place, hold.hit].map(|it| decision::Decision { key: it.key, value: it.bits });
+        world.note_switch(place, hit);
+    }
     if position != Position::Start {
         focus::note_line(thread);
     }

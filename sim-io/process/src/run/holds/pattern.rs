@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use sim_runtime::rng::{hash_name, mix};
 
+use crate::machine::Thread;
 use crate::machine::holds::{Interpreter, Place, Position};
+use crate::machine::timing::Switches;
 use crate::native::code::{Package, SiteKind};
 
 /// A probability of 1.
@@ -50,6 +52,41 @@ impl Pattern {
             return Style::Paced;
         }
         pick(self.0, "style", &[Style::Sparse, Style::Priorities, Style::ByPlace, Style::SlowParents])
+    }
+
+    /// Whether `thread`, in a process that runs the Rust code of a test, is held only where threads share something. The other runs
+    /// also find races on plain loads and stores, which an optimised build has for some atomics, and those in C.
+    pub(super) fn is_aimed(self, thread: &Thread) -> bool {
+        let one_unaimed_in = match thread.process.launch.timing.switches {
+            Switches::None => return false,
+            Switches::Always => 2,
+            Switches::AsFreedom => 8,
+        };
+        let is_fork_of_test = thread.process.space().image.executable.is_none();
+        is_fork_of_test && !mix(self.0, hash_name("aimed")).is_multiple_of(one_unaimed_in)
+    }
+
+    /// One shared site in so many gets a breakpoint, and one hit in so many a hold. Most races need one long hold while the other thread
+    /// passes many sites unhindered. A few sites that always hold give the most such tries for the fewest hits.
+    fn aim(self) -> (u64, u64) {
+        pick(self.0, "aim", &[(1, 16), (2, 4), (4, 2), (4, 4), (8, 1), (8, 2), (16, 1), (16, 2)])
+    }
+
+    pub(super) fn density_of_shared(self) -> u64 {
+        ALWAYS / self.aim().0
+    }
+
+    /// The probability of a hold in a run that is aimed. Threads switch at their calls in any case.
+    pub(super) fn probability_when_aimed(self, position: Position) -> u64 {
+        match position {
+            Position::Site(_) => ALWAYS / self.aim().1,
+            Position::Start | Position::Exit | Position::Call(_) | Position::Reading => 0,
+        }
+    }
+
+    /// Its length, from the bits of its hit. Lengths differ so widely that one hold can outlast many of another thread.
+    pub(super) fn length_when_aimed(self, hit: u64) -> Duration {
+        Duration::from_nanos(1 << (mix(hit, 1) % 12))
     }
 
     /// The probability that a site of a package with so many bytes gets a breakpoint.

@@ -15,6 +15,8 @@ use crate::native::code::{
 
 /// A file gets at most as many breakpoints as so much code has sites, about 2,000. Each takes some microseconds to set.
 const MOST_BYTES: u64 = 32_768;
+/// The same limit for the sites at which threads share something.
+const MOST_SHARED: u64 = 1_500;
 /// A function is so many times as likely to be chosen as a site. All its atomic instructions then get a breakpoint.
 const FUNCTIONS_PER_SITE: u64 = 8;
 /// A server links dozens of libraries, and uses few.
@@ -74,7 +76,11 @@ pub(super) fn plant(thread: &Thread, places: &mut Places, pattern: Pattern) {
         if is_left_out && focus.is_empty() {
             continue;
         }
-        let chosen = choose(mapping, pattern, mix(pattern.0, file), &density, &focus);
+        let chosen = if pattern.is_aimed(thread) && focus.is_empty() {
+            (file == 0).then(|| choose_shared(mapping, pattern)).flatten()
+        } else {
+            choose(mapping, pattern, mix(pattern.0, file), &density, &focus)
+        };
         for Chosen { site, name, interpreter } in chosen.unwrap_or_default() {
             let address = mapping.range.start + (site.offset - mapping.offset);
             let key = name.filter(|_| !focus.is_empty()).map_or(mix(file, site.offset), FunctionSite::key);
@@ -122,6 +128,26 @@ struct Chosen {
     site: Site,
     name: Option<FunctionSite>,
     interpreter: Option<Interpreter>,
+}
+
+/// Some of the sites at which threads share something, or all of them.
+fn choose_shared(mapping: &Mapping, pattern: Pattern) -> Option<Vec<Chosen>> {
+    let file = focus::open(mapping)?;
+    let code = code_of(&file);
+    let all = code.shared_sites(&file);
+    let density = pattern.density_of_shared().min(ALWAYS * MOST_SHARED / all.len().max(1) as u64);
+    let mapped = mapping.offset..mapping.offset + (mapping.range.end - mapping.range.start);
+
+    let mut chosen = Vec::new();
+    for shared in all {
+        let function = &code.functions[shared.function];
+        let site = function.sites(&file)[shared.nth];
+        if mapped.contains(&site.offset) && happens(mix(pattern.0, site.offset), density) {
+            let name = function.name.map(|function| FunctionSite { function, nth: shared.nth as u64 });
+            chosen.push(Chosen { site, name, interpreter: None });
+        }
+    }
+    Some(chosen)
 }
 
 fn choose(

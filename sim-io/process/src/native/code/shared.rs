@@ -1,0 +1,195 @@
+//! Finds the sites at which Rust code uses what threads share: atomics, locks, wakers and the channels of tokio.
+//!
+//! Safe Rust has no data races, so a switch between two of these sites has the same effect as one just before the second. They are few
+//! enough that a run can have a breakpoint at each.
+//!
+//! An unoptimised build calls a function for each such operation, and an optimised one has atomic instructions. To decode all code would
+//! take seconds, so a scan of its bytes first finds the functions that may have either.
+
+use std::ffi::CStr;
+use std::fs::File;
+
+use sim_ordered::{CompactSort, OrderedSet};
+use sim_runtime::rng::hash_name;
+
+use super::functions::{Code, Function, name_at};
+use super::packages::Package;
+use super::sites::SiteKind;
+use crate::elf::{self, Header, number};
+
+/// A call of these crates is a site of the caller. Their own sites would be hit by every poll.
+const PRIMITIVES: [&str; 5] = ["lock_api", "mio", "parking_lot", "parking_lot_core", "tokio"];
+
+/// A function synchronises if its symbol has the first part of a row, and one of the others if there are any.
+const SYNCHRONISING: [(&CStr, &[&str]); 8] = [
+    (c"4sync6atomic", &["4load", "5store", "4swap", "fetch_", "compare_"]),
+    (c"3std4sync", &["lock1", "4read", "5write", "send", "recv", "wait", "get_or_init"]),
+    (c"5alloc4sync", &["7upgrade", "strong_count", "try_unwrap", "into_inner"]),
+    (c"8lock_api", &["lock1", "4read", "5write"]),
+    (c"Waker", &["4wake1", "wake_by_ref", "8register"]),
+    (c"5tokio4sync", &[]),
+    (c"tokio..sync..", &[]),
+    (c"5tokio4task5spawn", &[]),
+];
+
+const RELATIVE_RELOCATION: u64 = 8;
+const LOCK: u8 = 0xf0;
+
+/// A site, as the place of its function in [`Code::functions`] and its own among the sites of that.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct SharedSite {
+    pub(crate) function: usize,
+    pub(crate) nth: usize,
+}
+
+/// Empty for a file without symbols of Rust.
+pub(super) fn sites(code: &Code, file: &File) -> Option<Vec<SharedSite>> {
+    let header = Header::of(file)?;
+    let sections = header.sections(file);
+    let names = sections.get(header.names_index).and_then(|it| elf::read(file, it.offset, it.len))?;
+    let section = |name: &str| sections.iter().find(|it| name_at(&names, it.name_offset) == name);
+    let bytes = |name| section(name).and_then(|it| elf::read(file, it.offset, it.len)).unwrap_or_default();
+
+    let targets = targets(&bytes(".symtab"), &bytes(".strtab"), &bytes(".rela.dyn"));
+    let (text, text_bytes) = (section(".text")?, bytes(".text"));
+    let primitives = PRIMITIVES.map(|name| Package::Other(hash_name(name)));
+    let is_of_program = |function: &Function| match function.package {
+        package @ Package::Other(_) => package != Package::UNNAMED && !primitives.contains(&package),
+        Package::Standard | Package::Python => false,
+    };
+
+    let mut found = OrderedSet::new();
+    for (place, function) in code.functions.iter().enumerate().filter(|(_, it)| is_of_program(it)) {
+        let start = function.offset.checked_sub(text.offset)?;
+        let bytes = text_bytes.get(start as usize..(start + function.len) as usize)?;
+        for candidate in candidates(bytes, text.address.wrapping_add(start), &targets) {
+            let nth = site_of(candidate, function, file);
+            found.extend(nth.map(|nth| SharedSite { function: place, nth }));
+        }
+    }
+    Some(found.into_iter().collect())
+}
+
+/// The addresses of the functions that synchronise, and of the words that point to them, in ascending order.
+fn targets(symbols: &[u8], names: &[u8], relocations: &[u8]) -> Vec<u64> {
+    const FUNCTION: u8 = 2;
+    let mut addresses = Vec::new();
+    for entry in symbols.as_chunks::<24>().0.iter().filter(|entry| entry[4] & 0xf == FUNCTION) {
+        let name = names.get(number(&entry[..4]) as usize..).map(CStr::from_bytes_until_nul);
+        if name.is_some_and(|name| name.is_ok_and(synchronises)) {
+            addresses.push(number(&entry[8..16]));
+        }
+    }
+    addresses.compact_sort();
+
+    // Calls of another crate go through the global offset table.
+    let points_to_one = |entry: &&[u8; 24]| {
+        number(&entry[8..16]) == RELATIVE_RELOCATION && addresses.binary_search(&number(&entry[16..])).is_ok()
+    };
+    let words = relocations.as_chunks::<24>().0.iter().filter(points_to_one);
+    let words = Vec::from_iter(words.map(|entry| number(&entry[..8])));
+    addresses.extend(words);
+    addresses.compact_sort();
+    addresses
+}
+
+#[allow(unsafe_code, reason = "unlike our code, the search of libc is fast in a debug build")]
+fn synchronises(symbol: &CStr) -> bool {
+    // SAFETY: both texts end with a zero.
+    let has = |part: &CStr| !unsafe { libc::strstr(symbol.as_ptr(), part.as_ptr()) }.is_null();
+    let has_any = |parts: &[&str]| parts.iter().any(|part| symbol.to_string_lossy().contains(part));
+    SYNCHRONISING.iter().any(|(first, others)| has(first) && (others.is_empty() || has_any(others)))
+}
+
+/// Bytes of a function that look like a shared site. Each counts from the start of the function.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+enum Candidate {
+    /// The last byte of an instruction that names a target.
+    Reference(u64),
+    /// The prefix of an atomic instruction.
+    Lock(u64),
+}
+
+fn candidates(bytes: &[u8], address: u64, targets: &[u64]) -> Vec<Candidate> {
+    let mut found = Vec::new();
+    // An index, since an iterator takes ten times as long in a debug build.
+    let mut at = 1;
+    while at + 4 < bytes.len() {
+        let (previous, byte) = (bytes[at - 1], bytes[at]);
+        // A direct call; or `call`, `mov` or `lea` with an operand that is relative to the next instruction.
+        if byte == 0xe8 || byte & 0xc7 == 0x05 && matches!(previous, 0xff | 0x8b | 0x8d) {
+            let distance = i32::from_le_bytes([bytes[at + 1], bytes[at + 2], bytes[at + 3], bytes[at + 4]]);
+            let target = address.wrapping_add(at as u64 + 5).wrapping_add_signed(distance.into());
+            if targets.binary_search(&target).is_ok() {
+                found.push(Candidate::Reference(at as u64 + 4));
+            }
+        } else if previous == LOCK && is_atomic(&bytes[at..]) {
+            found.push(Candidate::Lock(at as u64 - 1));
+        }
+        at += 1;
+    }
+    found
+}
+
+/// Whether these bytes after a `lock` are `cmpxchg`, `xadd`, `inc`, `dec`, `add`, `sub`, `or` or `and`.
+fn is_atomic(bytes: &[u8]) -> bool {
+    let opcode = if bytes[0] & 0xf0 == 0x40 { &bytes[1..] } else { bytes };
+    matches!(opcode, [0x0f, 0xb0 | 0xb1 | 0xc0 | 0xc1, ..] | [0x01 | 0x29 | 0x80 | 0x83, ..])
+        || matches!(opcode, [0xff, operand, ..] if operand & 0x30 == 0)
+}
+
+/// The place among the function's sites. A `lea` is none, so it has that of the call after it.
+fn site_of(candidate: Candidate, function: &Function, file: &File) -> Option<usize> {
+    let sites = function.sites(file);
+    match candidate {
+        Candidate::Reference(at) => {
+            let nth = sites.partition_point(|site| site.offset + u64::from(site.len) <= function.offset + at);
+            (nth < sites.len()).then_some(nth)
+        }
+        Candidate::Lock(at) => {
+            sites.iter().position(|site| site.offset == function.offset + at && site.kind == SiteKind::Atomic)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use sim_runtime::rng::Stream;
+
+    use super::*;
+
+    #[test]
+    fn operations_on_shared_state_are_told_from_others() {
+        for (symbol, expected) in [
+            (c"_ZN4core4sync6atomic11AtomicUsize9fetch_add17h01E", true),
+            (c"_ZN4core4sync6atomic11AtomicUsize3new17h01E", false),
+            (c"_ZN3std4sync6poison5mutex14Mutex$LT$T$GT$4lock17h01E", true),
+            (c"_ZN3std4sync6poison5mutex14Mutex$LT$T$GT$3new17h01E", false),
+            (c"_ZN5tokio4sync6notify6Notify10notify_one17h01E", true),
+            (c"_ZN4pool3get17h01E", false),
+        ] {
+            assert_eq!(synchronises(symbol), expected, "{symbol:?}");
+        }
+    }
+
+    #[test]
+    fn calls_of_targets_and_atomic_instructions_are_candidates() {
+        let (call, call_through_word, lock_inc) =
+            ([0xe8, 0, 1, 0, 0], [0xff, 0x15, 0, 2, 0, 0], [0xf0, 0xff, 7]);
+        let bytes = [&[0x90][..], &call, &call, &call_through_word, &lock_inc, &[0xc3; 4]].concat();
+        let found = candidates(&bytes, 0x1000, &[0x1106, 0x1211]);
+        assert_eq!(found, [Candidate::Reference(5), Candidate::Reference(16), Candidate::Lock(17)]);
+    }
+
+    #[test]
+    fn any_bytes_have_candidates_only_within_them() {
+        let mut stream = Stream::derive(1, "code");
+        for len in (0..40).cycle().take(4_000) {
+            let bytes = Vec::from_iter((0..len).map(|_| stream.pick(&[0, 0x05, 0x48, 0xe8, 0xf0, 0xff])));
+            for Candidate::Reference(at) | Candidate::Lock(at) in candidates(&bytes, u64::MAX, &[5, 6, 7]) {
+                assert!(at < len);
+            }
+            assert!(targets(&bytes, &bytes, &bytes).len() <= 2);
+        }
+    }
+}

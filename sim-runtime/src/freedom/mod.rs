@@ -1,0 +1,102 @@
+//! The freedoms of a tokio runtime beyond the order of its ready tasks, as decisions of a run.
+//!
+//! ```text
+//!   run ──Offer: the rates of this seed──► node ──draws at each poll──► asks for a freedom ──► run: grants and logs it
+//! ```
+//!
+//! | file | contents |
+//! |---|---|
+//! | `offer.rs` | how often a seed takes each freedom |
+//! | `polls.rs` | the node's part: takes freedoms around the polls of tasks and of marked futures |
+//! | `grants.rs` | the run's part: obeys a timeline, and logs what is taken |
+//!
+//! The node draws by itself, because a question of a process is a system call. Only under a timeline does it ask at each poll.
+//!
+//! Invariant: each freedom is one that tokio's documentation or the contract of `Future` gives. `design/run.md` in the manual
+//! cites them.
+//! Not here: how tokio is made to comply (crate `sim-tokio`), and the words for a decision (`decision/freedoms.rs`).
+
+mod offer;
+mod polls;
+mod grants;
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+pub use self::grants::is_taken_in;
+pub(crate) use self::grants::{Grants, Reply, Request};
+pub use self::polls::{Freedoms, StepOutcome, note_use_of_waker};
+pub(crate) use self::polls::{POLL_FRAME, poll_marked};
+use crate::decision::Decision;
+use crate::tokio_order::Step;
+
+/// Something that tokio may do at any time, and usually does not.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub enum Freedom {
+    /// After a poll, the tasks that have yielded or were woken from outside compete with the ready ones at once.
+    Gather,
+    /// A poll begins with little of its cooperative budget. The amount is the number of operations that still succeed.
+    Budget,
+    /// A future that waits is polled again at once, and its former waker no longer wakes it.
+    NewWaker,
+    /// A blocking job begins late. The amount is in nanoseconds.
+    LateJob,
+    /// The threads of a process switch within polls. Each switch is a hold (crate `sim-process`).
+    Switches,
+}
+
+impl Freedom {
+    /// In the order of their numbers in timelines.
+    pub const ALL: [Self; 5] = [Self::Gather, Self::Budget, Self::NewWaker, Self::LateJob, Self::Switches];
+
+    /// The freedom that `decision` takes, and its amount. `None` for a value that no run writes.
+    pub fn of(decision: Decision) -> Option<(Self, u64)> {
+        Some((*Self::ALL.get((decision.value % 10) as usize)?, decision.value / 10))
+    }
+
+    /// The value of a decision in a timeline, whose last decimal digit is the freedom.
+    fn value(self, amount: u64) -> u64 {
+        amount * 10 + self as u64
+    }
+
+    /// What a failure needs, as a clause.
+    pub fn need(self) -> &'static str {
+        match self {
+            Self::Gather => {
+                "a task that has yielded, or was woken by another thread, runs before other ready ones"
+            }
+            Self::Budget => {
+                "an `.await` that is ready returns `Pending`, as when its task has spent its budget"
+            }
+            Self::NewWaker => "a future is polled although it was not woken, and gets a new waker",
+            Self::LateJob => "a job of `spawn_blocking` or `tokio::fs` begins late",
+            Self::Switches => "threads switch within a poll",
+        }
+    }
+}
+
+/// What a freedom is taken with.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum Subject {
+    Task(Step),
+    /// A poll of a marked future within this step. They count from 1.
+    Marked(Step, u64),
+    /// The jobs of a node count from 1.
+    Job(u64),
+    Process,
+}
+
+/// How long the blocking job that the calling node is about to begin must wait first.
+pub fn delay_of_job() -> Option<Duration> {
+    match Request::Job.send() {
+        Reply::Granted { amount, .. } => Some(Duration::from_nanos(amount)),
+        Reply::Nothing | Reply::Offer(_) => None,
+    }
+}
+
+/// The calling node wants no freedoms from now on.
+pub fn renounce() {
+    polls::note_renunciation();
+    Request::Renounce.send();
+}

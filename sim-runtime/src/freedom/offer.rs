@@ -16,7 +16,7 @@ const AT_FULL_RATE: u64 = 8;
 
 /// tokio's budget is 128 operations.
 const MOST_DOUBLINGS_OF_BUDGET: u64 = 7;
-/// The delay of a job is this, doubled up to ten times. The longest is about one tick of tokio's timers.
+/// The delay of a job is this, multiplied by four up to seven times. The longest, 16 ms, is usual on a busy machine.
 const SHORTEST_DELAY_NS: u64 = 1_000;
 
 /// A seed has one of these rates. Tasks rarely exceed their budget or change their wakers in production, but jobs and threads overlap
@@ -81,7 +81,7 @@ impl Offer {
                 let doublings = u64::from(mix(bits, 1).trailing_zeros()).min(MOST_DOUBLINGS_OF_BUDGET);
                 mix(bits, 2) % (1 << doublings)
             }
-            Freedom::LateJob => SHORTEST_DELAY_NS << (mix(bits, 1) % 11),
+            Freedom::LateJob => SHORTEST_DELAY_NS << (2 * (mix(bits, 1) % 8)),
             Freedom::Gather | Freedom::NewWaker | Freedom::Switches => 0,
         })
     }

@@ -43,7 +43,6 @@ unsafe impl Send for Deferred {}
 // SAFETY: as above.
 unsafe impl Sync for Deferred {}
 
-#[allow(clippy::manual_noop_waker, reason = "its destructor does the work")]
 impl Wake for Deferred {
     fn wake(self: Arc<Self>) {}
 }

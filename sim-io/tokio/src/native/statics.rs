@@ -6,6 +6,7 @@
 //! | the same number in `futures` | decides that for its `select!` | it is set from the run before a thread draws its seed |
 //! | the next id of a task | decides the order in which a runtime drops its tasks | `hooks.rs` orders them; a process begins at 1 |
 //! | the pipe for signals | each runtime copies its descriptor, which a later node lacks | it is made once, under numbers that each node provides |
+#![allow(clippy::disallowed_macros, reason = "it seeds `futures::select!`")]
 
 use std::ffi::c_int;
 use std::hash::{BuildHasher, RandomState};

@@ -1,4 +1,5 @@
 //! The seed takes tokio's freedoms beyond the order of its local queue, shrinks them, and names their lines.
+#![allow(clippy::disallowed_macros, reason = "`futures::select!` follows the seed in a tokio node")]
 
 use std::collections::BTreeSet;
 use std::future::poll_fn;

@@ -185,7 +185,7 @@ mod tests {
     fn any_bytes_have_candidates_only_within_them() {
         let mut stream = Stream::derive(1, "code");
         for len in (0..40).cycle().take(4_000) {
-            let bytes = Vec::from_iter((0..len).map(|_| stream.pick(&[0, 0x05, 0x48, 0xe8, 0xf0, 0xff])));
+            let bytes = Vec::from_iter((0..len).map(|_| *stream.pick(&[0, 0x05, 0x48, 0xe8, 0xf0, 0xff])));
             for Candidate::Reference(at) | Candidate::Lock(at) in candidates(&bytes, u64::MAX, &[5, 6, 7]) {
                 assert!(at < len);
             }

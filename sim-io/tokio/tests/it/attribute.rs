@@ -93,6 +93,11 @@ fn a_segmentation_fault_gets_its_seed() {
 }
 
 #[test]
+fn a_damaged_heap_ends_the_test() {
+    assert_has(&output("double_free", &[], false), &["a task node has crashed"]);
+}
+
+#[test]
 fn a_crash_that_no_process_repeats_is_no_pass() {
     for test in ["late_fault", "late_abort"] {
         assert_has(&output(test, &[], false), &["not a pass: the test crashes in a task node"]);
@@ -286,6 +291,19 @@ mod user {
     async fn fault() {
         sleep(DAY).await;
         unsafe { std::ptr::dangling_mut::<u8>().write_volatile(0) };
+    }
+
+    /// A block of this size is freed under the lock of its arena.
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    #[allow(unsafe_code, reason = "the defect")]
+    async fn double_free() {
+        sleep(DAY).await;
+        unsafe {
+            let [block, _after] = [(); 2].map(|()| std::hint::black_box(libc::malloc(20_000)));
+            libc::free(std::hint::black_box(block));
+            libc::free(std::hint::black_box(block));
+        }
     }
 
     #[sim_tokio::test(seeds = 3)]

@@ -12,6 +12,17 @@ use super::with_current;
 /// `malloc` reads these while it holds a lock, and does without them.
 const FILES_OF_MALLOC: [&CStr; 2] = [c"/proc/sys/vm/overcommit_memory", c"/sys/devices/system/cpu/online"];
 
+/// How glibc's messages about a damaged heap begin.
+const DAMAGED_HEAP: [&str; 7] = [
+    "corrupted ",
+    "double free",
+    "free(): ",
+    "malloc",
+    "munmap_chunk(): ",
+    "realloc(): ",
+    "tcache_thread_shutdown",
+];
+
 /// As many as a node process has by default.
 pub(crate) const PROCESSORS: usize = 4;
 
@@ -42,6 +53,11 @@ pub(super) unsafe fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> 
         libc::SYS_prctl if first as c_int == libc::PR_SET_VMA => real(),
         libc::SYS_futex if is_wake(second as c_int) => real(),
         libc::SYS_openat if is_of_malloc(second) => -i64::from(libc::ENOENT),
+        // SAFETY: these arguments are the parts of the text, and their number.
+        libc::SYS_writev if first == 2 && third > 0 && unsafe { tells_of_damaged_heap(second) } => {
+            real();
+            abort_really()
+        }
 
         // These would change the real thread.
         libc::SYS_rseq | libc::SYS_set_robust_list => 0,
@@ -71,6 +87,29 @@ pub(super) unsafe fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> 
         }
         _ => return None,
     })
+}
+
+/// # Safety
+/// `parts` is the address of an `iovec` that can be read.
+unsafe fn tells_of_damaged_heap(parts: u64) -> bool {
+    // SAFETY: says the caller.
+    let first = unsafe { (parts as *const libc::iovec).read_unaligned() };
+    // SAFETY: a part that is not empty points to its bytes.
+    let text = || unsafe { std::slice::from_raw_parts(first.iov_base.cast::<u8>(), first.iov_len) };
+    first.iov_len > 0 && DAMAGED_HEAP.iter().any(|start| text().starts_with(start.as_bytes()))
+}
+
+/// Ends the process as `abort` does. `malloc` holds its lock, so a report of the run would wait for ever. A test that crashes starts
+/// again with node processes.
+fn abort_really() -> i64 {
+    const DEFAULT_ACTION: [u64; 4] = [0; 4];
+    let signal = libc::SIGABRT as u64;
+    // SAFETY: the action has Linux's layout, and the other calls take integers.
+    unsafe {
+        real_call(libc::SYS_rt_sigaction, &[signal, DEFAULT_ACTION.as_ptr() as u64, 0, 8, 0, 0]);
+        let thread = real_call(libc::SYS_gettid, &[0; 6]);
+        real_call(libc::SYS_tkill, &[thread as u64, signal, 0, 0, 0, 0])
+    }
 }
 
 fn is_wake(operation: c_int) -> bool {

@@ -16,7 +16,8 @@ use super::raw_task::{RawTask, replace_functions};
 use super::symbols::Symbols;
 use super::{order, wakers, workers};
 
-/// Only a node process sets this.
+/// Only a node process sets these.
+static DELAYS_JOBS: AtomicBool = AtomicBool::new(false);
 static NEEDS_NO_WARNING: AtomicBool = AtomicBool::new(false);
 
 /// Only the process of a test sets this.
@@ -36,6 +37,11 @@ thread_local! {
 
 pub(super) fn install(symbols: &Symbols) -> bool {
     replace_functions(symbols, poll, shutdown).inspect(|()| _ = wakers::install(symbols)).is_some()
+}
+
+/// In a process whose runtime has one thread. In any other, the workers are jobs too.
+pub(super) fn let_jobs_begin_late() {
+    DELAYS_JOBS.store(true, Ordering::Relaxed);
 }
 
 /// The node wants no other orders.
@@ -63,13 +69,8 @@ pub(super) fn begin_poll() -> bool {
 
 fn poll(task: RawTask) {
     let is_job = task.owner() == 0;
-    // The threads of a process begin their jobs in the seed's order in any case.
-    if is_job
-        && task::is_inside()
-        && !task::is_killed()
-        && let Some(delay) = freedom::delay_of_job()
-    {
-        task::delay_job(delay);
+    if is_job {
+        delay_job();
     }
     if !begin_poll() {
         return task.shutdown();
@@ -83,6 +84,14 @@ fn poll(task: RawTask) {
         tokio_order::note_obstacle(workers::obstacle());
     }
     workers::poll(task);
+}
+
+fn delay_job() {
+    if task::is_inside() {
+        (!task::is_killed()).then(freedom::delay_of_job).flatten().into_iter().for_each(task::delay_job);
+    } else if DELAYS_JOBS.load(Ordering::Relaxed) {
+        freedom::delay_of_job().into_iter().for_each(std::thread::sleep);
+    }
 }
 
 /// Calls `end`, so that it drops the tasks in the order of their spawning. tokio's order depends on their ids, and so on earlier runs.

@@ -108,6 +108,7 @@ pub(crate) fn run_in_process(builder: fn() -> Builder, main: Main<'_>) {
     }));
     PREPARED.statics.seed_select_of_futures();
     if runtime.handle().runtime_flavor() == RuntimeFlavor::CurrentThread {
+        hooks::let_jobs_begin_late();
         return block_on(&runtime, main);
     }
 

@@ -126,7 +126,11 @@ async fn jobs_in_series() {
     let has_run = Arc::new(AtomicBool::new(false));
     let flag = has_run.clone();
     spawn_blocking(move || flag.store(true, SeqCst));
-    assert!(spawn_blocking(move || has_run.load(SeqCst)).await.unwrap());
+    let later = spawn_blocking(move || {
+        std::thread::sleep(MS / 2);
+        has_run.load(SeqCst)
+    });
+    assert!(later.await.unwrap());
 }
 
 /// Finds the failure, and checks its explanation and its smallest timeline.
@@ -184,7 +188,9 @@ fn a_marked_future_gets_a_new_waker() {
 
 #[sim_tokio::test]
 fn a_job_overtakes_an_earlier_one() {
-    assert_is_explained(&in_task(|| jobs_in_series().boxed()), "blocking job 1 of n1 waited", None);
+    for node in [in_task, in_process] {
+        assert_is_explained(&node(|| jobs_in_series().boxed()), "blocking job 1 of n1 waited", None);
+    }
 }
 
 /// The lock is released between the check and the update.

@@ -86,6 +86,7 @@ fn poll(task: RawTask) {
     workers::poll(task);
 }
 
+#[expect(clippy::disallowed_methods, reason = "the sleep of a node process is simulated")]
 fn delay_job() {
     if task::is_inside() {
         (!task::is_killed()).then(freedom::delay_of_job).flatten().into_iter().for_each(task::delay_job);

@@ -122,6 +122,7 @@ async fn keep_first_waker() {
     assert!(began.elapsed() < 50 * MS);
 }
 
+#[expect(clippy::disallowed_methods, reason = "the sleep of a node is simulated")]
 async fn jobs_in_series() {
     let has_run = Arc::new(AtomicBool::new(false));
     let flag = has_run.clone();

@@ -74,7 +74,8 @@ fn assert_commands_print_what_is_shown(of_determinism: bool) {
         let example = example.replace("200\nno failure in 200 ", &format!("{seeds}\nno failure in {seeds} "));
 
         let (command, shown) = example.split_once('\n').unwrap();
-        let output = run(command);
+        // A second worker may finish another failing seed before the campaign stops, which the output counts.
+        let output = run(&command.replace("--fail-fast", "--fail-fast --jobs 1"));
         for line in shown.lines().map(|line| line.replace("  ", " ")) {
             assert!(output.contains(&line), "{command} lacks {line:?}: {output}");
         }

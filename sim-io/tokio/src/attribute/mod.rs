@@ -9,7 +9,7 @@
 //! | `stage` | where it runs next |
 //! | `notes` | tells of a file or a date that may have decided the verdict |
 //!
-//! Invariant: a test that has crashed does not pass.
+//! Invariant: a test that has crashed, or has failed with fresh statics, does not pass.
 
 mod folders;
 mod body;
@@ -41,6 +41,10 @@ const USES_RUNTIME: &str = "SIM_TOKIO_USES_RUNTIME";
 const CRASH_IS_UNEXPLAINED: &str = "not a pass: the test crashes in a task node, but in no process
   note: an error in unsafe code can depend on the layout of memory, or on statics that earlier seeds have used
   help: `SIM_TOKIO=task` repeats the crash, also in a debugger, and `SIM_TOKIO=process` runs only processes";
+
+const FAILURE_IS_UNEXPLAINED: &str =
+    "not a pass: the test fails in a task node with fresh statics, but in no process
+  help: `SIM_TOKIO=task` shows the failure, and `SIM_TOKIO=process` runs only processes";
 
 /// What the attribute knows of a body, beside its [`Test`].
 #[derive(Copy, Clone)]
@@ -133,9 +137,14 @@ impl Attempt<'_> {
         }
         node::simulation(test, body, node).into_core().run_as_supervised_test(test, &supervision);
 
-        if *stage == Stage::AfterCrash {
+        let unexplained = match stage {
+            Stage::AfterCrash => Some(CRASH_IS_UNEXPLAINED),
+            Stage::AfterFailure => Some(FAILURE_IS_UNEXPLAINED),
+            _ => None,
+        };
+        if let Some(message) = unexplained {
             should_panic::reject();
-            testing::end_without_verdict(CRASH_IS_UNEXPLAINED.to_owned());
+            testing::end_without_verdict(message.to_owned());
         }
         notes::warn_of_lacking_files(test, &body.lacking_files());
     }
@@ -143,7 +152,7 @@ impl Attempt<'_> {
     fn node(&self) -> Option<TokioNode> {
         match self.stage {
             Stage::Tasks | Stage::Alone(_) => Some(TokioNode::Task),
-            Stage::Processes | Stage::AfterCrash => Some(TokioNode::Process),
+            Stage::Processes | Stage::AfterCrash | Stage::AfterFailure => Some(TokioNode::Process),
             Stage::RealMachine => None,
         }
     }
@@ -156,7 +165,7 @@ impl Attempt<'_> {
         let ending = match first.category {
             _ if first.property == NEEDS_PROCESS && first.shape == ENDS_ITS_PROCESS => Ending::EndsItsProcess,
             _ if first.property == NEEDS_PROCESS => Ending::NeedsProcess,
-            Category::Nondeterministic => Ending::DoesNotRepeat,
+            Category::Nondeterministic => Ending::DoesNotRepeat { seed: *seed, has_fresh_statics },
             Category::Hung => Ending::Hangs,
             _ => Ending::Fails { seed: *seed, has_fresh_statics },
         };

@@ -2,7 +2,8 @@
 //!
 //! ```text
 //!   task node ──a later seed fails──► that seed alone ──passes──┐
-//!     │  ├──needs a process, hangs, or does not repeat──────────┴──► node process
+//!     │  ├──needs a process, or hangs───────────────────────────┴──► node process
+//!     │  ├──fails with fresh statics, and does not repeat──► node process, after a failure
 //!     │  └──crashes──► node process, after a crash
 //!     └──is written for `sim-io`, or lacks a real file or server──► real machine ──misses its runtime──► task node
 //! ```
@@ -21,6 +22,8 @@ pub(super) enum Stage {
     Processes,
     /// A task node has ended the test's process. Node processes may show the seed and the stack.
     AfterCrash,
+    /// A task node has failed with fresh statics, and the run did not repeat. Node processes may show a failure that does.
+    AfterFailure,
     /// On our executor and without a runtime, as under `sim_io::test`.
     RealMachine,
 }
@@ -36,7 +39,11 @@ pub(super) enum Ending {
     },
     NeedsProcess,
     EndsItsProcess,
-    DoesNotRepeat,
+    /// The run has failed, and a second run of its seed differs.
+    DoesNotRepeat {
+        seed: u64,
+        has_fresh_statics: bool,
+    },
     Hangs,
 }
 
@@ -73,17 +80,20 @@ pub(super) fn next(stage: Stage, ending: Ending, conduct: Conduct) -> Option<(St
         (Stage::RealMachine, _) => conduct.uses_runtime.then_some((Stage::Tasks, Reason::MissesRuntime)),
         _ if may_leave_nodes && conduct.calls_sim_io => Some((Stage::RealMachine, Reason::CallsSimIo)),
         _ if may_leave_nodes && needs_real_input => Some((Stage::RealMachine, Reason::LacksFileOrServer)),
-        (Stage::Processes | Stage::AfterCrash, _) => None,
+        (Stage::Processes | Stage::AfterCrash | Stage::AfterFailure, _) => None,
 
         (_, Ending::NeedsProcess) => Some((Stage::Processes, Reason::Refusal)),
         (_, Ending::EndsItsProcess) => Some((Stage::AfterCrash, Reason::Refusal)),
         (_, Ending::Hangs) => Some((Stage::Processes, Reason::NeverYields)),
-        (_, Ending::DoesNotRepeat) | (Stage::Alone(_), Ending::Passes) => {
-            Some((Stage::Processes, Reason::UsesStatics))
+        (Stage::Alone(_), Ending::Passes) => Some((Stage::Processes, Reason::UsesStatics)),
+        (Stage::Alone(_), Ending::DoesNotRepeat { .. })
+        | (_, Ending::DoesNotRepeat { has_fresh_statics: true, .. }) => {
+            Some((Stage::AfterFailure, Reason::UsesStatics))
         }
-        (Stage::Tasks, Ending::Fails { seed, has_fresh_statics: false }) => {
-            Some((Stage::Alone(seed), Reason::MayUseStatics))
-        }
+        (
+            Stage::Tasks,
+            Ending::Fails { seed, has_fresh_statics: false } | Ending::DoesNotRepeat { seed, .. },
+        ) => Some((Stage::Alone(seed), Reason::MayUseStatics)),
         (_, Ending::Passes | Ending::Fails { .. }) => None,
     }
 }
@@ -96,13 +106,14 @@ impl Stage {
             Self::Alone(seed) => seed.to_string(),
             Self::Processes => "processes".to_owned(),
             Self::AfterCrash => "after a crash".to_owned(),
+            Self::AfterFailure => "after a failure".to_owned(),
             Self::RealMachine => "real machine".to_owned(),
         }
     }
 
     pub(super) fn named(name: &str) -> Option<Self> {
         let alone = name.parse().ok().map(Self::Alone);
-        let others = [Self::Tasks, Self::Processes, Self::AfterCrash, Self::RealMachine];
+        let others = [Self::Tasks, Self::Processes, Self::AfterCrash, Self::AfterFailure, Self::RealMachine];
         alone.or(others.into_iter().find(|stage| stage.name() == name))
     }
 }
@@ -116,9 +127,12 @@ mod tests {
     const FAILS_FIRST: Ending = Fails { seed: 1, has_fresh_statics: true };
     const FAILS_LATER: Ending = Fails { seed: 7, has_fresh_statics: false };
 
-    const STAGES: [Stage; 5] = [Tasks, Alone(7), Processes, AfterCrash, RealMachine];
-    const ENDINGS: [Ending; 7] =
-        [Passes, FAILS_FIRST, FAILS_LATER, NeedsProcess, EndsItsProcess, DoesNotRepeat, Hangs];
+    const DIFFERS_FIRST: Ending = DoesNotRepeat { seed: 1, has_fresh_statics: true };
+    const DIFFERS_LATER: Ending = DoesNotRepeat { seed: 7, has_fresh_statics: false };
+
+    const STAGES: [Stage; 6] = [Tasks, Alone(7), Processes, AfterCrash, AfterFailure, RealMachine];
+    const ENDINGS: [Ending; 8] =
+        [Passes, FAILS_FIRST, FAILS_LATER, NeedsProcess, EndsItsProcess, DIFFERS_FIRST, DIFFERS_LATER, Hangs];
 
     fn conduct(words: &str) -> Conduct {
         Conduct {
@@ -137,7 +151,9 @@ mod tests {
             (Tasks, FAILS_LATER, "", Some(Alone(7))),
             (Tasks, NeedsProcess, "lacks", Some(Processes)),
             (Tasks, EndsItsProcess, "", Some(AfterCrash)),
-            (Tasks, DoesNotRepeat, "", Some(Processes)),
+            (Tasks, DIFFERS_FIRST, "", Some(AfterFailure)),
+            (Tasks, DIFFERS_LATER, "", Some(Alone(7))),
+            (Alone(7), DIFFERS_LATER, "", Some(AfterFailure)),
             (Tasks, Hangs, "", Some(Processes)),
             (Alone(7), FAILS_FIRST, "", None),
             (Alone(7), Passes, "", Some(Processes)),

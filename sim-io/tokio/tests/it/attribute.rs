@@ -106,6 +106,11 @@ fn a_crash_that_no_process_repeats_is_no_pass() {
 }
 
 #[test]
+fn a_failure_that_no_process_repeats_is_no_pass() {
+    assert_has(&output("first_run_fails", &[], false), &["not a pass: the test fails in a task node"]);
+}
+
+#[test]
 fn a_stack_overflow_repeats() {
     assert_has(
         &output("recursion", &[], false),
@@ -291,6 +296,16 @@ mod user {
     async fn fault() {
         sleep(DAY).await;
         unsafe { std::ptr::dangling_mut::<u8>().write_volatile(0) };
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    async fn first_run_fails() {
+        static FIRST: std::sync::Once = std::sync::Once::new();
+        let mut is_first = false;
+        FIRST.call_once(|| is_first = true);
+        sleep(DAY).await;
+        assert!(!(is_first && sim_process::task::is_inside()));
     }
 
     /// A block of this size is freed under the lock of its arena.

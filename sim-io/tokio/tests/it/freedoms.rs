@@ -152,7 +152,8 @@ fn assert_is_explained(simulation: &Simulation, words: &str, comment: Option<&st
     let settings = Settings { seeds: 1, many_seeds: 1, ..Settings::default() };
     let overrides = shrink(simulation, timeline, &settings, |_| {}).expect("it fails").timeline.overrides;
     let kept = |kind: DecisionKind| kind.pinned_in(&overrides).map_or(0, |kept| kept.len());
-    let (freedoms, orders) = (kept(DecisionKind::Freedom), kept(DecisionKind::TokioOrder));
+    let freedoms = kept(DecisionKind::Freedom);
+    let orders = kept(DecisionKind::TokioOrder);
     assert!(freedoms > 0 && freedoms + orders <= 3, "{freedoms} freedoms and {orders} orders");
 }
 

@@ -51,7 +51,8 @@ pub(super) fn sites(code: &Code, file: &File) -> Option<Vec<SharedSite>> {
     let bytes = |name| section(name).and_then(|it| elf::read(file, it.offset, it.len)).unwrap_or_default();
 
     let targets = targets(&bytes(".symtab"), &bytes(".strtab"), &bytes(".rela.dyn"));
-    let (text, text_bytes) = (section(".text")?, bytes(".text"));
+    let text = section(".text")?;
+    let text_bytes = bytes(".text");
     let primitives = PRIMITIVES.map(|name| Package::Other(hash_name(name)));
     let is_of_program = |function: &Function| match function.package {
         package @ Package::Other(_) => package != Package::UNNAMED && !primitives.contains(&package),
@@ -115,7 +116,8 @@ fn candidates(bytes: &[u8], address: u64, targets: &[u64]) -> Vec<Candidate> {
     // An index, since an iterator takes ten times as long in a debug build.
     let mut at = 1;
     while at + 4 < bytes.len() {
-        let (previous, byte) = (bytes[at - 1], bytes[at]);
+        let previous = bytes[at - 1];
+        let byte = bytes[at];
         // A direct call; or `call`, `mov` or `lea` with an operand that is relative to the next instruction.
         if byte == 0xe8 || byte & 0xc7 == 0x05 && matches!(previous, 0xff | 0x8b | 0x8d) {
             let distance = i32::from_le_bytes([bytes[at + 1], bytes[at + 2], bytes[at + 3], bytes[at + 4]]);

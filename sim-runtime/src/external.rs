@@ -27,6 +27,7 @@ impl ExternalProgram {
         let owner = world.owner();
         world.core.executor.borrow_mut().nodes[owner.node.index()].shutdown.external_programs += 1;
         world.core.status.note_program();
+        world.note_host_of_program();
         world.core.observed(|observer| observer.on_external_program());
         Self { world, owner }
     }

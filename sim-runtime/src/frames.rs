@@ -9,6 +9,7 @@
 
 use std::env;
 use std::fmt;
+use std::panic::Location;
 use std::path::{Path, PathBuf};
 
 use crate::query::StackFrame;
@@ -29,12 +30,25 @@ struct Place {
     column: u32,
 }
 
+/// Whose code a frame is.
+#[doc(hidden)]
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum Owner {
+pub enum Owner {
     Std,
     Simulator,
     Dependency,
     Program,
+}
+
+/// A frame, for readers in other crates.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Call {
+    pub function: String,
+    /// Its owner, its file without the folders that differ between machines, and its line.
+    pub source: Option<(Owner, String, u32)>,
+    /// Whether it may be an async function or block.
+    pub is_await: bool,
 }
 
 const STD: [&str; 3] = ["/rustc/", "/lib/rustlib/src/rust/", "/library/std/src/"];
@@ -127,6 +141,12 @@ fn is_simulator_source(path: &str) -> bool {
     SIMULATOR.iter().any(|(package, folder)| root.ends_with(package) || root.ends_with(folder))
 }
 
+/// Whether the compiler has noted this line in a source of the simulator.
+#[doc(hidden)]
+pub fn is_of_simulator(place: &Location<'_>) -> bool {
+    is_simulator_source(&place.file().replace('\\', "/"))
+}
+
 /// The frames above the executor, innermost first.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Frames(Vec<Frame>);
@@ -175,6 +195,23 @@ impl Frames {
         let mut awaits: Vec<String> = polled.iter().enumerate().filter_map(text).collect();
         awaits.dedup();
         awaits
+    }
+
+    /// The frames that the innermost function `caller` calls, or all if it is not there. The innermost comes first.
+    #[doc(hidden)]
+    pub fn calls_above(&self, caller: &str) -> Vec<Call> {
+        let is_caller = |frame: &Frame| frame.function.rsplit("::").next() == Some(caller);
+        let called = &self.0[..self.0.iter().position(is_caller).unwrap_or(self.0.len())];
+
+        let call = |(at, frame): (usize, &Frame)| {
+            let source = frame.owner().zip(frame.place.as_ref()).map(|(owner, Place { path, line, .. })| {
+                // The C library has lines too.
+                (if path.ends_with(".rs") { owner } else { Owner::Std }, shorten(path).to_owned(), *line)
+            });
+            let is_await = frame.awaiting_function(&called[at + 1..]).is_some();
+            Call { function: frame.function.clone(), source, is_await }
+        };
+        called.iter().enumerate().map(call).collect()
     }
 
     /// Index of the innermost frame of the program.

@@ -92,6 +92,7 @@
 // | `report` | the report of a run |
 // | `panics` | panics of simulated code as failures |
 // | `wait_reasons` | what tasks wait for, for reports of stuck runs |
+// | `waits` | where they wait, in a run that repeats a stuck one |
 // | `status` | the state of the nodes of a slow run, for the person who waits |
 // | `interim` | the failures of a run that has not ended yet |
 // | `remark` | facts for the log of a run that are no records |
@@ -179,6 +180,8 @@ mod refused;
 mod report;
 mod panics;
 mod wait_reasons;
+#[doc(hidden)]
+pub mod waits;
 pub mod monitor;
 #[doc(hidden)]
 pub mod status;

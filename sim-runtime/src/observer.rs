@@ -30,6 +30,7 @@ use crate::task::TaskTable;
 use crate::timer::TimerAction;
 use crate::trace::Record;
 use crate::verdict::Findings;
+use crate::waits::Examination;
 use crate::world::{Core, World};
 
 /// Watches a run. Every method does nothing by default.
@@ -241,6 +242,7 @@ pub struct RunContext {
     pub(crate) host: Option<HostVariation>,
     pub(crate) progress: Option<Arc<RunMonitor>>,
     pub(crate) decisions: Option<DecisionLog>,
+    pub(crate) examination: Option<Examination>,
     interim_listener: Option<Rc<InterimListener>>,
     has_world: Cell<bool>,
 }
@@ -269,6 +271,13 @@ impl RunContext {
     #[must_use]
     pub fn with_decisions(self, log: DecisionLog) -> Self {
         Self { decisions: Some(log), ..self }
+    }
+
+    /// Has the run [examined](crate::waits).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_examination(self, examination: Examination) -> Self {
+        Self { examination: Some(examination), ..self }
     }
 
     /// Asks the scenario to pass [interim reports](Handle::report_interim_to) to `listener`, with their known failures marked.

@@ -174,6 +174,11 @@ impl Handle {
         survived.push(Panic { place: place.to_owned(), message });
     }
 
+    /// Their places and messages.
+    pub(crate) fn survived_panics(&self) -> Vec<(String, String)> {
+        self.core.survived_panics.borrow().iter().map(|it| (it.place.clone(), it.message.clone())).collect()
+    }
+
     /// The program has not survived the panic with this message.
     pub(crate) fn end_with_imported_panic(&self, message: &str) {
         if self.core.ended.get() && self.has_failures() {

@@ -7,6 +7,7 @@
 //! Invariant: without [`ask_with`] nothing is asked.
 //! Not here: messages that need no answer (`export.rs`), and how a question travels (`questions.rs` in crate `sim-io`).
 
+use std::rc::Rc;
 use std::sync::OnceLock;
 
 use serde::{Deserialize, Serialize};
@@ -18,6 +19,7 @@ use crate::handle::Handle;
 use crate::panics::without_task_ids;
 use crate::tokio_order;
 use crate::verdict::Category;
+use crate::waits;
 
 /// A question as data.
 #[derive(Serialize, Deserialize)]
@@ -30,6 +32,7 @@ pub(crate) enum Topic<'a> {
     Future(Report<'a>),
     TokioOrder(tokio_order::Request),
     Freedom(freedom::Request),
+    Wait(waits::Request),
     /// The main future has panicked with this message.
     FatalPanic(String),
     /// The body of a test has returned this error.
@@ -49,10 +52,15 @@ pub struct Reply {
     pub(crate) number: Option<u64>,
     /// For [`Topic::Freedom`].
     pub(crate) freedom: freedom::Reply,
+    /// For [`Topic::Wait`].
+    pub(crate) wait: waits::Reply,
 }
 
 /// One frame of a stack: its function, and its file and line if they are known.
 pub type StackFrame = (String, Option<(String, u32)>);
+
+/// Reads the frames of a thread of a node process, the innermost first. It returns none once that thread has ended.
+pub type StackReader = Rc<dyn Fn() -> Vec<StackFrame>>;
 
 type Ask = fn(Question<'_>) -> Option<Reply>;
 
@@ -71,21 +79,28 @@ pub(crate) fn ask<'a>(topic: impl FnOnce() -> Topic<'a>) -> Option<Reply> {
 /// The same for code that may also run within the world. `None` outside a run.
 pub(crate) fn ask_anywhere(topic: Topic<'_>) -> Option<Reply> {
     match Handle::try_current() {
-        Some(world) => Some(world.answer(Question(topic), &Vec::new)),
+        Some(world) => Some(world.answer(Question(topic), None)),
         None => ask(|| topic),
     }
 }
 
 impl Handle {
-    /// Answers a process of the current node. `stack` reads the frames of the thread that asks, the innermost first.
+    /// Answers a process of the current node. `thread` is the one that asks.
     #[doc(hidden)]
-    pub fn answer(&self, Question(topic): Question<'_>, stack: &dyn Fn() -> Vec<StackFrame>) -> Reply {
-        let mut reply = Reply { fate: cancel::Reply::GoOn, number: None, freedom: freedom::Reply::Nothing };
+    pub fn answer(&self, Question(topic): Question<'_>, thread: Option<&StackReader>) -> Reply {
+        let stack = thread.map(|read| &**read as &dyn Fn() -> Vec<StackFrame>);
+        let mut reply = Reply {
+            fate: cancel::Reply::GoOn,
+            number: None,
+            freedom: freedom::Reply::Nothing,
+            wait: waits::Reply::Nothing,
+        };
         match topic {
-            Topic::Future(report) => reply.fate = self.hear_of_future(report, Some(stack)),
+            Topic::Future(report) => reply.fate = self.hear_of_future(report, stack),
             Topic::Point(name) => self.pass_point(interned(&name), self.owner().node),
             Topic::TokioOrder(request) => reply.number = self.order_tokio_tasks(request),
-            Topic::Freedom(request) => reply.freedom = self.hear_of_freedom(request, Some(stack)),
+            Topic::Freedom(request) => reply.freedom = self.hear_of_freedom(request, stack),
+            Topic::Wait(request) => reply.wait = self.hear_of_wait(request, thread),
             Topic::FatalPanic(message) => self.end_with_imported_panic(&message),
             Topic::PassedTest => self.core.has_passed_test.set(true),
             Topic::UsedRuntime => self.core.has_used_runtime.set(true),

@@ -24,6 +24,7 @@ impl World {
     pub fn report(&mut self) -> RunReport {
         let core = self.handle.core.clone();
         let _entered = context::enter(&core);
+        self.handle.conclude_examination();
         if core.trace.borrow().has_fresh() {
             self.observe();
         }
@@ -54,6 +55,8 @@ impl World {
         };
         report.findings.checks = self.concluded_checks(&report);
         report.findings.embedded_notes = core.embedded_notes.borrow().clone();
+        report.findings.hosts = core.hosts.borrow().clone();
+        report.findings.survived_panics = self.handle.survived_panics();
         report.findings.masking.secrets = core.secrets.borrow().clone();
         crate::stacks::attach(&mut report);
         report

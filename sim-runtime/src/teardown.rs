@@ -26,6 +26,7 @@ impl Handle {
             catch_in_drop("while it woke the task that awaits it", || wake(joiner));
         }
         let ended = core.executor.borrow_mut().tasks.remove(id as usize);
+        core.forget_examined_task(&ended);
         drop(ended);
         if core.main.get() == Some(id) {
             core.attention.set(true);

@@ -235,6 +235,12 @@ pub struct Findings {
     /// The number of messages, and the most frequent ones in words if they were many.
     #[doc(hidden)]
     pub traffic: (u64, String),
+    /// Empty until the report is made.
+    #[doc(hidden)]
+    pub hosts: crate::waits::Hosts,
+    /// The places and messages of the latest panics that a node has survived. Empty until the report is made.
+    #[doc(hidden)]
+    pub survived_panics: Vec<(String, String)>,
     now_ns: u64,
     record: u64,
 }

@@ -23,6 +23,7 @@ use crate::context;
 use crate::marks::BETWEEN_CLAUSES;
 use crate::node::{NodeId, Owner};
 use crate::task::{TaskEntry, take_woken_outside};
+use crate::waits;
 use crate::world::Core;
 
 /// The reason of a task that awaits no primitive of the simulation, but a lock or channel of another crate.
@@ -124,6 +125,9 @@ impl Core {
     #[cold]
     fn note_unusual_wait(&self, nested_in: Option<u32>, waker: &Waker, reason: &'static str) {
         self.observed(|observer| observer.on_wait(reason));
+        if let Some(id) = nested_in.filter(|_| waits::is_watched()) {
+            return self.note_reason_of_wait(id, reason);
+        }
         // `Waker::noop` holds no address and reaches no task. While it is kept, every wake searches the list: 1 % of a Raft seed.
         if let Some(id) = nested_in.filter(|_| !waker.data().is_null()) {
             self.nested_waits.note(id, waker, reason);

@@ -46,6 +46,7 @@ use crate::task::WorldNumber;
 use crate::trace::{RARE, Trace, USUAL};
 use crate::verdict::Findings;
 use crate::wait_reasons::NestedWaits;
+use crate::waits::{Hosts, Recorder};
 
 /// The code that runs now.
 #[derive(Copy, Clone)]
@@ -111,6 +112,9 @@ pub(crate) struct Core {
     pub(crate) freedoms: crate::freedom::Grants,
     pub(crate) survived_panics: RefCell<Vec<crate::panics::Panic>>,
     pub(crate) decisions: Option<DecisionLog>,
+    /// Only an examined run has it.
+    pub(crate) waits: Option<Box<RefCell<Recorder>>>,
+    pub(crate) hosts: RefCell<Hosts>,
     pub(crate) trace: RefCell<Trace>,
     pub(crate) events: RefCell<Events>,
     pub(crate) subscriptions: RefCell<Subscriptions>,
@@ -220,6 +224,8 @@ impl World {
             tokio_queues: RefCell::default(),
             survived_panics: RefCell::default(),
             decisions: context.decisions.clone(),
+            waits: context.examination.clone().map(Recorder::new),
+            hosts: RefCell::default(),
             rates_changed: Cell::new(false),
             draws,
             observer,

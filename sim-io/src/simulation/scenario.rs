@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 use sim_runner::explore::Signature;
+use sim_runner::hang::Examiner;
 use sim_runner::isolation::isolated;
 use sim_runner::known::KnownFailures;
 use sim_runner::scenario::{Scenario, run_in};
@@ -87,8 +88,14 @@ impl Scenario for Core {
     }
 
     fn run_seed(&self, seed: u64) -> RunReport {
-        self.found_loops()
-            .until_known(seed, || isolated(|context| run_in(self, &self.timeline(seed), &context)))
+        let run = |context: &RunContext| run_in(self, &self.timeline(seed), context);
+        let report = self.found_loops().until_known(seed, || isolated(|context| run(&context)));
+        // The executor names its own tasks, but one run says nothing about those of tokio.
+        if report.findings.hosts.runtimes.is_empty() {
+            return report;
+        }
+        let examiner = Examiner { run: &run, report: &report, node_name: &|node| node.to_string() };
+        examiner.amended_report().unwrap_or(report)
     }
 
     fn known_failures(&self) -> Option<&KnownFailures> {

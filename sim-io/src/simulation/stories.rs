@@ -9,7 +9,9 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
+use sim_runner::hang::{Examiner, View};
 use sim_runner::isolation::{as_repeat, isolated};
+use sim_runner::scenario::{Scenario, run_in};
 use sim_runner::shrink;
 use sim_runtime::decision::DecisionKind;
 use sim_runtime::observer::RunContext;
@@ -232,6 +234,25 @@ impl Core {
         as_repeat(|| shrink::blame(self, timeline, &kinds, name))
     }
 
+    /// Adds the tasks that wait to the story of a run that is stuck or has met a timeout.
+    fn tell_waits(&self, timeline: &CoreTimeline, report: &RunReport, story: &mut Story) {
+        let run = |context: &RunContext| run_in(self, timeline, context);
+        let examiner = Examiner { run: &run, report, node_name: &|node| story.entries.name(node) };
+        if let Some(view) = examiner.of_stuck_run().or_else(|| examiner.of_timeout()) {
+            story.proof.show_waits(&view, &report.findings, &story.entries);
+        }
+    }
+
+    /// The tasks that wait after everything up to `time_ns`. `None` if the run has only programs whose tasks we do not know.
+    #[doc(hidden)]
+    pub fn waits_at(&self, timeline: &CoreTimeline, time_ns: u64) -> Option<View> {
+        let report = as_repeat(|| self.replay(timeline));
+        let names = self.names_of_nodes(timeline);
+        let node_name = |node: NodeId| names.get(&node).cloned().unwrap_or_else(|| node.to_string());
+        Examiner { run: &|context| run_in(self, timeline, context), report: &report, node_name: &node_name }
+            .at(time_ns)
+    }
+
     fn subject(&self, timeline: &CoreTimeline, is_shrunk: bool) -> Subject {
         Subject {
             last_server: NodeId(timeline.config.processes),
@@ -330,6 +351,7 @@ impl Told {
             let blame = core.blame(&timeline, &report, &case, &|node| story.entries.name(node));
             story.diagnosis.tell_decisions(blame);
             story.proof.needs = needs;
+            core.tell_waits(&timeline, &report, &mut story);
         }
         (timeline, report, story)
     }

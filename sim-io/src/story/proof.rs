@@ -9,6 +9,7 @@
 //! Not here: reading the evidence (`evidence.rs`); why the run came to that (`causal_slice.rs`, `necessity.rs`).
 
 use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
+use sim_runner::hang::View;
 use sim_runtime::NodeId;
 use sim_runtime::details::Details;
 use sim_runtime::event::Event;
@@ -91,6 +92,22 @@ impl Proof {
             (0..noticed).rev().find(is_shown)
         });
         Self { latest: latest.collect(), roots, sentences, noticed: Some(noticed), needs: Vec::new() }
+    }
+
+    /// Adds the tasks that wait. They take the place of the executor's list, if the sentences have that.
+    pub(crate) fn show_waits(&mut self, view: &View, found: &Findings, entries: &TimelineEntries) {
+        let Some(failure) = found.first() else { return };
+        let details = found.details(failure);
+        let former = evidence::sentences(failure, found, entries);
+
+        if details.abridged.is_some() && self.sentences.starts_with(&former) {
+            let text = format!("{}: {}", failure.property.to_uppercase(), view.evidence(&details));
+            self.sentences.splice(..former.len(), text.lines().map(str::to_owned));
+        } else {
+            let when =
+                if failure.category == Category::Stuck { "At the end" } else { "When the time ran out" };
+            self.sentences.extend(format!("{when}: {}", view.text()).lines().map(str::to_owned));
+        }
     }
 
     /// Puts the broken rule that has led to the failure before it, with the records that show the breach.

@@ -55,7 +55,6 @@ mod native;
 
 use std::cell::Cell;
 use std::future::Future;
-use std::pin::pin;
 use std::rc::Rc;
 
 pub use sim_io::*;
@@ -91,7 +90,7 @@ where
 {
     process(move || {
         let mut output = None;
-        native::run_in_process(Builder::new_current_thread, pin!(async { output = Some(main.await) }));
+        native::run_in_process(Builder::new_current_thread, Box::pin(async { output = Some(main.await) }));
         output.expect("the future has ended")
     })
 }

@@ -1,7 +1,6 @@
 //! The interface of `native` for systems without task nodes.
 
 use std::future::pending;
-use std::pin::Pin;
 use std::sync::Arc;
 
 use futures::future::LocalBoxFuture;
@@ -10,7 +9,7 @@ use sim_io::runtime::tokio_order::{Obstacle, note_obstacle};
 use sim_process::test_environment::TestEnvironment;
 use tokio::runtime::Builder;
 
-pub(crate) fn run_in_process(builder: fn() -> Builder, main: Pin<&mut dyn Future<Output = ()>>) {
+pub(crate) fn run_in_process(builder: fn() -> Builder, main: LocalBoxFuture<'_, ()>) {
     note_obstacle(Obstacle::NotFound);
     builder().enable_all().build().expect("the simulation has all that a runtime needs").block_on(main);
 }

@@ -12,7 +12,7 @@ use std::sync::OnceLock;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use sim_runtime::Handle;
-use sim_runtime::query::{self, StackFrame};
+use sim_runtime::query::{self, StackReader};
 
 use crate::nemesis::FaultQuery;
 use crate::nemesis::scripted::{Order, Script};
@@ -59,13 +59,13 @@ pub fn ask<A: DeserializeOwned>(question: Question<'_>) -> Option<A> {
 
 /// Replaces a question of a process on the current node by its answer. `stack` reads the frames of the thread that asks. Returns
 /// `None` if the bytes are no question.
-pub fn answer(buffer: &mut [u8], stack: &dyn Fn() -> Vec<StackFrame>) -> Option<()> {
+pub fn answer(buffer: &mut [u8], stack: &StackReader) -> Option<()> {
     let world = Handle::current();
     let question = serde_json::from_slice(buffer).ok()?;
 
     buffer.fill(b' ');
     let written = match question {
-        Question::OfRuntime(question) => serde_json::to_writer(buffer, &world.answer(question, stack)),
+        Question::OfRuntime(question) => serde_json::to_writer(buffer, &world.answer(question, Some(stack))),
         Question::ActiveFault(query) => serde_json::to_writer(buffer, &query.answer(&world)),
         Question::Script(order) => serde_json::to_writer(buffer, &Script::of(&world).take(&world, order)),
     };

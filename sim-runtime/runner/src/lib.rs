@@ -30,6 +30,8 @@
 //! | `printed` | the one run of a test whose output is shown |
 //! | [`testing`] | engine of the attribute [`macro@test`] |
 //! | `unusual` | which unusual behaviour of tokio a failed test needs |
+//! | `hang` | which task of a stuck run waits at which line, and why |
+//! | `survived` | warns of panics of tasks in runs that pass |
 //! | [`shrink`] | reduction of a failing timeline |
 //! | [`explore`] | guided search |
 //! | [`determinism`] | `check_determinism`, and a list of common causes |
@@ -65,6 +67,9 @@ pub mod page;
 pub mod printed;
 pub mod testing;
 mod unusual;
+#[doc(hidden)]
+pub mod hang;
+mod survived;
 #[doc(hidden)]
 pub mod should_panic;
 pub mod shrink;

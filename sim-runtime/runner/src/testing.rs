@@ -33,6 +33,7 @@ use std::time::{Duration, Instant};
 
 use futures::FutureExt;
 use futures::future::LocalBoxFuture;
+use sim_ordered::OrderedMap;
 use sim_runtime::Options;
 use sim_runtime::decision::DecisionKind;
 use sim_runtime::observer::RunContext;
@@ -45,15 +46,17 @@ use crate::campaign::{self, FailedRun, Summary, by_seed};
 use crate::conclusion::{Ending, Evidence, HALF_PER_MILLION};
 use crate::determinism::{self, Fresh, Novelty};
 use crate::exercised::{blind_invariants, print_if_asked};
+use crate::hang::Examiner;
 use crate::isolation::as_repeat;
 use crate::known::{self, KnownFailures};
 use crate::page::is_page;
 use crate::printed::Printed;
 use crate::refused::{self, Collector};
-use crate::scenario::{Scenario, Timeline};
+use crate::scenario::{Scenario, Timeline, run_in};
 use crate::should_panic;
 use crate::shrink;
 use crate::summary::FailureSummary;
+use crate::survived::SurvivedPanics;
 use crate::traffic::Traffic;
 use crate::unusual;
 use crate::variables::{self, TokioNode};
@@ -296,6 +299,8 @@ where
     let failed = settings.failed.clone();
     let seeds = seeds.take_while(move |_| !failed.load(Ordering::Relaxed));
     let (mut latest, mut traffic) = (Instant::now(), Traffic::default());
+    let mut survived = SurvivedPanics::default();
+    let mut reports = OrderedMap::new();
     let run_seed = by_seed(scenario.clone());
     let of_runs = printed.clone();
     let run_one = move |seed, context: &RunContext| {
@@ -313,6 +318,8 @@ where
             settings.failed.store(true, Ordering::Relaxed);
         }
         report.into_iter().for_each(|report| traffic.add(report));
+        report.into_iter().for_each(|report| survived.add(report));
+        reports.extend(report.filter(|it| it.findings.has_new_failure()).map(|it| (it.seed, it.clone())));
         novelty.iter_mut().zip(report).for_each(|(novelty, report)| novelty.add(report));
         if latest.elapsed() > PROGRESS {
             latest = Instant::now();
@@ -337,6 +344,13 @@ where
         (Wanted::Many(_), None) => false,
     };
     let Some(run) = failing else {
+        for (seed, warning) in survived.warnings(first_seed(test)) {
+            refused::print_uncaptured(&format!(
+                "{}: {warning}; reproduce: {}\n",
+                test.path(),
+                test.reproduce(seed)
+            ));
+        }
         let novel = novelty.zip(last_checked).map(|(novelty, last)| novelty.seeds_after(last, most_checked));
         if let Some(seeds) = novel.filter(|seeds| !seeds.is_empty()) {
             expect_deterministic(test, &*scenario, seeds);
@@ -344,7 +358,9 @@ where
         return expect_pass(test, &summary, scenario.known_failures());
     };
     let first = &run.first;
-    let what = format!("{}: {}: {}", first.category, first.property, first.evidence);
+    let evidence = reports.get(&run.seed).and_then(|report| evidence_with_waits(&*scenario, report));
+    let what =
+        format!("{}: {}: {}", first.category, first.property, evidence.as_ref().unwrap_or(&first.evidence));
     let is_reordered = tokio_order::is_changed_in(&summary.coverage);
     let [page, summary] = ["SIM_HTML", "SIM_SUMMARY"].map(file);
     // A run that hangs would hang again.
@@ -353,7 +369,7 @@ where
     } else if matches!(wanted, Wanted::One(_)) || page.is_some() || summary.is_some() {
         as_repeat(|| explain(&*scenario, run.seed, test, &what, page, summary));
     }
-    let order = if is_reordered { unusual::note(&*scenario, run) } else { String::new() };
+    let order = if is_reordered { unusual::note(&*scenario, run, test.file) } else { String::new() };
     let message =
         format!("seed {}: {what}{notes}{order}\n  reproduce: {}", run.seed, test.reproduce(run.seed));
     eprintln!("{}", printable(&message));
@@ -363,8 +379,23 @@ where
     if let Some(pattern) = known.and(known::pattern_of(first)) {
         eprintln!("{}", known::advice_line(&known::advice_for_rust(&pattern)));
     }
+    // `#[should_panic]` may expect a part of the evidence that the waits have replaced.
+    let message = if evidence.is_some() { format!("{message}\n{}", first.evidence) } else { message };
     should_panic::reject_match_of(&test.path(), &message);
     resume_unwind(Box::new(message))
+}
+
+/// The evidence of a run that is stuck or has met a timeout, with the tasks that wait.
+fn evidence_with_waits<S: Scenario>(scenario: &S, report: &RunReport) -> Option<String> {
+    let run = |context: &RunContext| run_in(scenario, &scenario.timeline(report.seed), context);
+    let examiner = Examiner { run: &run, report, node_name: &|node| node.to_string() };
+    let first = report.findings.first()?;
+
+    let of_stuck_run = examiner.of_stuck_run().map(|view| view.evidence(&report.findings.details(first)));
+    of_stuck_run.or_else(|| {
+        let waits = examiner.of_timeout()?.text().replace('\n', "\n  ");
+        Some(format!("{}\n  when the time ran out: {waits}", first.evidence))
+    })
 }
 
 fn needs_process(failure: &Failure) -> bool {

@@ -5,7 +5,7 @@
 use sim_ordered::OrderedSet;
 use sim_runtime::decision::{Decision, DecisionKind};
 use sim_runtime::freedom::Freedom;
-use sim_runtime::verdict::Category;
+use sim_runtime::verdict::{Category, Failure};
 
 use crate::campaign::FailedRun;
 use crate::isolation::as_repeat;
@@ -13,14 +13,19 @@ use crate::scenario::Scenario;
 use crate::shrink::log_of;
 
 const ORDER: &str = "
-  note: this seed has an unusual order of tasks, and passes with tokio's own. tokio promises no order, and has others with several threads
+  note: this seed has an unusual order of tasks, and passes with tokio's own. tokio promises no order, and has others with several threads";
+
+const HELP_FOR_ORDER: &str = "
   help: if the test may rely on the usual order, call `sim_tokio::keep_task_order()` at its start";
 
-const HELP: &str = "
+const HELP_FOR_FREEDOMS: &str = "
   help: if the test may rely on what tokio usually does, call `sim_tokio::keep_task_order()` at its start";
 
-/// Empty if the seed also fails when tokio does what it usually does.
-pub(crate) fn note<S: Scenario>(scenario: &S, run: &FailedRun) -> String {
+const HELP_FOR_BUG: &str = "
+  help: this can also happen in production. To see the decisions that it needs, run the command below with `SIM_SHRINK=1`";
+
+/// Empty if the seed also fails when tokio does what it usually does. `test_file` is the source of the test.
+pub(crate) fn note<S: Scenario>(scenario: &S, run: &FailedRun, test_file: &str) -> String {
     if matches!(run.first.category, Category::Hung | Category::Nondeterministic) {
         return String::new();
     }
@@ -46,14 +51,30 @@ pub(crate) fn note<S: Scenario>(scenario: &S, run: &FailedRun) -> String {
             needed.insert(freedom);
         }
     }
+
+    let help =
+        |for_assumption| if may_be_assumption(&run.first, test_file) { for_assumption } else { HELP_FOR_BUG };
     if needed.is_empty() {
-        return ORDER.to_owned();
+        return format!("{ORDER}{}", help(HELP_FOR_ORDER));
     }
 
     let line = |freedom: &Freedom| {
         format!("\n  note: this seed fails only if {}, which tokio allows", freedom.need())
     };
     // A test that asks for threads has them in every run on tokio too.
-    let help = if needed.contains(&Freedom::Switches) { "" } else { HELP };
+    let help = if needed.contains(&Freedom::Switches) { "" } else { help(HELP_FOR_FREEDOMS) };
     String::from_iter(needed.iter().map(line)) + help
+}
+
+/// A test can assume an order in its own assertions. A hang, or a panic in the code that it tests, is no such assumption.
+fn may_be_assumption(failure: &Failure, test_file: &str) -> bool {
+    let is_of_test = |place: &str| {
+        let file = place.split(':').next().unwrap_or_default();
+        // A helper of the tests may be in another file.
+        file == test_file
+            || file.split(['/', '\\']).any(|part| part.starts_with("test") || part.ends_with("tests.rs"))
+    };
+    let places =
+        ["panicked at ", "the panic before it was at "].map(|words| failure.evidence.split_once(words));
+    !failure.category.is_about_progress() && places.into_iter().flatten().all(|(_, place)| is_of_test(place))
 }

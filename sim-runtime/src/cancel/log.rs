@@ -47,12 +47,17 @@ impl Stack {
         in_process.map_or_else(|| Self::Own(Backtrace::force_capture()), |read| Self::OfProcess(read()))
     }
 
-    /// The `.await`s that the function `caller` polls, as the details of a sentence.
-    pub(crate) fn lines_above(&self, caller: &str) -> Vec<String> {
-        let frames = match self {
+    /// For one of this process, it reads debug information.
+    pub(crate) fn frames(&self) -> Frames {
+        match self {
             Self::Own(backtrace) => Frames::parse(&backtrace.to_string()),
             Self::OfProcess(frames) => Frames::of_stack(frames),
-        };
+        }
+    }
+
+    /// The `.await`s that the function `caller` polls, as the details of a sentence.
+    pub(crate) fn lines_above(&self, caller: &str) -> Vec<String> {
+        let frames = self.frames();
         let line = |(depth, place)| {
             format!("  {} the `.await` in {place}", if depth == 0 { "at" } else { "within" })
         };

@@ -28,7 +28,7 @@ pub(crate) use self::fate::{Cancellations, Reply, Report};
 pub use self::log::MarkedWait;
 pub(crate) use self::log::{CancellationLog, Stack};
 use self::watch::{Ending, Watch};
-use crate::freedom;
+use crate::{freedom, waits};
 
 /// Marks a future that its caller may drop, as a timeout, a `select!` or a client that leaves would.
 ///
@@ -88,7 +88,11 @@ impl<F: Future> Future for Cancellable<F> {
         let mut future = this.future.as_mut().as_pin_mut().expect("a future that has ended is not polled");
         let mut output = None;
         let mut plain = |cx: &mut Context<'_>| future.as_mut().poll(cx).map(|value| output = Some(value));
-        let mut poll = |cx: &mut Context<'_>| freedom::poll_marked(cx, &mut plain);
+        // The future may get a waker of ours, whose clones no runtime reports.
+        let mut reported = |cx: &mut Context<'_>| {
+            if waits::is_watched() { waits::lend(cx.waker(), &mut plain) } else { plain(cx) }
+        };
+        let mut poll = |cx: &mut Context<'_>| freedom::poll_marked(cx, &mut reported);
         let Some(watch) = this.watch else { return poll(cx).map(|()| output) };
 
         if ready!(watch.poll_watched(cx.waker(), &mut poll)) == Ending::Dropped {

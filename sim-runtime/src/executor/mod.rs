@@ -287,7 +287,9 @@ impl World {
             self.end_as_spinning(id);
         }
         core.blocking.begin_poll();
-        sim_guard::watched(core, || task.run());
+        sim_guard::watched(core, || {
+            if core.waits.is_none() { _ = task.run() } else { handle.poll_examined_task(task) }
+        });
         if core.ambient.has_alarm() {
             handle.end_as_forbidden();
         }

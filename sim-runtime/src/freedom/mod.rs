@@ -26,7 +26,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::grants::is_taken_in;
 pub(crate) use self::grants::{Grants, Reply, Request};
-pub use self::polls::{Freedoms, StepOutcome, note_use_of_waker};
+pub use self::polls::{Controls, Freedoms, StepOutcome, note_use_of_waker};
 pub(crate) use self::polls::{POLL_FRAME, poll_marked};
 use crate::decision::Decision;
 use crate::tokio_order::Step;

@@ -59,11 +59,19 @@ pub struct StepOutcome {
     pub is_gather_due: bool,
 }
 
+/// The functions through which freedoms reach tokio.
+#[derive(Copy, Clone)]
+pub struct Controls {
+    /// Spends the budget of the current task, but for so many operations.
+    pub spend_budget: fn(u64),
+    /// Calls a poll, and returns whether that has advanced a paused clock.
+    pub advances_clock: fn(&mut dyn FnMut()) -> bool,
+}
+
 /// The freedoms of one thread of a runtime.
 pub struct Freedoms {
     offer: Offer,
-    /// Spends the budget of the current task, but for so many operations.
-    spend_budget: fn(u64),
+    controls: Controls,
     can_gather: bool,
     taken: [Cell<u64>; OF_POLLS.len()],
     is_renounced: Cell<bool>,
@@ -71,15 +79,10 @@ pub struct Freedoms {
 
 impl Freedoms {
     /// `None` if the polls of the calling node have none in this run.
-    pub fn of_run(spend_budget: fn(u64), can_gather: bool) -> Option<Rc<Self>> {
+    pub fn of_run(controls: Controls, can_gather: bool) -> Option<Rc<Self>> {
         let Reply::Offer(offer) = Request::Offer.send() else { return None };
-        let freedoms = Self {
-            offer,
-            spend_budget,
-            can_gather,
-            taken: Default::default(),
-            is_renounced: Cell::new(false),
-        };
+        let freedoms =
+            Self { offer, controls, can_gather, taken: Default::default(), is_renounced: Cell::new(false) };
         OF_POLLS.into_iter().any(|freedom| offer.has(freedom)).then(|| Rc::new(freedoms))
     }
 
@@ -143,9 +146,11 @@ impl Freedoms {
         }
 
         let former = Arc::new(FormerWaker { task: waker.clone(), is_replaced: AtomicBool::new(false) });
-        let result = poll_with(&former.clone().into(), poll);
+        let mut result = Poll::Pending;
+        let has_advanced =
+            (self.controls.advances_clock)(&mut || result = poll_with(&former.clone().into(), poll));
         forget_wanted(Freedom::NewWaker);
-        if result.is_ready() || self.is_renounced.get() {
+        if result.is_ready() || has_advanced || self.is_renounced.get() {
             return result;
         }
 
@@ -155,7 +160,7 @@ impl Freedoms {
 
     fn leave_budget(&self, operations: u64) {
         with_running(|running| running.budget = Budget::Spent);
-        (self.spend_budget)(operations);
+        (self.controls.spend_budget)(operations);
     }
 
     /// Returns the amount, if the seed or the timeline takes `freedom` here.

@@ -20,6 +20,7 @@ use pin_project_lite::pin_project;
 use super::JoinError;
 use crate::context;
 use crate::panics::catch_in_drop;
+use crate::waits::with_lent_waker;
 use crate::words::panic_message;
 
 pin_project! {
@@ -53,7 +54,7 @@ impl<F: Future> Future for TaskFuture<F> {
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         let mut this = self.project();
         let future = this.future.as_mut().as_pin_mut().expect("a task that has ended is not polled");
-        let result = match catch_unwind(AssertUnwindSafe(|| future.poll(cx))) {
+        let result = match catch_unwind(AssertUnwindSafe(|| with_lent_waker(cx, |cx| future.poll(cx)))) {
             Ok(Poll::Pending) => return Poll::Pending,
             Ok(Poll::Ready(value)) => Ok(value),
             Err(payload) => Err(JoinError::Panicked(context::current().note_panic(panic_message(&*payload)))),

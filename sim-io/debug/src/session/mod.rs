@@ -31,7 +31,16 @@ fn debug(core: &Core, timeline: &CoreTimeline, request: &Request) -> Result<Debu
         Action::Command(words) => {
             command::run(&reach()?, Some(words.clone()), timeline.config.processes).map(Debugged::Left)
         }
-        Action::Stacks => print_stacks(&reach()?, request).map(|()| Debugged::Left(0)),
+        Action::Stacks => {
+            let moment = reach()?;
+            let time_ns = moment.stop.time_ns;
+            print_stacks(&moment, request)?;
+            drop(moment);
+            if let Some(view) = core.waits_at(timeline, time_ns).filter(|_| request.process.is_none()) {
+                relay(std::io::stdout())(format!("\n{}\n", printable(&view.text())).as_bytes());
+            }
+            Ok(Debugged::Left(0))
+        }
         Action::Core(path) => {
             files::check_core(path)?;
             files::save_core(&reach()?, request, path).map(|()| Debugged::Left(0))

@@ -1,9 +1,11 @@
 //! Messages from the simulator's own code in a node process.
 
+use std::rc::Rc;
+
 use sim_io::questions;
 use sim_runtime::Handle;
 use sim_runtime::export::Exported;
-use sim_runtime::query::StackFrame;
+use sim_runtime::query::{StackFrame, StackReader};
 
 use super::Context;
 use crate::abi::{Errno, Result};
@@ -25,8 +27,7 @@ pub(crate) fn receive(ctx: &Context, message: HostCall) -> Result<()> {
         }
         HostCall::Question | HostCall::SilentQuestion => {
             let mut buffer = ctx.memory.bytes(address, len.min(MAX_COPY_BYTES))?;
-            let stack = || Location::of(&ctx.thread, false).callers.into_iter().map(frame).collect();
-            questions::answer(&mut buffer, &stack).ok_or(Errno(libc::EINVAL))?;
+            questions::answer(&mut buffer, &stack_reader(ctx)).ok_or(Errno(libc::EINVAL))?;
             ctx.memory.write(address, &buffer)?;
         }
         HostCall::Returned => {
@@ -42,6 +43,14 @@ pub(crate) fn receive(ctx: &Context, message: HostCall) -> Result<()> {
         HostCall::Busy | HostCall::Stack | HostCall::Reading => {}
     }
     Ok(())
+}
+
+fn stack_reader(ctx: &Context) -> StackReader {
+    let thread = Rc::downgrade(&ctx.thread);
+    Rc::new(move || {
+        let location = thread.upgrade().map(|thread| Location::of(&thread, false)).unwrap_or_default();
+        location.callers.into_iter().map(frame).collect()
+    })
 }
 
 fn frame(Caller { function, file, line, .. }: Caller) -> StackFrame {

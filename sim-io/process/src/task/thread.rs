@@ -109,6 +109,9 @@ impl TaskThread {
                     return Ok(output);
                 }
 
+                if wait != Wait::EventLoop {
+                    sim_runtime::waits::note_block();
+                }
                 self.wait.set(Some(wait));
                 Fiber::suspend();
                 self.wait.set(None);

@@ -1,7 +1,6 @@
 //! The simulation around the body of a test.
 
 use std::cell::OnceCell;
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -60,7 +59,7 @@ fn start(
         TokioNode::Process => {
             let has_threads = body.settings.flavor.is_some_and(|flavor| flavor.has_threads);
             let printer = Printer::of_run();
-            crate::process(move || native::run_in_process(builder, pin!(body.in_node())))
+            crate::process(move || native::run_in_process(builder, Box::pin(body.in_node())))
                 .as_test(&environment)
                 .with_threads_of_tokio(has_threads)
                 .on_line(move |line| printer.print(StandardStream::Output, format!("{line}\n").as_bytes()))

@@ -7,7 +7,9 @@
 //! | `workers` | polls the tasks of a runtime with several threads |
 //! | `budget` | spends the cooperative budget of a task |
 //! | `self_test` | tries `order` before it is used |
-//! | `wakers` | our function in the table of tokio's wakers |
+//! | `wakers` | our functions in the tables of wakers |
+//! | `examined` | reports polls to a run that looks for the cause of a hang |
+//! | `paused_clock` | notices that a poll has advanced tokio's clock |
 //! | `hooks` | our functions in the tables of tokio's tasks |
 //! | `raw_task` | those tables, and the fields of a task |
 //! | `statics` | tokio's counters and its pipe for signals |
@@ -24,6 +26,7 @@
 //! | each of the three functions takes only a pointer to the header | none: another signature would crash `self_test` |
 //! | each takes over one reference to the task | `self_test` counts the references of a task |
 //! | a task may be polled in place of another one of the same owner | `self_test` reverses three tasks |
+//! | the waker of a task points to its header, whose first word shows whether it is complete | both are tried on a task; otherwise hangs name no tasks |
 //! | the statics `rand::COUNTER` and `task::id::NEXT_ID` count seeds and tasks | each must move when one is made |
 //!
 //! If a check fails, tasks keep tokio's order, and the test warns of that.
@@ -35,6 +38,8 @@ mod workers;
 mod budget;
 mod self_test;
 mod wakers;
+mod examined;
+mod paused_clock;
 mod hooks;
 mod raw_task;
 mod statics;
@@ -54,7 +59,7 @@ use std::time::Duration;
 
 use futures::future::LocalBoxFuture;
 use sim_io::runtime::external::{needs_process, without_watchdog};
-use sim_io::runtime::freedom::{self, Freedoms};
+use sim_io::runtime::freedom::{self, Controls, Freedoms};
 use sim_io::runtime::guest;
 use sim_io::runtime::tokio_order::{self, Obstacle};
 use sim_io::runtime::words::panic_message;
@@ -72,6 +77,9 @@ type Main<'a> = Pin<&'a mut dyn Future<Output = ()>>;
 
 /// tokio's own name for its threads.
 const THREAD_NAME: &str = "tokio-rt-worker";
+
+const CONTROLS: Controls =
+    Controls { spend_budget: budget::leave, advances_clock: paused_clock::is_advanced_by };
 
 /// What this process has found out about its tokio.
 struct Prepared {
@@ -100,7 +108,8 @@ inventory::submit! {
 }
 
 /// In a node process.
-pub(crate) fn run_in_process(builder: fn() -> Builder, main: Main<'_>) {
+pub(crate) fn run_in_process(builder: fn() -> Builder, main: LocalBoxFuture<'_, ()>) {
+    let mut main = examined::main_future(main);
     let runtime = build(builder().thread_name_fn(|| {
         note_use_of_runtime();
         gather::note_thread();
@@ -109,10 +118,10 @@ pub(crate) fn run_in_process(builder: fn() -> Builder, main: Main<'_>) {
     PREPARED.statics.seed_select_of_futures();
     if runtime.handle().runtime_flavor() == RuntimeFlavor::CurrentThread {
         hooks::let_jobs_begin_late();
-        return block_on(&runtime, main);
+        return block_on(&runtime, main.as_mut());
     }
 
-    workers::block_on(&runtime, main);
+    workers::block_on(&runtime, main.as_mut());
 }
 
 /// Returns only if `main` does.
@@ -129,6 +138,7 @@ pub(crate) async fn run_in_task(
         return pending().await;
     }
 
+    let main = examined::main_future(main);
     let has_returned = Rc::new(Cell::new(false));
     let flag = has_returned.clone();
     let program = move || flag.set(report_panic(|| host_runtime(builder, main)) == Some(true));
@@ -186,7 +196,7 @@ fn block_on(runtime: &Runtime, main: Main<'_>) {
     }
 
     let chooser = PREPARED.can_reorder.then(order::Chooser::of_run).flatten();
-    let freedoms = chooser.as_ref().and_then(|_| Freedoms::of_run(budget::leave, true));
+    let freedoms = chooser.as_ref().and_then(|_| Freedoms::of_run(CONTROLS, true));
     order::with_order(runtime, chooser, freedoms, main, &mut |mut main| {
         let mut is_first_poll = true;
         runtime.block_on(pin!(poll_fn(|cx| {

@@ -13,8 +13,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{OnceLock, mpsc};
 use std::task::Poll;
 
+use sim_io::runtime::waits;
 use tokio::runtime::{Builder, Runtime};
 
+use super::examined;
 use super::symbols::Symbols;
 
 const WORD: usize = size_of::<usize>();
@@ -126,6 +128,11 @@ impl RawTask {
 
     /// Only within a poll of a task with the same owner, or the hook that took its place.
     pub(super) fn poll(self) {
+        if examined::is_examined() { examined::poll(self) } else { self.poll_unreported() }
+    }
+
+    #[inline(always)]
+    pub(super) fn poll_unreported(self) {
         (self.original().poll)(self);
     }
 
@@ -137,6 +144,13 @@ impl RawTask {
 
     /// Drops its future.
     pub(super) fn shutdown(self) {
+        if examined::is_examined() {
+            waits::forget_task(self.address());
+        }
+        self.shut_down_unreported();
+    }
+
+    pub(super) fn shut_down_unreported(self) {
         (self.original().shutdown)(self);
     }
 }

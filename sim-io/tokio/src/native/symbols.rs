@@ -11,6 +11,8 @@ const SHT_SYMTAB: u64 = 2;
 
 const SEED_COUNTER_OF_FUTURES: &CStr = c"12futures_util11async_await6random6random9prng_seed7COUNTER";
 
+const CLONE_OF_ARC_WAKER: &CStr = c"13clone_arc_raw";
+
 /// Addresses in this process. A generic function has one for each of its instances, in ascending order.
 #[derive(Default)]
 pub(super) struct Symbols {
@@ -23,6 +25,8 @@ pub(super) struct Symbols {
     pub(super) next_task_id: Vec<usize>,
     /// Of 64 bits. It enters the seed of `futures::select!` on each thread.
     pub(super) seed_counter_of_futures: Option<usize>,
+    /// The functions that clone the wakers within a `FuturesUnordered` and its like.
+    pub(super) clones_of_futures: Vec<usize>,
     /// The constants that contain addresses, such as the tables of tasks.
     pub(super) constants: Range<usize>,
 }
@@ -58,6 +62,11 @@ impl Symbols {
             if symbol.st_size == 8 && !find(SEED_COUNTER_OF_FUTURES).is_null() {
                 symbols.seed_counter_of_futures = Some((base + symbol.st_value) as usize);
             }
+            let clone = find(CLONE_OF_ARC_WAKER);
+            // Type arguments come after the name of the function, and may name any crate.
+            if !clone.is_null() && (1..clone.addr()).contains(&find(c"futures_").addr()) {
+                symbols.clones_of_futures.push((base + symbol.st_value) as usize);
+            }
             let path = find(c"5tokio");
             if !path.is_null() {
                 // SAFETY: it is the end of that name.
@@ -66,7 +75,9 @@ impl Symbols {
             }
         }
 
-        for addresses in [&mut symbols.poll, &mut symbols.schedule, &mut symbols.shutdown] {
+        for addresses in
+            [&mut symbols.poll, &mut symbols.schedule, &mut symbols.shutdown, &mut symbols.clones_of_futures]
+        {
             addresses.compact_sort();
         }
         Some(symbols)

@@ -1,45 +1,186 @@
-//! Has the wakers of tokio's tasks report their clones, so that an explanation can name the `.await` at which a poll has ended.
+//! Has wakers report their use, so that a report can name the `.await` at which a poll has ended.
+//!
+//! The wakers of tokio's tasks always report their clones. The rest is replaced only once a run is examined, which few processes see.
 
-use std::sync::OnceLock;
+use std::mem::transmute;
+use std::ops::Range;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::task::{Poll, RawWaker, RawWakerVTable};
+use std::sync::{Once, OnceLock};
+use std::task::{Poll, RawWaker, RawWakerVTable, Waker};
 
-use sim_io::runtime::freedom;
+use sim_io::runtime::{freedom, waits};
 use tokio::runtime::Builder;
 
 use super::symbols::Symbols;
 
 type CloneFunction = unsafe fn(*const ()) -> RawWaker;
+type WakeFunction = unsafe fn(*const ());
 type Words = [usize; size_of::<RawWakerVTable>() / size_of::<usize>()];
 
-static ORIGINAL: OnceLock<CloneFunction> = OnceLock::new();
+/// In the first word of a task's header.
+const RUNNING: usize = 0b01;
+const COMPLETE: usize = 0b10;
+
+struct Original {
+    clone: CloneFunction,
+    wake_by_ref: WakeFunction,
+    /// The address of that function's place in tokio's table.
+    wake_slot: usize,
+    shows_completion: bool,
+    /// The functions that clone a waker of the crate `futures`, and the memory with their tables.
+    clones_of_futures: Vec<usize>,
+    constants: Range<usize>,
+}
+
+static ORIGINAL: OnceLock<Original> = OnceLock::new();
+
+fn original() -> &'static Original {
+    ORIGINAL.get().expect("it is set before the table changes")
+}
 
 /// # Safety
 /// As for the function that it replaces.
 unsafe fn reporting_clone(task: *const ()) -> RawWaker {
     freedom::note_use_of_waker();
     // SAFETY: the caller keeps the contract of the original.
-    unsafe { ORIGINAL.get().expect("it is set before the table changes")(task) }
+    unsafe { tracked((original().clone)(task), false) }
 }
 
-/// After the constants have been made writable. Without a result, explanations lack some lines.
+/// # Safety
+/// As for the function that it replaces.
+unsafe fn reporting_wake(task: *const ()) {
+    waits::note_self_wake(Some(task.addr()));
+    // SAFETY: the caller keeps the contract of the original.
+    unsafe { (original().wake_by_ref)(task) }
+}
+
+/// # Safety
+/// `clone` keeps the contract of [`RawWaker`].
+#[inline(always)]
+unsafe fn tracked(clone: RawWaker, is_nested: bool) -> RawWaker {
+    // SAFETY: says the caller.
+    let waker = std::mem::ManuallyDrop::new(waits::track(unsafe { Waker::from_raw(clone) }, is_nested));
+    RawWaker::new(waker.data(), waker.vtable())
+}
+
+/// A `FuturesUnordered` has a table of wakers for each type of future. A function gets no table, so each needs its own replacement.
+static NESTED_ORIGINALS: [AtomicUsize; NESTED_CLONES.len()] = [const { AtomicUsize::new(0) }; _];
+
+macro_rules! nested_clones {
+    ($($tens:literal)*) => { [$(
+        nested_clone::<{ $tens * 8 }>, nested_clone::<{ $tens * 8 + 1 }>, nested_clone::<{ $tens * 8 + 2 }>,
+        nested_clone::<{ $tens * 8 + 3 }>, nested_clone::<{ $tens * 8 + 4 }>, nested_clone::<{ $tens * 8 + 5 }>,
+        nested_clone::<{ $tens * 8 + 6 }>, nested_clone::<{ $tens * 8 + 7 }>,
+    )*] };
+}
+
+/// With more types, the waits within some sets are shown as a wait for the whole set.
+const NESTED_CLONES: [CloneFunction; 128] = nested_clones!(0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15);
+
+/// # Safety
+/// As for the function that it replaces.
+unsafe fn nested_clone<const NUMBER: usize>(data: *const ()) -> RawWaker {
+    // SAFETY: says the caller.
+    unsafe { clone_nested(NUMBER, data) }
+}
+
+/// # Safety
+/// As for the original with this `number`.
+#[inline(never)]
+unsafe fn clone_nested(number: usize, data: *const ()) -> RawWaker {
+    // SAFETY: the original is stored before its replacement is, and the caller keeps its contract.
+    unsafe {
+        let original = transmute::<usize, CloneFunction>(NESTED_ORIGINALS[number].load(Ordering::Acquire));
+        tracked(original(data), true)
+    }
+}
+
+/// # Safety
+/// `address` is that of a word among the constants, which have been made writable.
+unsafe fn slot(address: usize) -> &'static AtomicUsize {
+    // SAFETY: says the caller. Another thread sees the old function or the new, and both work.
+    unsafe { AtomicUsize::from_ptr(address as *mut usize) }
+}
+
+/// # Safety
+/// `waker` is that of a task of tokio.
+unsafe fn state_of(waker: &Waker) -> usize {
+    // SAFETY: the waker keeps the header alive, which has at least one word.
+    unsafe { AtomicUsize::from_ptr(waker.data().cast_mut().cast()) }.load(Ordering::Acquire)
+        & (RUNNING | COMPLETE)
+}
+
+/// After the constants have been made writable. Without a result, explanations lack some lines, and hangs their tasks.
 pub(super) fn install(symbols: &Symbols) -> Option<()> {
     let runtime = Builder::new_current_thread().build().ok()?;
-    let of_task = std::future::poll_fn(|cx| Poll::Ready(std::ptr::from_ref(cx.waker().vtable()) as usize));
-    let table = runtime.block_on(runtime.spawn(of_task)).ok().filter(|at| symbols.constants.contains(at))?;
+    // SAFETY: it is the waker of a task.
+    let of_task =
+        std::future::poll_fn(|cx| Poll::Ready((cx.waker().clone(), unsafe { state_of(cx.waker()) })));
+    let (waker, state_in_poll) = runtime.block_on(runtime.spawn(of_task)).ok()?;
+    let table =
+        Some(std::ptr::from_ref(waker.vtable()).addr()).filter(|at| symbols.constants.contains(at))?;
 
-    let replacement = reporting_clone as CloneFunction;
+    let (clone, wake) = (reporting_clone as CloneFunction, reporting_wake as WakeFunction);
     // SAFETY: a table consists of four function pointers, in an order that this finds out.
-    let words = unsafe {
-        std::mem::transmute::<RawWakerVTable, Words>(RawWakerVTable::new(replacement, drop, drop, drop))
-    };
-    let place = words.iter().position(|word| *word == replacement as usize)?;
+    let words = unsafe { transmute::<RawWakerVTable, Words>(RawWakerVTable::new(clone, drop, wake, drop)) };
+    let place =
+        |function| Some(table + words.iter().position(|word| *word == function)? * size_of::<usize>());
+    let (clone_slot, wake_slot) = (place(clone as usize)?, place(wake as usize)?);
 
-    // SAFETY: that word of tokio's table is its `clone`, and is writable. Another thread sees the old function or the new, and both work.
+    // SAFETY: those words of tokio's table are its `clone` and its `wake_by_ref`, and the waker is that of a task.
     unsafe {
-        let slot = AtomicUsize::from_ptr((table as *mut usize).add(place));
-        ORIGINAL.set(std::mem::transmute::<usize, CloneFunction>(slot.load(Ordering::Relaxed))).ok()?;
-        slot.store(replacement as usize, Ordering::Release);
+        let original = Original {
+            clone: transmute::<usize, CloneFunction>(slot(clone_slot).load(Ordering::Relaxed)),
+            wake_by_ref: transmute::<usize, WakeFunction>(slot(wake_slot).load(Ordering::Relaxed)),
+            wake_slot,
+            shows_completion: state_in_poll == RUNNING && state_of(&waker) == COMPLETE,
+            clones_of_futures: symbols.clones_of_futures.clone(),
+            constants: symbols.constants.clone(),
+        };
+        ORIGINAL.set(original).ok()?;
+        slot(clone_slot).store(clone as usize, Ordering::Release);
     }
     Some(())
+}
+
+/// Has all wakers that we know report their use. Returns whether the tasks of this tokio can be examined.
+pub(super) fn prepare_examination() -> bool {
+    static REPLACED: Once = Once::new();
+
+    let Some(original) = ORIGINAL.get().filter(|original| original.shows_completion) else { return false };
+    REPLACED.call_once(|| {
+        let functions =
+            &original.clones_of_futures[..original.clones_of_futures.len().min(NESTED_CLONES.len())];
+        for (stored, function) in NESTED_ORIGINALS.iter().zip(functions) {
+            stored.store(*function, Ordering::Release);
+        }
+
+        // SAFETY: all these words are among the constants. One that points to such a function is part of a table of wakers.
+        unsafe {
+            slot(original.wake_slot).store(reporting_wake as WakeFunction as usize, Ordering::Release);
+            for word in original.constants.clone().step_by(size_of::<usize>()).map(|address| slot(address)) {
+                if let Ok(number) = functions.binary_search(&word.load(Ordering::Relaxed)) {
+                    word.store(NESTED_CLONES[number] as usize, Ordering::Release);
+                }
+            }
+        }
+    });
+    true
+}
+
+/// A waker that keeps its task allocated, and reports nothing.
+pub(super) struct TaskWaker(pub(super) Waker);
+
+impl TaskWaker {
+    /// # Safety
+    /// `address` is that of the header of a task to which the caller has a reference.
+    pub(super) unsafe fn of_task(address: usize) -> Self {
+        // SAFETY: the data of a task's waker is that address.
+        Self(unsafe { Waker::from_raw((original().clone)(address as *const ())) })
+    }
+
+    pub(super) fn has_ended(&self) -> bool {
+        // SAFETY: it is the waker of a task.
+        unsafe { state_of(&self.0) & COMPLETE != 0 }
+    }
 }

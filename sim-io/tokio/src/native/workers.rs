@@ -15,7 +15,7 @@ use sim_ordered::OrderedMap;
 use tokio::runtime::Runtime;
 
 use super::raw_task::RawTask;
-use super::{Main, budget};
+use super::{CONTROLS, Main};
 
 /// Only a node process sets these.
 static HAS_WORKERS: AtomicBool = AtomicBool::new(false);
@@ -25,7 +25,7 @@ static IS_VARIED: AtomicBool = AtomicBool::new(false);
 static TASKS: Mutex<OrderedMap<usize, (u64, StepOutcome)>> = Mutex::new(OrderedMap::new());
 
 thread_local! {
-    static FREEDOMS: Option<Rc<Freedoms>> = Freedoms::of_run(budget::leave, false);
+    static FREEDOMS: Option<Rc<Freedoms>> = Freedoms::of_run(CONTROLS, false);
 }
 
 pub(super) fn block_on(runtime: &Runtime, mut main: Main<'_>) {

@@ -6,6 +6,8 @@ mod attribute;
 #[cfg(target_arch = "x86_64")]
 mod freedoms;
 #[cfg(target_arch = "x86_64")]
+mod hangs;
+#[cfg(target_arch = "x86_64")]
 mod orders;
 #[cfg(target_arch = "x86_64")]
 mod ordinary_calls;

@@ -1,0 +1,192 @@
+//! Says which task of a hanging run waits at which line, and why.
+//!
+//! ```text
+//!   the run again: which waits last? ──► again, with their stacks ──► experiments, one run each ──► view
+//! ```
+//!
+//! A seed repeats, so passing runs pay nothing for this.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `site` | the resource and the lines of a stack |
+//! | `tasks` | the waits at which each task stands |
+//! | `causes` | the cause, and its proof |
+//! | `text` | the words |
+//!
+//! Invariant: a view changes no verdict, kind or digest.
+//! Not here: how a run records its waits (`waits` in crate `sim-runtime`).
+
+mod site;
+mod tasks;
+mod causes;
+mod text;
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use sim_runtime::NodeId;
+use sim_runtime::details::Details;
+use sim_runtime::observer::RunContext;
+use sim_runtime::verdict::{Category, Failure, RunReport};
+use sim_runtime::waits::{Examination, Plan, TaskLog, Until, WaitLog};
+
+use self::causes::{Holders, Search};
+use self::site::Resource;
+use self::tasks::Tasks;
+use self::text::Writer;
+use crate::isolation::{as_repeat, isolated};
+
+/// The properties of the runs that the executor ends as stuck.
+const NOTHING_CAN_RUN: &str = "nothing can run again";
+const TIME_LIMIT: &str = "time limit";
+
+const DIFFERS: &str =
+    "note: these waits are from a run of the same seed that has taken a slightly different course";
+
+/// The waiting tasks of a run.
+#[derive(Clone, Debug)]
+pub struct View {
+    /// The cause, or else the number of the tasks.
+    pub headline: String,
+    /// Without indentation.
+    pub lines: Vec<String>,
+}
+
+impl View {
+    /// The headline, and the other lines indented.
+    pub fn text(&self) -> String {
+        self.lines.iter().fold(self.headline.clone(), |text, line| format!("{text}\n  {line}"))
+    }
+
+    /// The evidence of a stuck run, with this view in place of the executor's list of tasks.
+    pub fn evidence(&self, details: &Details) -> String {
+        if details.abridged.is_none() {
+            return format!("{details}\n  {}", self.text().replace('\n', "\n  "));
+        }
+
+        let of_devices = details.sentence.lines().skip(1);
+        let rest = details.why_stuck.as_deref().into_iter().chain(of_devices);
+        let sentence = rest.fold(self.text(), |text, line| format!("{text}\n  {}", line.trim_start()));
+        let mut details = details.clone();
+        details.sentence = sentence;
+        details.to_string()
+    }
+}
+
+/// Repeats one run to find its waits.
+pub struct Examiner<'a> {
+    /// Makes that run in a context.
+    pub run: &'a (dyn Fn(&RunContext) -> RunReport + Sync),
+    /// Its report.
+    pub report: &'a RunReport,
+    /// Names a node.
+    pub node_name: &'a dyn Fn(NodeId) -> String,
+}
+
+impl Examiner<'_> {
+    /// The view of a run that is stuck. `None` for any other, and if the run does not repeat.
+    pub fn of_stuck_run(&self) -> Option<View> {
+        let failure = self.report.findings.first().filter(|first| is_stuck(first))?;
+        let tasks = self.tasks(Until::End)?;
+
+        // The limit of a run doubles, or is far beyond its work.
+        let rests_since_ns = if failure.property == NOTHING_CAN_RUN { u64::MAX } else { tasks.0.now_ns / 2 };
+        self.view(tasks, Some((false, rests_since_ns)))
+    }
+
+    /// If the main future of a tokio node has failed when a timer ended its wait for something else: the view just before.
+    pub fn of_timeout(&self) -> Option<View> {
+        let is_crash = self.report.findings.category() == Category::Crash;
+        if !is_crash || self.report.findings.hosts.runtimes.is_empty() {
+            return None;
+        }
+
+        let (log, _) = self.log(Plan::default())?;
+        let main = log.tasks.iter().filter(|task| task.is_awaited).max_by_key(|task| task.latest_poll)?;
+        let until = Until::Poll(main.latest_poll);
+        let main = Some(main).filter(|main| has_left_a_wait(main))?.clone();
+
+        let tasks = self.tasks(until)?;
+        let before = tasks.0.awaited().find(|task| task.log.owner == main.owner)?;
+        let is_woken = |wait: &&tasks::Located| wait.wait.end.is_some_and(|end| end.is_wake);
+        let timer = before.waits.iter().find(|wait| wait.resource == Resource::Timer && is_woken(wait))?;
+        if !timer.site.is_within_timeout() && before.waits.iter().all(|wait| wait.resource == Resource::Timer)
+        {
+            return None;
+        }
+
+        // A task that was polled within the second half of the wait is busy, or slow.
+        let rests_since_ns = before.log.polled_ns.midpoint(tasks.0.now_ns);
+        self.view(tasks, Some((true, rests_since_ns)))
+    }
+
+    /// The view after everything up to this virtual time, without a cause.
+    pub fn at(&self, time_ns: u64) -> Option<View> {
+        self.view(self.tasks(Until::Time(time_ns))?, None)
+    }
+
+    /// `search` has [`Search::has_deadline`] and [`Search::rests_since_ns`].
+    fn view(&self, (tasks, is_same): (Tasks, bool), search: Option<(bool, u64)>) -> Option<View> {
+        let run = |experiment| Some(self.log(Plan { experiment: Some(experiment), ..Plan::default() })?.0);
+        let (cause, holders) = search.map_or((None, Holders::new()), |(has_deadline, rests_since_ns)| {
+            Search { tasks: &tasks, run: &run, has_deadline, rests_since_ns }.cause()
+        });
+
+        let mut view = Writer { tasks: &tasks, cause, holders, node_name: self.node_name }.view()?;
+        let hosts = &self.report.findings.hosts;
+        let unseen = hosts.programs.iter().filter(|node| !hosts.runtimes.contains(node));
+        let unseen = sim_runtime::words::listed(unseen.map(|node| (self.node_name)(*node)), 5);
+        view.lines
+            .extend((!unseen.is_empty()).then(|| format!("note: the threads of {unseen} are not shown")));
+        view.lines.extend((!is_same).then(|| DIFFERS.to_owned()));
+        Some(view)
+    }
+
+    /// One run finds the waits that last, and the next takes their stacks. Also returns whether that has the digest of the first.
+    fn tasks(&self, until: Until) -> Option<(Tasks, bool)> {
+        let (census, _) = self.log(Plan { until, ..Plan::default() })?;
+        let stacks = census.tasks.iter().flat_map(|task| &task.waits).map(|wait| wait.number).collect();
+        let (log, report) = self.log(Plan { until, stacks: Some(stacks), ..Plan::default() })?;
+
+        let category = |report: &RunReport| report.findings.category();
+        let is_same = report.digest() == self.report.digest();
+        (category(&report) == category(self.report)).then(|| (Tasks::of(log), is_same))
+    }
+
+    fn log(&self, plan: Plan) -> Option<(WaitLog, RunReport)> {
+        let hosts = self.report.findings.hosts.clone();
+        // Those of a server in another language are not ours to see, and its runs are long.
+        if hosts.runtimes.is_empty() && !hosts.programs.is_empty() {
+            return None;
+        }
+
+        let run = self.run;
+        let examined = move |context: RunContext| {
+            let examination = Examination::new(Plan { hosts, ..plan });
+            let context = context.with_examination(examination.clone());
+            // An experiment drops tasks that no program would.
+            let report = catch_unwind(AssertUnwindSafe(|| run(&context))).ok()?;
+            Some((examination.into_log(), report))
+        };
+        as_repeat(|| isolated(examined))
+    }
+
+    /// The report with the view in its evidence, if it is stuck.
+    pub fn amended_report(&self) -> Option<RunReport> {
+        let view = self.of_stuck_run()?;
+        let mut report = self.report.clone();
+        let first = self.report.findings.first()?;
+        let index = report.findings.failures.iter().position(|failure| failure == first)?;
+        report.findings.amend(index, |details| Details::new(view.evidence(&details)));
+        Some(report)
+    }
+}
+
+fn is_stuck(failure: &Failure) -> bool {
+    failure.category == Category::Stuck && [NOTHING_CAN_RUN, TIME_LIMIT].contains(&failure.property.as_str())
+}
+
+/// Whether the latest poll of a task has followed a wake by its runtime, as that of a timer is.
+fn has_left_a_wait(task: &TaskLog) -> bool {
+    let mut ends = task.waits.iter().filter_map(|wait| wait.end);
+    ends.any(|end| end.is_wake && !end.is_within_poll && end.polls + 1 == task.polls)
+}

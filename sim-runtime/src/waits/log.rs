@@ -1,0 +1,157 @@
+//! What an examined run is asked for, and what it finds.
+
+use std::cell::RefCell;
+use std::panic::Location;
+use std::rc::Rc;
+
+use sim_ordered::{OrderedMap, OrderedSet};
+
+use super::experiment::{Experiment, Trial};
+use super::polls::TokioTask;
+use crate::cancel::Stack;
+use crate::frames::Frames;
+use crate::node::{NodeId, Owner};
+
+/// The nodes of a run whose code is not in tasks of our executor.
+#[derive(Clone, Debug, Default)]
+pub struct Hosts {
+    /// Those with a tokio runtime whose tasks we know.
+    pub runtimes: Vec<NodeId>,
+    /// Those with a process.
+    pub programs: Vec<NodeId>,
+}
+
+/// The moment whose waits a log shows.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
+pub enum Until {
+    /// The end of the run.
+    #[default]
+    End,
+    /// Just before the poll with this [`TaskLog::latest_poll`].
+    Poll(u64),
+    /// After everything up to this virtual time.
+    Time(u64),
+}
+
+/// What an examined run is asked for.
+#[derive(Clone, Debug, Default)]
+pub struct Plan {
+    /// From the plain run. The tasks of our executor on those nodes only serve them, and are left out.
+    pub hosts: Hosts,
+    /// The log ends there.
+    pub until: Until,
+    /// The numbers of the waits whose stacks are taken. An earlier run without stacks tells which ones matter.
+    pub stacks: Option<OrderedSet<u64>>,
+    /// It changes the end of the run.
+    pub experiment: Option<Experiment>,
+}
+
+/// The kinds of tasks.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum TaskKind {
+    /// One of our executor, with the name and key of its builder and the line that has spawned it.
+    Own(&'static str, u64, &'static Location<'static>),
+    /// One of a tokio runtime.
+    Tokio(TokioTask),
+}
+
+/// A task with its latest waits.
+#[derive(Clone, Debug)]
+pub struct TaskLog {
+    /// Its node.
+    pub owner: Owner,
+    /// Node processes count from 1. Tasks within the simulator have 0.
+    pub process: u32,
+    /// Who runs it.
+    pub kind: TaskKind,
+    /// Whether the run cannot end before it.
+    pub is_awaited: bool,
+    /// How many polls it has begun.
+    pub polls: u64,
+    /// The number of the latest of them among all polls of the run.
+    pub latest_poll: u64,
+    /// When that began.
+    pub polled_ns: u64,
+    /// That poll has not returned.
+    pub is_running: bool,
+    /// The site at which it has then blocked last, if stacks are taken.
+    pub blocked_at: Option<u64>,
+    /// One of its waits has been woken since.
+    pub is_woken: bool,
+    /// It has returned, or was dropped.
+    pub has_ended: bool,
+    /// Those that last, and those that have ended during its latest polls. The oldest comes first.
+    pub waits: Vec<Wait>,
+}
+
+/// One clone of a waker.
+#[derive(Copy, Clone, Debug)]
+pub struct Wait {
+    /// The waits of a run count from 0.
+    pub number: u64,
+    /// The poll of its task that has made it, from 1.
+    pub poll: u64,
+    /// See [`super::track`].
+    pub is_nested: bool,
+    /// The task has woken itself, and has made no clone.
+    pub is_yield: bool,
+    /// From a primitive of the simulation.
+    pub reason: Option<&'static str>,
+    /// Its key in [`WaitLog::sites`].
+    pub site: Option<u64>,
+    /// `None` while its waker is stored.
+    pub end: Option<WaitEnd>,
+}
+
+/// The first wake of a clone, or else its drop.
+#[derive(Copy, Clone, Debug)]
+pub struct WaitEnd {
+    /// Otherwise it was dropped.
+    pub is_wake: bool,
+    /// Whether its own task was running.
+    pub is_within_poll: bool,
+    /// The polls that its task had begun.
+    pub polls: u64,
+    /// The number of the next wait of the run.
+    pub next_wait: u64,
+    /// When it happened.
+    pub at_ns: u64,
+}
+
+/// The result of an examined run.
+#[derive(Debug, Default)]
+pub struct WaitLog {
+    /// In the order of their first polls, which is the same in each run. Other parts name a task by its index.
+    pub tasks: Vec<TaskLog>,
+    /// The stacks of waits.
+    pub sites: OrderedMap<u64, Frames>,
+    /// By [`TaskLog::process`]: the polls that have returned.
+    pub finished_polls: Vec<u64>,
+    /// The virtual time of the moment.
+    pub now_ns: u64,
+    /// The steps of the experiment.
+    pub trials: Vec<Trial>,
+    /// How many of them had begun when a task that the run awaits was woken.
+    pub trials_before_progress: Option<usize>,
+}
+
+/// Passes a [`Plan`] to a world, and its log back. Clones share both.
+#[derive(Clone)]
+pub struct Examination {
+    pub(super) plan: Rc<Plan>,
+    pub(super) result: Rc<RefCell<(WaitLog, OrderedMap<u64, Stack>)>>,
+}
+
+impl Examination {
+    /// For one run.
+    pub fn new(plan: Plan) -> Self {
+        Self { plan: Rc::new(plan), result: Rc::default() }
+    }
+
+    /// After the run, since it reads debug information.
+    pub fn into_log(self) -> WaitLog {
+        let (mut log, stacks) = self.result.take();
+        log.sites.extend(stacks.iter().map(|(site, stack)| (*site, stack.frames())));
+        log
+    }
+}

@@ -1,0 +1,427 @@
+//! The run's part of an examined run: answers its tasks, and writes the log of their waits.
+//!
+//! Invariant: the recorder holds no waker and runs no code of a program, so a waker may report to it at any time.
+
+use std::cell::RefCell;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use serde::{Deserialize, Serialize};
+use sim_ordered::OrderedMap;
+
+use super::experiment::Course;
+use super::log::{Examination, TaskKind, TaskLog, Until, Wait, WaitEnd, WaitLog};
+use super::polls::{Step, TokioTask};
+use crate::cancel::Stack;
+use crate::context;
+use crate::device::DeviceApi;
+use crate::handle::Handle;
+use crate::node::NodeId;
+use crate::query::{self, StackReader, Topic};
+use crate::wait_reasons::MAIN;
+
+/// A wait that has ended is kept for so many polls of its task. They show whether the task has come back to a future that was woken.
+const KEPT_POLLS: u64 = 4;
+
+/// Names a task while it lives.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub(crate) struct TaskId {
+    pub(super) process: u32,
+    pub(super) address: usize,
+}
+
+#[derive(Copy, Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct WaitId {
+    /// A static can keep a waker for a later run.
+    run: u32,
+    task: usize,
+    pub(super) number: u64,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) enum Request {
+    Open { is_process: bool },
+    Begin { task: TaskId, kind: TokioTask },
+    End { task: TaskId, has_ended: bool },
+    Gone { task: TaskId },
+    Blocks { task: TaskId, site: u64 },
+    Cloned { task: TaskId, is_nested: bool },
+    Stands { wait: WaitId, site: u64 },
+    Yields { wait: WaitId },
+    Woken { wait: WaitId, by: Option<TaskId> },
+    Dropped { wait: WaitId },
+}
+
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) enum Reply {
+    #[default]
+    Nothing,
+    Process(u32),
+    Step {
+        step: Step,
+        keeps_waker: bool,
+    },
+    Wait {
+        wait: WaitId,
+        wants_stack: bool,
+    },
+    /// The address of a task of the same process.
+    Wake(usize),
+}
+
+impl Request {
+    pub(super) fn send(self) -> Reply {
+        match context::try_current() {
+            Some(world) => world.hear_of_wait(self, None),
+            None => query::ask(|| Topic::Wait(self)).map_or(Reply::Nothing, |reply| reply.wait),
+        }
+    }
+}
+
+pub(crate) struct Recorder {
+    examination: Examination,
+    run: u32,
+    log: WaitLog,
+    stacks: OrderedMap<u64, Stack>,
+    /// The indices of the tasks that live.
+    indices: OrderedMap<TaskId, usize>,
+    /// By the index of a task: its address, and the number of its waits after the old ones were last removed.
+    places: Vec<(usize, usize)>,
+    /// By the index of a running task in a node process: reads the stack of its thread.
+    threads: OrderedMap<usize, StackReader>,
+    polls: u64,
+    waits: u64,
+    course: Option<Course>,
+    is_concluded: bool,
+}
+
+impl Recorder {
+    pub(crate) fn new(examination: Examination) -> Box<RefCell<Self>> {
+        static RUNS: AtomicU32 = AtomicU32::new(0);
+
+        Box::new(RefCell::new(Self {
+            run: RUNS.fetch_add(1, Ordering::Relaxed),
+            log: WaitLog { finished_polls: vec![0], ..WaitLog::default() },
+            stacks: OrderedMap::new(),
+            indices: OrderedMap::new(),
+            places: Vec::new(),
+            threads: OrderedMap::new(),
+            polls: 0,
+            waits: 0,
+            course: examination.plan.experiment.clone().map(Course::new),
+            is_concluded: false,
+            examination,
+        }))
+    }
+
+    fn takes_stacks(&self) -> bool {
+        self.examination.plan.stacks.is_some()
+    }
+
+    fn is_past_moment(&self, begins_poll: bool, now_ns: u64) -> bool {
+        match self.examination.plan.until {
+            Until::End => false,
+            Until::Poll(number) => begins_poll && self.polls + 1 >= number,
+            Until::Time(until_ns) => now_ns > until_ns,
+        }
+    }
+
+    fn begin_poll(&mut self, id: TaskId, new: &dyn Fn() -> TaskLog, now_ns: u64) -> (usize, Reply) {
+        let index = *self.indices.entry(id).or_insert_with(|| {
+            self.log.tasks.push(new());
+            self.places.push((id.address, 0));
+            self.places.len() - 1
+        });
+        let task = &mut self.log.tasks[index];
+        let step = self.course.as_mut().map_or(Step::Poll, |course| course.begin_poll(index, task));
+
+        // A task may have thousands of waits that last, so not each poll looks at them.
+        let (_, kept) = &mut self.places[index];
+        if task.waits.len() > 2 * *kept + 16 {
+            forget_old_waits(task);
+            *kept = task.waits.len();
+        }
+
+        self.polls += 1;
+        task.polls += 1;
+        task.latest_poll = self.polls;
+        task.polled_ns = now_ns;
+        task.is_running = true;
+        task.is_woken = false;
+        task.blocked_at = None;
+        (index, Reply::Step { step, keeps_waker: self.course.is_some() })
+    }
+
+    fn end_poll(&mut self, id: TaskId, has_ended: bool) -> Option<Reply> {
+        let index = *self.indices.get(&id)?;
+        self.log.tasks[index].is_running = false;
+        self.threads.remove(&index);
+        if has_ended {
+            self.end_task(id);
+        }
+
+        let polls = self.log.finished_polls.get_mut(id.process as usize)?;
+        *polls += 1;
+        let next = self.course.as_mut()?.end_poll(index, &self.log.tasks, *polls)?;
+        Some(Reply::Wake(self.places[next].0))
+    }
+
+    fn end_task(&mut self, id: TaskId) {
+        if let Some(index) = self.indices.remove(&id) {
+            let task = &mut self.log.tasks[index];
+            task.has_ended = true;
+            // The waits of an awaited task show whether a timer has ended it.
+            if !task.is_awaited {
+                task.waits = Vec::new();
+            }
+        }
+    }
+
+    fn begin_wait(&mut self, id: TaskId, is_nested: bool) -> Option<Reply> {
+        let index = *self.indices.get(&id)?;
+        let number = self.waits;
+        self.waits += 1;
+
+        let task = &mut self.log.tasks[index];
+        let poll = task.polls;
+        task.waits.push(Wait {
+            number,
+            poll,
+            is_nested,
+            is_yield: false,
+            reason: None,
+            site: None,
+            end: None,
+        });
+
+        let is_planned = self.examination.plan.stacks.as_ref().is_some_and(|it| it.contains(&number));
+        let is_of_trial = self.course.as_mut().is_some_and(|course| course.trial_of(index).is_some());
+        let wait = WaitId { run: self.run, task: index, number };
+        Some(Reply::Wait { wait, wants_stack: is_planned || is_of_trial })
+    }
+
+    fn wait(&mut self, id: WaitId) -> Option<&mut Wait> {
+        let waits = &mut self.log.tasks.get_mut(id.task).filter(|_| id.run == self.run)?.waits;
+        let at = waits.binary_search_by_key(&id.number, |wait| wait.number).ok()?;
+        Some(&mut waits[at])
+    }
+
+    fn end_wait(&mut self, id: WaitId, is_wake: bool, at_ns: u64) -> Option<()> {
+        let task = self.log.tasks.get(id.task)?;
+        let end = WaitEnd {
+            is_wake,
+            is_within_poll: task.is_running,
+            polls: task.polls,
+            next_wait: self.waits,
+            at_ns,
+        };
+        self.wait(id)?.end.get_or_insert(end);
+        Some(())
+    }
+
+    fn wake(&mut self, id: WaitId, by: Option<usize>, now_ns: u64) -> Option<()> {
+        self.end_wait(id, true, now_ns);
+        let task = self.log.tasks.get_mut(id.task).filter(|task| id.run == self.run && !task.has_ended)?;
+        if let Some(course) = &mut self.course {
+            course.note_wake(by, id.task, task, id.number, now_ns);
+        }
+        task.is_woken = true;
+        Some(())
+    }
+
+    /// Returns the site whose stack is still unknown, if the request names one.
+    fn note_site(&mut self, request: &Request) -> Option<u64> {
+        let site = match *request {
+            Request::Blocks { task, site } if self.takes_stacks() => {
+                self.log.tasks[*self.indices.get(&task)?].blocked_at = Some(site);
+                site
+            }
+            Request::Stands { wait, site } => {
+                self.wait(wait)?.site = Some(site);
+                let trial = self.course.as_mut().and_then(|course| course.trial_of(wait.task));
+                trial.into_iter().for_each(|trial| trial.sites.push(site));
+                site
+            }
+            _ => return None,
+        };
+        (!self.stacks.contains_key(&site)).then_some(site)
+    }
+
+    fn answer(&mut self, request: Request, now_ns: u64) -> Option<Reply> {
+        match request {
+            Request::Open { is_process: true } => {
+                self.log.finished_polls.push(0);
+                return Some(Reply::Process(self.log.finished_polls.len() as u32 - 1));
+            }
+            Request::End { task, has_ended } => return self.end_poll(task, has_ended),
+            Request::Cloned { task, is_nested } => return self.begin_wait(task, is_nested),
+            Request::Gone { task } => self.end_task(task),
+            Request::Yields { wait } => {
+                self.wait(wait)?.is_yield = true;
+                self.wake(wait, Some(wait.task), now_ns)?;
+            }
+            Request::Woken { wait, by } => {
+                self.wake(wait, by.and_then(|by| self.indices.get(&by).copied()), now_ns)?;
+            }
+            Request::Dropped { wait } => self.end_wait(wait, false, now_ns)?,
+            Request::Open { .. }
+            | Request::Begin { .. }
+            | Request::Blocks { .. }
+            | Request::Stands { .. } => {}
+        }
+        None
+    }
+}
+
+fn forget_old_waits(task: &mut TaskLog) {
+    let polls = task.polls;
+    task.waits.retain(|wait| wait.end.is_none_or(|end| end.polls + KEPT_POLLS > polls));
+}
+
+impl Handle {
+    /// `stack` reads the frames of the thread that asks, if that is in a node process.
+    pub(crate) fn hear_of_wait(&self, request: Request, stack: Option<&StackReader>) -> Reply {
+        if matches!(request, Request::Open { .. }) {
+            add_once(&mut self.core.hosts.borrow_mut().runtimes, self.owner().node);
+        }
+        let Some(recorder) = self.recorder(matches!(request, Request::Begin { .. })) else {
+            return Reply::Nothing;
+        };
+
+        if let Request::Begin { task, kind } = request {
+            let new =
+                || self.new_task_log(task, TaskKind::Tokio(kind), matches!(kind, TokioTask::Main { .. }));
+            let mut recorder = recorder.borrow_mut();
+            let (index, reply) = recorder.begin_poll(task, &new, self.now_ns());
+            recorder.threads.extend(stack.map(|stack| (index, stack.clone())));
+            return reply;
+        }
+
+        let new_site = recorder.borrow_mut().note_site(&request);
+        if let Some(site) = new_site {
+            let stack = Stack::of_caller(stack.map(|read| &**read as _));
+            recorder.borrow_mut().stacks.insert(site, stack);
+        }
+
+        let reply = recorder.borrow_mut().answer(request, self.now_ns());
+        if recorder.borrow().course.as_ref().is_some_and(Course::is_over) {
+            self.conclude_examination();
+            self.core.end();
+        }
+        reply.unwrap_or_default()
+    }
+
+    /// `None` unless the run is examined, and has not passed its moment.
+    fn recorder(&self, begins_poll: bool) -> Option<&RefCell<Recorder>> {
+        let recorder = self.core.waits.as_deref().filter(|recorder| !recorder.borrow().is_concluded)?;
+        if recorder.borrow().is_past_moment(begins_poll, self.now_ns()) {
+            self.conclude_examination();
+            return None;
+        }
+        Some(recorder)
+    }
+
+    fn new_task_log(&self, id: TaskId, kind: TaskKind, is_main: bool) -> TaskLog {
+        let owner = self.owner();
+        let nodes = &self.core.executor.borrow().nodes;
+        let is_awaited = match owner.node {
+            NodeId::HOST => !nodes.iter().any(|node| node.is_expected_to_end),
+            node => nodes[node.index()].is_expected_to_end,
+        };
+        TaskLog {
+            owner,
+            process: id.process,
+            kind,
+            is_awaited: is_main && is_awaited,
+            polls: 0,
+            latest_poll: 0,
+            polled_ns: 0,
+            is_running: false,
+            blocked_at: None,
+            is_woken: false,
+            has_ended: false,
+            waits: Vec::new(),
+        }
+    }
+
+    /// The task of our executor in this slot is about to be polled. `None` if it is left out.
+    pub(super) fn begin_own_poll(&self, slot: usize) -> Option<(TaskId, Reply)> {
+        let node = self.owner().node;
+        let hosts = &self.core.waits.as_deref()?.borrow().examination.plan.clone().hosts;
+        if hosts.runtimes.contains(&node) || hosts.programs.contains(&node) {
+            return None;
+        }
+
+        let (task, kind, is_main) = {
+            let entry = &self.core.executor.borrow().tasks[slot];
+            let task = TaskId { process: 0, address: entry.waker.data().addr() };
+            (task, TaskKind::Own(entry.name, entry.key, entry.place), entry.name == MAIN)
+        };
+        let new = || self.new_task_log(task, kind, is_main);
+        let (_, reply) = self.recorder(true)?.borrow_mut().begin_poll(task, &new, self.now_ns());
+        Some((task, reply))
+    }
+
+    /// Ends the log of an examined run, and hands it over.
+    pub(crate) fn conclude_examination(&self) {
+        let Some(recorder) = self.core.waits.as_deref() else { return };
+        if std::mem::replace(&mut recorder.borrow_mut().is_concluded, true) {
+            return;
+        }
+
+        let (examination, mut log, mut stacks, threads) = {
+            let recorder = &mut *recorder.borrow_mut();
+            let mut log = std::mem::take(&mut recorder.log);
+            if let Some(course) = recorder.course.take() {
+                log.trials = course.trials;
+                log.trials_before_progress = course.trials_before_progress;
+            }
+            let stacks = std::mem::take(&mut recorder.stacks);
+            (recorder.examination.clone(), log, stacks, std::mem::take(&mut recorder.threads))
+        };
+
+        log.now_ns = match examination.plan.until {
+            Until::Time(until_ns) => until_ns.min(self.now_ns()),
+            Until::End | Until::Poll(_) => self.now_ns(),
+        };
+        for task in &mut log.tasks {
+            let has_exited = task.process > 0 && !self.runs_external_program(task.owner.node);
+            task.has_ended |= has_exited || !self.is_live(task.owner);
+            forget_old_waits(task);
+        }
+
+        // To hold a thread for its stack changes the run, so that is done only at its end.
+        let reads_threads = examination.plan.stacks.is_some() && examination.plan.until == Until::End;
+        for (index, read) in threads.iter().filter(|_| reads_threads) {
+            let site = u64::MAX - *index as u64;
+            stacks.insert(site, Stack::OfProcess(read()));
+            log.tasks[*index].blocked_at = Some(site);
+        }
+        examination.result.replace((log, stacks));
+    }
+
+    /// The current node runs a process.
+    pub(crate) fn note_host_of_program(&self) {
+        add_once(&mut self.core.hosts.borrow_mut().programs, self.owner().node);
+    }
+}
+
+impl crate::world::Core {
+    /// A primitive of the simulation has just cloned the waker of the running task of our executor, for `reason`.
+    pub(crate) fn note_reason_of_wait(&self, slot: u32, reason: &'static str) {
+        let Some(recorder) = self.waits.as_deref() else { return };
+        let address = self.executor.borrow().tasks[slot as usize].waker.data().addr();
+
+        let recorder = &mut *recorder.borrow_mut();
+        let index = recorder.indices.get(&TaskId { process: 0, address });
+        let Some(task) = index.and_then(|index| recorder.log.tasks.get_mut(*index)) else { return };
+        if let Some(wait) = task.waits.last_mut().filter(|wait| wait.poll == task.polls) {
+            wait.reason = Some(reason);
+        }
+    }
+}
+
+fn add_once(nodes: &mut Vec<NodeId>, node: NodeId) {
+    if !nodes.contains(&node) {
+        nodes.push(node);
+    }
+}

@@ -214,6 +214,19 @@ impl Frames {
         called.iter().enumerate().map(call).collect()
     }
 
+    /// Without the frames that have polled a task of tokio, or the main future of its node.
+    pub(crate) fn within_tokio_task(mut self) -> Self {
+        let polls_task = |frame: &Frame| {
+            frame.function.contains("sim_tokio::")
+                || frame.path().is_some_and(|it| it.ends_with("runtime/task/core.rs"))
+        };
+        let innermost =
+            self.0.iter().position(|frame| frame.owner() == Some(Owner::Program)).unwrap_or(self.0.len());
+        self.0
+            .truncate(innermost + self.0[innermost..].iter().take_while(|frame| !polls_task(frame)).count());
+        self
+    }
+
     /// Index of the innermost frame of the program.
     fn program(&self) -> Option<usize> {
         self.0.iter().position(|frame| frame.owner() == Some(Owner::Program))

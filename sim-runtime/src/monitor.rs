@@ -139,5 +139,5 @@ fn describe_this_thread() -> String {
     if let Some(wait) = DESCRIBE_WAIT.get().and_then(|describe| describe()) {
         return format!("{task}\n{wait}");
     }
-    format!("{task}\n{}", Frames::parse(&Backtrace::force_capture().to_string()))
+    format!("{task}\n{}", Frames::parse(&Backtrace::force_capture().to_string()).within_tokio_task())
 }

@@ -16,6 +16,8 @@ const UNUSED: [SectionId; 6] = [
     SectionId::DebugTypes,
 ];
 
+const MOST_BYTES_WITHOUT_LINE: u64 = 32;
+
 pub(super) struct Lines(addr2line::Context<Reader>);
 
 impl Lines {
@@ -36,6 +38,14 @@ impl Lines {
             positions.push(Position {
                 function: frame.function.and_then(|it| it.raw_name().ok().map(|name| demangled(&name))),
                 source: frame.location.and_then(|it| Some((it.file?.to_owned(), it.line?))),
+            });
+        }
+
+        // The compiler gives no line to code that several lines share, such as the jump of a loop. The code before it is near.
+        if let Some(innermost) = positions.first_mut().filter(|position| position.source.is_none()) {
+            innermost.source = (1..=MOST_BYTES_WITHOUT_LINE).find_map(|back| {
+                let location = self.0.find_location(address.checked_sub(back)?).ok()??;
+                Some((location.file?.to_owned(), location.line?))
             });
         }
         positions

@@ -38,7 +38,14 @@ pub(crate) fn note_crash(process: &Rc<Process>) {
 
 /// The stack of a thread that is stopped or in a call, as a note for the end of evidence.
 pub(crate) fn stack_note(thread: &Rc<Thread>) -> Option<String> {
-    Some(sim_runtime::notes::embed_stack(&describe(thread, "", &frames(thread, None)?)))
+    let mut frames = frames(thread, None)?;
+    // The frames that have polled a task of tokio say nothing about it.
+    let polls_task =
+        |line: &String| ["/runtime/task/core.rs", "sim_tokio::"].iter().any(|part| line.contains(part));
+    if let Some(first) = frames.lines.iter().position(polls_task).filter(|first| *first > 0) {
+        frames.lines.truncate(first);
+    }
+    Some(sim_runtime::notes::embed_stack(&describe(thread, "", &frames)))
 }
 
 /// Adds the stacks of all threads of `node` to the failure that follows. Its program must not have been dropped.

@@ -31,7 +31,9 @@ const SPIN_TAKES: Duration = Duration::from_millis(1);
 /// So many spins in a row keep that ratio. A loop that merely has much to do then meets its timeouts, as it does in reality.
 const SPINS_AT_REAL_SPEED: u32 = 1_000;
 /// Afterwards, the time doubles with so many spins, so that a long wait ends within seconds.
-const SPINS_UNTIL_DOUBLED: u32 = 25;
+const SPINS_UNTIL_DOUBLED: u32 = 8;
+/// A spin then takes 25 days, so that an endless loop reaches any limit within 400,000 calls.
+const MOST_DOUBLINGS: u32 = 31;
 
 /// A killed thread that makes more calls does not mean to end.
 const MOST_FAILED_CALLS: u32 = 1_000;
@@ -215,7 +217,7 @@ impl TaskThread {
         if calls.get() >= CALLS_OF_SPIN {
             let spins = self.pace.spins.get();
             let doublings = spins.saturating_sub(SPINS_AT_REAL_SPEED) / SPINS_UNTIL_DOUBLED;
-            self.wait(wait, sleep(SPIN_TAKES * (1 << doublings.min(24))))?;
+            self.wait(wait, sleep(SPIN_TAKES * (1 << doublings.min(MOST_DOUBLINGS))))?;
             self.pace.spins.set(spins + 1);
         }
         Ok(())

@@ -66,7 +66,10 @@ fn assert_report(program: Program, headline: &str, waits: &[(&str, &str)]) {
     for (simulation, seeds) in [(in_task(program), 1..=6), (in_process(program), 1..=2)] {
         for seed in seeds {
             let text = report(&simulation, seed);
-            assert!(text.lines().next().is_some_and(|first| first.contains(headline)), "seed {seed}: {text}");
+            assert!(
+                text.split_inclusive('\n').next().is_some_and(|first| first.contains(headline)),
+                "seed {seed}: {text}"
+            );
             for (words, mark) in waits {
                 let is_there = text.lines().any(|it| it.contains(words) && it.contains(&line(mark)));
                 assert!(is_there, "seed {seed} lacks `{words}` at {}: {text}", line(mark));
@@ -148,7 +151,7 @@ fn a_leaked_permit_gets_its_line_and_no_cause() {
         };
         tokio::spawn(user).await.unwrap();
     }
-    assert_report(|| program().boxed(), "4 tasks wait", &[("a permit of a Semaphore", "the permit")]);
+    assert_report(|| program().boxed(), "4 tasks wait\n", &[("a permit of a Semaphore", "the permit")]);
 }
 
 #[derive(Default)]
@@ -187,7 +190,7 @@ async fn wait_for_flag(is_set: bool, in_main: bool) {
 fn a_lost_wake_is_shown_by_one_more_poll() {
     let waits = [("waits for a wake", "the flag")];
     assert_report(|| wait_for_flag(true, false).boxed(), "lost wake-up: task 2", &waits);
-    assert_report(|| wait_for_flag(false, false).boxed(), "2 tasks wait", &waits);
+    assert_report(|| wait_for_flag(false, false).boxed(), "2 tasks wait\n", &waits);
     assert_report(|| wait_for_flag(true, true).boxed(), "lost wake-up: the main future", &waits);
     assert_report(|| wait_for_flag(false, true).boxed(), "1 task waits", &waits);
 }
@@ -195,7 +198,7 @@ fn a_lost_wake_is_shown_by_one_more_poll() {
 #[sim_tokio::test]
 fn a_missing_waker_is_no_cause() {
     assert_report(|| pending().boxed(), "1 task waits", &[]);
-    assert!(report(&in_task(|| pending().boxed()), 1).contains("without a stored waker"));
+    assert!(report(&in_task(|| pending().boxed()), 1).contains("has not cloned its waker"));
 }
 
 async fn futurelock(drops_first: bool) {
@@ -240,6 +243,41 @@ fn a_buffered_stream_can_be_a_futurelock() {
     }
     let waits = [("waits for a Mutex", "in its consumer"), ("was woken at", "in the stream")];
     assert_report(|| program().boxed(), "futurelock", &waits);
+}
+
+#[sim_tokio::test]
+fn a_future_that_holds_a_lock_and_is_not_polled_is_a_futurelock() {
+    async fn write(lock: &Mutex<()>) {
+        let _guard = lock.lock().await;
+        sleep(50 * MS).await; // under the lock
+    }
+    async fn program(is_bare_timer: bool) {
+        let lock = Mutex::new(());
+        let _guard = is_bare_timer.then(|| lock.try_lock().unwrap());
+        let mut work = if is_bare_timer { sleep(50 * MS).boxed() } else { write(&lock).boxed() };
+        tokio::select! {
+            () = &mut work => {}
+            () = sleep(MS) => {}
+        }
+        drop(lock.lock().await); // after the select
+    }
+    let waits = [("waits for a Mutex", "after the select"), ("was woken at", "under the lock")];
+    assert_report(|| program(false).boxed(), "futurelock", &waits);
+    assert_report(|| program(true).boxed(), "1 task waits", &waits[..1]);
+}
+
+#[sim_tokio::test]
+fn a_client_of_an_idle_server_is_in_no_circle() {
+    async fn program() {
+        let (requests, mut inbox) = mpsc::channel(1);
+        tokio::spawn(async move {
+            let _unanswered = (inbox.recv().await, inbox.recv().await);
+        });
+        let (reply, answer) = oneshot::channel::<()>();
+        requests.send(reply).await.unwrap();
+        answer.await.unwrap(); // the answer
+    }
+    assert_report(|| program().boxed(), "2 tasks wait\n", &[("task 1 holds the sender", "the answer")]);
 }
 
 /// One future of the `join!` gets its lock and ends. The other then still waits for a lock of the same type.
@@ -418,6 +456,12 @@ mod bodies {
         waiter.await.unwrap();
     }
 
+    #[sim_tokio::test]
+    #[ignore = "it hangs"]
+    async fn has_a_futurelock() {
+        futurelock(false).await;
+    }
+
     /// The second task panics only if it runs first, and the third always does.
     #[sim_tokio::test]
     #[ignore = "it warns"]
@@ -439,6 +483,15 @@ fn a_timeout_that_fails_the_body_has_the_view() {
 
     let output = output_of("fails_after_a_sleep", &[]);
     assert!(output.contains("not about the transfers") && !output.contains("time ran out"), "{output}");
+}
+
+#[test]
+fn the_attribute_hides_no_futurelock() {
+    let output = output_of("has_a_futurelock", &[]);
+    assert!(
+        output.contains("futurelock: the main future") && output.contains(&line("the first future")),
+        "{output}"
+    );
 }
 
 #[test]

@@ -3,7 +3,7 @@
 //! | cause | proof |
 //! |---|---|
 //! | a call blocks the runtime | a poll on the runtime's only thread has not returned |
-//! | futurelock | a lock has woken a future that its task had left, that task has stood still since, and no other task holds the lock |
+//! | futurelock | a future that its task had left was woken, that task has stood still since, and no other task holds the lock |
 //! | a loop that never waits | a task that the run awaits has only yielded for a long time |
 //! | lost wake-up | one more poll lets a task go on, and that wakes a task that the run awaits |
 //! | tasks wait for each other | to drop one ends the wait of the next, all around a circle, and none of them waits for anything else |
@@ -11,10 +11,10 @@
 //! Not here: the words (`text.rs`).
 
 use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
-use sim_runtime::waits::{Experiment, Step, TaskKind, TokioTask, WaitLog};
+use sim_runtime::waits::{Experiment, Step, TaskKind, TokioTask, Trial, WaitEnd, WaitLog};
 
 use super::site::Resource;
-use super::tasks::{Located, Task, Tasks, sites_of};
+use super::tasks::{Located, Task, Tasks, current_waits, sites_of};
 
 /// A task that yields is taken for a loop only after so many polls.
 const POLLS_OF_LOOP: u64 = 10_000;
@@ -64,10 +64,11 @@ impl Search<'_> {
         let awaited = self.reached_from_awaited(&holders);
         let of_loop = || all().find(|task| is_loop(task) && awaited.contains(&task.index));
 
-        let cause = (self.futurelock(&holders))
+        let cause = (self.futurelock_by_grant(&holders))
             .or_else(|| of_loop().map(|task| Cause::Loop(task.index)))
             .or_else(|| self.lost_wake().map(Cause::LostWake))
-            .or_else(|| self.circle(&holders, &awaited).map(Cause::Circle));
+            .or_else(|| self.circle(&holders, &awaited).map(Cause::Circle))
+            .or_else(|| self.futurelock_by_guard(&holders));
         (cause, holders)
     }
 
@@ -179,17 +180,39 @@ impl Search<'_> {
         reached
     }
 
-    fn futurelock(&self, holders: &Holders) -> Option<Cause> {
-        self.tasks.all.values().filter(|task| self.rests(task)).find_map(|task| {
-            let woken = task.history.iter().rfind(|wait| is_never_polled_again(task, wait))?;
-            let is_victim = |wait: &Located| {
-                wait.resource == woken.resource
-                    && holders.get(&wait.wait.number).is_none_or(|it| *it == task.index)
+    /// A future that was given a lock and is not polled, if some task waits for such a lock that no other task holds.
+    fn futurelock_by_grant(&self, holders: &Holders) -> Option<Cause> {
+        // To drop a receiver wakes all senders. One that waits for a message has left them room.
+        let is_idle = |index: &usize| self.tasks.all[index].waits.iter().any(|it| it.resource.is_inbox());
+        self.futurelock(&|task, woken, _, wait| {
+            let holder = holders.get(&wait.wait.number);
+            let is_free =
+                holder.is_none_or(|it| *it == task.index || wait.resource == Resource::Room && is_idle(it));
+            woken.resource.is_granted() && wait.resource == woken.resource && is_free
+        })
+    }
+
+    /// An async function that is not polled after its wake, if its own task waits for a lock that no other task holds.
+    fn futurelock_by_guard(&self, holders: &Holders) -> Option<Cause> {
+        self.futurelock(&|task, woken, victim, wait| {
+            let (places, others) = (&woken.site.places, &wait.site.places);
+            let shared = places.iter().rev().zip(others.iter().rev()).take_while(|(one, other)| one == other);
+            // A bare `sleep` holds no guard.
+            let has_own_frame = places.len() >= shared.count() + 2;
+            let is_free = !holders.contains_key(&wait.wait.number);
+            victim.index == task.index && has_own_frame && wait.resource.is_lock() && is_free
+        })
+    }
+
+    /// `stops` gets a task with a future that it no longer polls, and any task with one of its waits.
+    fn futurelock(&self, stops: &dyn Fn(&Task, &Located, &Task, &Located) -> bool) -> Option<Cause> {
+        let resting = || self.tasks.all.values().filter(|task| self.rests(task));
+        resting().find_map(|task| {
+            let has_victim = |woken: &&Located| {
+                resting().any(|victim| victim.waits.iter().any(|wait| stops(task, woken, victim, wait)))
             };
-            let mut resting = self.tasks.all.values().filter(|other| self.rests(other));
-            resting
-                .any(|other| other.waits.iter().any(is_victim))
-                .then(|| Cause::Futurelock(task.index, woken.clone()))
+            let mut abandoned = task.history.iter().filter(|wait| is_never_polled_again(task, wait));
+            Some(Cause::Futurelock(task.index, abandoned.rfind(has_victim)?.clone()))
         })
     }
 
@@ -206,7 +229,7 @@ impl Search<'_> {
         let log = self.experiment(Step::Poll, resting.iter().map(|task| task.index).collect())?;
 
         let sites = sites_of(&log);
-        let goes_on = |trial: &&sim_runtime::waits::Trial| {
+        let goes_on = |trial: &&Trial| {
             let Some(task) = self.tasks.all.get(&trial.task) else { return false };
             let mut new_sites = trial.sites.iter().filter_map(|site| sites.get(site));
             let has_moved = new_sites.any(|new| {
@@ -235,24 +258,26 @@ impl Search<'_> {
             let task = Some(&self.tasks.all[&index]).filter(|task| is_closed(task));
             Vec::from_iter(task.into_iter().flat_map(|task| self.holders_of(task, holders).flatten()))
         };
-        let has_only_locks = |circle: &[usize]| {
-            let mut waits = circle.iter().flat_map(|index| self.waits_of(&self.tasks.all[index]));
-            waits.all(|wait| {
-                matches!(
-                    wait.resource,
-                    Resource::Mutex
-                        | Resource::RwLock
-                        | Resource::Permit
-                        | Resource::Task
-                        | Resource::AnyTask
-                )
-            })
+        let resources = |circle: &[usize]| {
+            let waits = circle.iter().flat_map(|index| self.waits_of(&self.tasks.all[index]));
+            Vec::from_iter(waits.map(|wait| wait.resource))
+        };
+        let has_only_locks =
+            |circle: &[usize]| resources(circle).iter().all(|it| it.is_lock() || it.is_task());
+        // A client and the idle server that has not answered it form a circle too, whatever the reason is. A task that waits for the
+        // end of an idle one whose inbox it keeps open is the reason.
+        let has_idle_server = |circle: &[usize]| {
+            let resources = resources(circle);
+            resources.iter().any(|it| it.is_inbox())
+                && resources.iter().filter(|it| !it.is_task()).count() > 1
         };
 
         let starts = OrderedSet::from_iter(holders.values().copied());
         let circles = starts.iter().filter_map(|start| shortest_circle(*start, &successors));
         let circles = circles.filter(|circle| awaited.contains(&circle[0]) || has_only_locks(circle));
-        circles.min_by_key(|circle| (!has_only_locks(circle), circle.len()))
+        circles
+            .filter(|circle| !has_idle_server(circle))
+            .min_by_key(|circle| (!has_only_locks(circle), circle.len()))
     }
 }
 
@@ -284,30 +309,33 @@ fn blocks_runtime(task: &Task) -> bool {
     shares_thread && task.blocked_at.is_some()
 }
 
-fn is_loop(task: &Task) -> bool {
+pub(super) fn is_loop(task: &Task) -> bool {
     let has_yielded =
         |poll: u64| task.history.iter().any(|it| it.wait.poll == poll && it.resource == Resource::Turn);
     let polls = task.log.polls;
     polls >= POLLS_OF_LOOP && (polls - 3..polls).all(has_yielded)
 }
 
-/// The waits of `task` that stood when a lock woke `woken`, if that future was not among them.
-pub(super) fn left_when_granted(task: &Task, woken: &Located) -> Option<Vec<Located>> {
-    let end = woken.wait.end.filter(|end| end.is_wake && woken.resource.is_granted())?;
-    let before = task.history.partition_point(|it| it.wait.number < end.next_wait);
-    let standing = super::tasks::current_waits(&task.history[..before], end.polls);
-
-    let is_left =
-        !end.is_within_poll && !standing.is_empty() && standing.iter().all(|it| it.key() != woken.key());
-    is_left.then_some(standing)
+/// The end of `wait` if it is a wake, and shows that its future still lived. A channel or a socket keeps the waker of a dropped one.
+fn wake_of(wait: &Located) -> Option<WaitEnd> {
+    let is_in_future =
+        wait.resource.is_granted() || matches!(wait.resource, Resource::Timer | Resource::Notification);
+    wait.wait.end.filter(|end| end.is_wake && is_in_future)
 }
 
-/// Whether a lock has woken this future, and its task has certainly not polled it since.
+/// The waits at which `task` stood when `woken` was woken, if it had left that future.
+pub(super) fn left_when_woken(task: &Task, woken: &Located) -> Option<Vec<Located>> {
+    let end = wake_of(woken).filter(|end| !end.is_within_poll)?;
+    let before = task.history.partition_point(|it| it.wait.number < end.next_wait);
+    let standing = current_waits(&task.history[..before], end.polls);
+
+    (!standing.is_empty() && standing.iter().all(|it| it.key() != woken.key())).then_some(standing)
+}
+
+/// Whether this future was woken, and its task has not polled it since.
 fn is_never_polled_again(task: &Task, woken: &Located) -> bool {
-    let Some(end) = woken.wait.end.filter(|end| end.is_wake && woken.resource.is_granted()) else {
-        return false;
-    };
-    let mut later = task.history.iter().filter(|it| it.wait.number >= end.next_wait);
+    let Some(end) = wake_of(woken) else { return false };
+    let mut later = task.history[task.history.partition_point(|it| it.wait.number < end.next_wait)..].iter();
 
     // A set clones the waker of its task whenever it is polled.
     if woken.wait.is_nested {
@@ -315,6 +343,6 @@ fn is_never_polled_again(task: &Task, woken: &Located) -> bool {
         let polls_set = later.any(|it| it.resource == Resource::Set || it.wait.is_nested);
         return !polls_set && !task.waits.is_empty() && task.waits.iter().all(is_left);
     }
-    left_when_granted(task, woken)
+    left_when_woken(task, woken)
         .is_some_and(|standing| later.all(|later| standing.iter().any(|it| it.key() == later.key())))
 }

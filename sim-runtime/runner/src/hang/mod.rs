@@ -49,6 +49,7 @@ pub struct View {
     pub headline: String,
     /// Without indentation.
     pub lines: Vec<String>,
+    has_cause: bool,
 }
 
 impl View {
@@ -63,8 +64,9 @@ impl View {
             return format!("{details}\n  {}", self.text().replace('\n', "\n  "));
         }
 
+        // The reason of an invariant is a limit, and advises a longer one. That is no help against a cause.
         let of_devices = details.sentence.lines().skip(1);
-        let rest = details.why_stuck.as_deref().into_iter().chain(of_devices);
+        let rest = details.why_stuck.as_deref().filter(|_| !self.has_cause).into_iter().chain(of_devices);
         let sentence = rest.fold(self.text(), |text, line| format!("{text}\n  {}", line.trim_start()));
         let mut details = details.clone();
         details.sentence = sentence;

@@ -24,7 +24,7 @@ const PLUMBING: [&str; 12] = [
 const STD: [&str; 4] = ["core", "std", "alloc", "sim_"];
 
 /// Parts of the paths of code that polls exactly one future.
-const WRAPPERS: [&str; 9] = [
+const WRAPPERS: [&str; 10] = [
     "src/runtime/",
     "src/task/",
     "src/loom/",
@@ -34,6 +34,7 @@ const WRAPPERS: [&str; 9] = [
     "future/map",
     "future/fuse",
     "future/future/mod",
+    "futures_util/src/lib.rs",
 ];
 
 /// What a task can wait for.
@@ -136,6 +137,19 @@ impl Resource {
     /// Whether its wake hands something over, which nobody else gets until the woken future is polled or dropped.
     pub(super) fn is_granted(self) -> bool {
         matches!(self, Self::Mutex | Self::RwLock | Self::Permit | Self::Room)
+    }
+
+    pub(super) fn is_lock(self) -> bool {
+        matches!(self, Self::Mutex | Self::RwLock | Self::Permit)
+    }
+
+    pub(super) fn is_task(self) -> bool {
+        matches!(self, Self::Task | Self::AnyTask)
+    }
+
+    /// Whether a task that waits for it may just have no work.
+    pub(super) fn is_inbox(self) -> bool {
+        matches!(self, Self::Message | Self::Channel | Self::Change)
     }
 
     /// For the reason that a primitive of the simulation gives.
@@ -305,10 +319,17 @@ fn is_plumbing(path: &str) -> bool {
     }
 }
 
-/// The file of a frame, or else its function in the same form.
+/// The file of a frame without the version of its crate, or else its function in the same form.
 fn path_of(call: &Call) -> String {
     match &call.source {
-        Some((_, file, _)) => file.replace('-', "_"),
+        Some((Owner::Dependency, file, _)) => {
+            let (package, rest) = file.split_once('/').unwrap_or((file, ""));
+            let parts = package
+                .split('-')
+                .take_while(|part| !part.starts_with(|letter: char| letter.is_ascii_digit()));
+            format!("{}/{rest}", Vec::from_iter(parts).join("_"))
+        }
+        Some((_, file, _)) => file.clone(),
         None => name_of(&call.function).replace("::", "/"),
     }
 }

@@ -7,7 +7,7 @@ use sim_runtime::waits::{TaskKind, TokioTask};
 use sim_runtime::words::{counted, grouped, millis};
 
 use super::View;
-use super::causes::{Cause, Holders, left_when_granted};
+use super::causes::{Cause, Holders, is_loop, left_when_woken};
 use super::site::{Place, Resource};
 use super::tasks::{Located, Task, Tasks};
 
@@ -81,7 +81,7 @@ impl Writer<'_> {
         );
 
         let count = if all == 1 { "1 task waits".to_owned() } else { format!("{} tasks wait", grouped(all)) };
-        Some(View { headline: self.headline().unwrap_or(count), lines })
+        Some(View { headline: self.headline().unwrap_or(count), lines, has_cause: self.cause.is_some() })
     }
 
     fn has_stacks(&self) -> bool {
@@ -96,11 +96,17 @@ impl Writer<'_> {
         let name = |index: &usize| self.short_name(self.task(*index));
         Some(match self.cause.as_ref()? {
             Cause::Blocks(task) => format!("{} blocks the only thread of its runtime", name(task)),
-            Cause::Futurelock(task, woken) => {
+            Cause::Futurelock(task, woken) if woken.resource.is_granted() => {
                 format!(
                     "futurelock: {} no longer polls a future that was given {}",
                     name(task),
                     woken.resource.words()
+                )
+            }
+            Cause::Futurelock(task, _) => {
+                format!(
+                    "futurelock: {} no longer polls a future that was woken, and waits for a lock",
+                    name(task)
                 )
             }
             Cause::Loop(task) => format!("{} is in a loop that yields and never waits", name(task)),
@@ -240,8 +246,19 @@ impl Writer<'_> {
         }
         if task.waits.is_empty() {
             return vec![format!(
-                "{subject} {} without a stored waker, as in `pending()`, {since}",
+                "{subject} {} and has not cloned its waker, so its line is unknown, {since}",
                 verb("wait")
+            )];
+        }
+
+        if let Some(turn) =
+            task.waits.iter().find(|wait| wait.resource == Resource::Turn).filter(|_| is_loop(task))
+        {
+            let polls = grouped(task.log.polls);
+            return vec![format!(
+                "{subject} {}{}, after {polls} polls",
+                verb("yield"),
+                at(&turn.site.places)
             )];
         }
 
@@ -268,11 +285,12 @@ impl Writer<'_> {
     fn holder(&self, wait: &Located) -> Option<String> {
         let holder = self.short_name(self.task(self.named_holder(wait)?));
         Some(match wait.resource {
-            Resource::Mutex | Resource::RwLock => format!("; {holder} holds it"),
+            Resource::Mutex => format!("; {holder} holds it"),
+            Resource::RwLock => format!("; {holder} holds it, or is ahead in its queue"),
             Resource::Permit => format!("; {holder} holds one"),
             Resource::Task => format!("; that is {holder}"),
             Resource::Message | Resource::Reply | Resource::Change => format!("; {holder} holds the sender"),
-            Resource::Room => format!("; {holder} holds the receiver or the room"),
+            Resource::Room => format!("; {holder} holds the receiver, or has reserved the room"),
             Resource::Channel | Resource::Pipe => format!("; {holder} holds the other end"),
             _ => format!("; the end of {holder} would wake it"),
         })
@@ -281,8 +299,9 @@ impl Writer<'_> {
     /// A fact that suggests a futurelock, but does not prove one.
     fn hint(&self, task: &Task) -> Option<String> {
         let is_suspect = |woken: &&Located| {
-            task.waits.iter().any(|wait| wait.resource == woken.resource)
-                && left_when_granted(task, woken).is_some()
+            woken.resource.is_granted()
+                && task.waits.iter().any(|wait| wait.resource == woken.resource)
+                && left_when_woken(task, woken).is_some()
         };
         let woken = task.history.iter().rfind(is_suspect).filter(|_| self.cause.is_none())?;
         let resource = woken.resource.words();

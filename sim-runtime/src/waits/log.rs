@@ -1,6 +1,7 @@
 //! What an examined run is asked for, and what it finds.
 
 use std::cell::RefCell;
+use std::collections::VecDeque;
 use std::panic::Location;
 use std::rc::Rc;
 
@@ -8,6 +9,7 @@ use sim_ordered::{OrderedMap, OrderedSet};
 
 use super::experiment::{Experiment, Trial};
 use super::polls::TokioTask;
+use super::transfers::Io;
 use crate::cancel::Stack;
 use crate::frames::Frames;
 use crate::node::{NodeId, Owner};
@@ -118,6 +120,21 @@ pub struct WaitEnd {
     pub at_ns: u64,
 }
 
+/// A future that was dropped in the middle of I/O.
+#[derive(Copy, Clone, Debug)]
+pub struct DroppedIo {
+    /// The index of its task.
+    pub task: usize,
+    /// What it did.
+    pub io: Io,
+    /// The number of its last wait.
+    pub wait: u64,
+    /// The site of that wait.
+    pub site: Option<u64>,
+    /// When that was noticed.
+    pub at_ns: u64,
+}
+
 /// The result of an examined run.
 #[derive(Debug, Default)]
 pub struct WaitLog {
@@ -129,6 +146,8 @@ pub struct WaitLog {
     pub finished_polls: Vec<u64>,
     /// The virtual time of the moment.
     pub now_ns: u64,
+    /// The latest ones.
+    pub dropped: VecDeque<DroppedIo>,
     /// The steps of the experiment.
     pub trials: Vec<Trial>,
     /// How many of them had begun when a task that the run awaits was woken.

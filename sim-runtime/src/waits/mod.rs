@@ -14,6 +14,7 @@
 //! | `log.rs` | what an examined run is asked for, and what it finds |
 //! | `recorder.rs` | the run's part: writes that log |
 //! | `experiment.rs` | polls or drops tasks at the end of the run, to find out why they wait |
+//! | `transfers.rs` | futures that are dropped in the middle of I/O |
 //!
 //! Invariant: without an experiment, an examined run has the digest of the plain one.
 //! Not here: the report, and the choice of experiments (`hang` in crate `sim-runner`).
@@ -23,12 +24,14 @@ mod site;
 mod log;
 mod recorder;
 mod experiment;
+mod transfers;
 
 pub use self::experiment::{Experiment, Trial};
-pub use self::log::{Examination, Hosts, Plan, TaskKind, TaskLog, Until, Wait, WaitEnd, WaitLog};
+pub use self::log::{DroppedIo, Examination, Hosts, Plan, TaskKind, TaskLog, Until, Wait, WaitEnd, WaitLog};
 pub use self::polls::{
     POLL_FRAME, Step, TokioTask, forget_task, is_examined, lend, note_block, note_runtime, note_self_wake,
     poll_tokio_task, track,
 };
 pub(crate) use self::polls::{is_watched, with_lent_waker};
 pub(crate) use self::recorder::{Recorder, Reply, Request};
+pub use self::transfers::{Io, Transfer, WaitMark};

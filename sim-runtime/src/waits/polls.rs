@@ -91,6 +91,10 @@ pub(crate) fn is_watched() -> bool {
     RUNNING.get().is_some()
 }
 
+pub(super) fn running_task() -> Option<TaskId> {
+    RUNNING.get().map(|running| running.task)
+}
+
 /// Lets `step` poll or drop the task at `address`, which is its own until it ends. `step` returns whether it has ended.
 pub fn poll_tokio_task(address: usize, kind: TokioTask, waker: &Waker, step: &mut dyn FnMut(Step) -> bool) {
     let task = TaskId { process: process().unwrap_or_default(), address };

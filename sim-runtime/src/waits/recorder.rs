@@ -9,8 +9,9 @@ use serde::{Deserialize, Serialize};
 use sim_ordered::OrderedMap;
 
 use super::experiment::Course;
-use super::log::{Examination, TaskKind, TaskLog, Until, Wait, WaitEnd, WaitLog};
-use super::polls::{Step, TokioTask};
+use super::log::{DroppedIo, Examination, TaskKind, TaskLog, Until, Wait, WaitEnd, WaitLog};
+use super::polls::{self, Step, TokioTask};
+use super::transfers::{Io, WaitMark};
 use crate::cancel::Stack;
 use crate::context;
 use crate::device::DeviceApi;
@@ -21,6 +22,7 @@ use crate::wait_reasons::MAIN;
 
 /// A wait that has ended is kept for so many polls of its task. They show whether the task has come back to a future that was woken.
 const KEPT_POLLS: u64 = 4;
+const KEPT_DROPS: usize = 64;
 
 /// Names a task while it lives.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -88,6 +90,8 @@ pub(crate) struct Recorder {
     places: Vec<(usize, usize)>,
     /// By the index of a running task in a node process: reads the stack of its thread.
     threads: OrderedMap<usize, StackReader>,
+    /// By the numbers of waits, also of old ones.
+    sites: OrderedMap<u64, u64>,
     polls: u64,
     waits: u64,
     course: Option<Course>,
@@ -105,6 +109,7 @@ impl Recorder {
             indices: OrderedMap::new(),
             places: Vec::new(),
             threads: OrderedMap::new(),
+            sites: OrderedMap::new(),
             polls: 0,
             waits: 0,
             course: examination.plan.experiment.clone().map(Course::new),
@@ -237,6 +242,7 @@ impl Recorder {
             }
             Request::Stands { wait, site } => {
                 self.wait(wait)?.site = Some(site);
+                self.sites.insert(wait.number, site);
                 let trial = self.course.as_mut().and_then(|course| course.trial_of(wait.task));
                 trial.into_iter().for_each(|trial| trial.sites.push(site));
                 site
@@ -397,6 +403,33 @@ impl Handle {
             log.tasks[*index].blocked_at = Some(site);
         }
         examination.result.replace((log, stacks));
+    }
+
+    /// The polls that have begun, in an examined run.
+    pub(super) fn examined_polls(&self) -> u64 {
+        self.core.waits.as_ref().map_or(0, |recorder| recorder.borrow().polls)
+    }
+
+    /// `None` unless a task of an examined run is polled.
+    #[doc(hidden)]
+    #[inline]
+    pub fn latest_wait(&self) -> Option<WaitMark> {
+        let recorder = self.core.waits.as_ref()?.borrow();
+        let task = *recorder.indices.get(&polls::running_task()?)?;
+        Some(WaitMark { task, wait: recorder.log.tasks.get(task)?.waits.last()?.number })
+    }
+
+    /// The future that has waited at `mark` was dropped. That counts only within a poll, and so not in a crash.
+    #[doc(hidden)]
+    #[cold]
+    pub fn note_dropped_io(&self, io: Io, WaitMark { task, wait }: WaitMark) {
+        let Some(recorder) = self.recorder(false).filter(|_| polls::is_watched()) else { return };
+        let recorder = &mut *recorder.borrow_mut();
+        if recorder.log.dropped.len() == KEPT_DROPS {
+            recorder.log.dropped.pop_front();
+        }
+        let site = recorder.sites.get(&wait).copied();
+        recorder.log.dropped.push_back(DroppedIo { task, io, wait, site, at_ns: self.now_ns() });
     }
 
     /// The current node runs a process.

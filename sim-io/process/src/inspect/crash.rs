@@ -39,11 +39,17 @@ pub(crate) fn note_crash(process: &Rc<Process>) {
 /// The stack of a thread that is stopped or in a call, as a note for the end of evidence.
 pub(crate) fn stack_note(thread: &Rc<Thread>) -> Option<String> {
     let mut frames = frames(thread, None)?;
-    // The frames that have polled a task of tokio say nothing about it.
+    // The frames that have polled a task of tokio say nothing about it, and those of std and of combinators little.
     let polls_task =
         |line: &String| ["/runtime/task/core.rs", "sim_tokio::"].iter().any(|part| line.contains(part));
     if let Some(first) = frames.lines.iter().position(polls_task).filter(|first| *first > 0) {
         frames.lines.truncate(first);
+        let passes_on = |line: &String| {
+            [" at library/", " at futures-", " at tokio-1"].iter().any(|it| line.contains(it))
+        };
+        if !frames.lines.iter().all(passes_on) {
+            frames.lines.retain(|line| !passes_on(line));
+        }
     }
     Some(sim_runtime::notes::embed_stack(&describe(thread, "", &frames)))
 }

@@ -468,6 +468,11 @@ impl Diagnosis {
         self.observations.splice(0..0, sentences);
     }
 
+    /// Puts the futures that were dropped in the middle of I/O after the other observations.
+    pub(crate) fn tell_dropped_io(&mut self, sentences: Vec<String>) {
+        self.observations.extend(sentences);
+    }
+
     fn choose(&mut self, entry: u64, steps: u32) {
         let known = self.chosen.entry(entry).or_insert(steps);
         *known = steps.min(*known);

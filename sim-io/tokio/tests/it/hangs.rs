@@ -409,6 +409,50 @@ fn the_tasks_of_our_executor_get_lines_and_causes() {
     assert!(story.contains(&line("our second lock")) && story.contains("task `first` holds it"), "{story}");
 }
 
+/// The reader gives up after 50 ms, and then reads again. The writer sends `parts` with 100 ms between them.
+fn reader_with_timeout(parts: &'static [&'static [u8]], syncs: bool) -> String {
+    use futures::{AsyncReadExt, AsyncWriteExt};
+    use sim_tokio::time::{sleep, timeout};
+    use sim_tokio::{fs, net};
+
+    let program = move || async move {
+        let listener = net::TcpListener::bind("127.0.0.1:80").await.unwrap();
+        let mut writer = net::TcpStream::connect("127.0.0.1:80").await.unwrap();
+        let (mut reader, _) = listener.accept().await.unwrap();
+        sim_tokio::spawn(async move {
+            for part in parts {
+                writer.write_all(part).await.unwrap();
+                sleep(100 * MS).await;
+            }
+        });
+
+        let mut frame = [0; 8];
+        for _ in 0..4 {
+            let read = async { reader.read_exact(&mut frame).await }; // the frame
+            _ = timeout(50 * MS, read).await;
+        }
+        let file = fs::File::create("log").await.unwrap();
+        file.append(b"entry").await.unwrap();
+        let sync = async { file.sync_all().await }; // the sync
+        _ = timeout(if syncs { 1_000 * MS } else { Duration::from_nanos(1) }, sync).await;
+        Err::<(), _>("the end")
+    };
+    let simulation = Simulation::new("frames").duration(Duration::ZERO).workloads(1, move |_| program());
+    simulation.tell(&simulation.timeline(1)).1.observations().join("\n")
+}
+
+#[sim_tokio::test]
+fn a_story_shows_a_future_that_was_dropped_in_the_middle_of_io() {
+    let has =
+        |text: &str, words: &str, mark| text.lines().any(|it| it.contains(words) && it.contains(&line(mark)));
+    let torn = reader_with_timeout(&[b"abc", b"defgh"], false);
+    assert!(has(&torn, "in the middle of a read", "the frame"), "{torn}");
+    assert!(has(&torn, "in the middle of an fsync", "the sync"), "{torn}");
+
+    let whole = reader_with_timeout(&[b"abcdefgh", b"abcdefgh"], true);
+    assert!(!whole.contains("in the middle"), "{whole}");
+}
+
 /// Two calls of one function stand at different lines. Neither has left the other.
 #[sim_tokio::test]
 fn two_calls_of_one_function_are_both_shown() {

@@ -12,6 +12,7 @@ use std::task::{Context, Poll};
 
 use sim_runtime::device::DeviceApi;
 use sim_runtime::trace::Payload;
+use sim_runtime::waits::{Io, WaitMark};
 use sim_runtime::{Handle, Owner};
 
 use super::disk::{Disk, Place};
@@ -134,13 +135,15 @@ pub(super) struct Syncing<'a> {
     id: FileId,
     /// `None` once the outcome is known.
     slot: Option<usize>,
+    /// In an examined run.
+    wait: Option<WaitMark>,
 }
 
 impl<'a> Syncing<'a> {
     pub(super) fn start(process: &'a Process, id: FileId, target: Target) -> Self {
         let fate = process.pass_file(MomentKind::Sync, id);
         let slot = process.disks.start_sync(process, id, target, fate);
-        Self { process, id, slot: Some(slot) }
+        Self { process, id, slot: Some(slot), wait: None }
     }
 }
 
@@ -156,6 +159,7 @@ impl Future for Syncing<'_> {
         match process.disks.poll_sync(slot, cx.waker()) {
             None => {
                 process.world.note_wait(cx.waker(), "fsync");
+                self.wait = process.world.latest_wait();
                 Poll::Pending
             }
             Some(outcome) => {
@@ -177,6 +181,7 @@ impl Drop for Syncing<'_> {
     fn drop(&mut self) {
         if let Some(slot) = self.slot.take() {
             self.process.disks.abandon_sync(slot);
+            self.wait.into_iter().for_each(|wait| self.process.world.note_dropped_io(Io::Sync, wait));
         }
     }
 }

@@ -12,6 +12,7 @@
 //! | `tasks` | the waits at which each task stands |
 //! | `causes` | the cause, and its proof |
 //! | `text` | the words |
+//! | `dropped` | those for futures that were dropped in the middle of I/O |
 //!
 //! Invariant: a view changes no verdict, kind or digest.
 //! Not here: how a run records its waits (`waits` in crate `sim-runtime`).
@@ -20,6 +21,7 @@ mod site;
 mod tasks;
 mod causes;
 mod text;
+mod dropped;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -124,6 +126,26 @@ impl Examiner<'_> {
     /// The view after everything up to this virtual time, without a cause.
     pub fn at(&self, time_ns: u64) -> Option<View> {
         self.view(self.tasks(Until::Time(time_ns))?, None)
+    }
+
+    /// The futures that tasks of our executor have dropped in the middle of I/O before the failure, as sentences.
+    pub fn dropped_io(&self) -> Vec<String> {
+        let hosts = &self.report.findings.hosts;
+        let is_repeatable = |first: &&Failure| {
+            !matches!(first.category, Category::Hung | Category::Livelock | Category::Nondeterministic)
+        };
+        let sentences = || {
+            let first =
+                self.report.findings.first().filter(is_repeatable).filter(|_| hosts.runtimes.is_empty())?;
+            let until = Until::Time(first.time_ns);
+            let (census, _) =
+                self.log(Plan { until, ..Plan::default() }).filter(|(log, _)| !log.dropped.is_empty())?;
+
+            let stacks = Some(census.dropped.iter().map(|dropped| dropped.wait).collect());
+            let (log, report) = self.log(Plan { until, stacks, ..Plan::default() })?;
+            (report.digest() == self.report.digest()).then(|| dropped::sentences(&log, self.node_name))
+        };
+        sentences().unwrap_or_default()
     }
 
     /// `search` has [`Search::has_deadline`] and [`Search::rests_since_ns`].

@@ -140,7 +140,7 @@ impl Resource {
     }
 
     pub(super) fn is_lock(self) -> bool {
-        matches!(self, Self::Mutex | Self::RwLock | Self::Permit)
+        matches!(self, Self::Mutex | Self::RwLock | Self::Permit | Self::Initialisation)
     }
 
     pub(super) fn is_task(self) -> bool {
@@ -210,9 +210,17 @@ impl Site {
         let mut matches = self.matches.iter().map(|(_, resource)| *resource);
         let in_stack = match matches.find(|resource| !is_nested || *resource != Resource::Set) {
             Some(Resource::Message) if self.has("sync/batch_semaphore") => Resource::Room,
+            Some(Resource::Channel) if self.is_sending() => Resource::Other(Resource::Room.words()),
             resource => resource.unwrap_or(Resource::Unknown),
         };
         reason.map_or(in_stack, |reason| Resource::of_reason(reason, in_stack))
+    }
+
+    /// For the channel of another crate.
+    fn is_sending(&self) -> bool {
+        let mut of_library =
+            self.calls.iter().take_while(|call| place_of(call).is_none_or(|it| !it.is_of_program));
+        of_library.any(|call| name_of(&call.function).contains("::Send"))
     }
 
     fn has(&self, part: &str) -> bool {

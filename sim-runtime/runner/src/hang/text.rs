@@ -187,14 +187,7 @@ impl Writer<'_> {
     }
 
     fn short_name(&self, task: &Task) -> String {
-        let name = match task.log.kind {
-            TaskKind::Own("", _, place) => format!("the task spawned at {}:{}", place.file(), place.line()),
-            TaskKind::Own(name, 0, _) => format!("task `{name}`"),
-            TaskKind::Own(name, key, _) => format!("task `{name}({key})`"),
-            TaskKind::Tokio(TokioTask::Main { .. }) => "the main future".to_owned(),
-            TaskKind::Tokio(TokioTask::Spawned { .. }) => format!("task {}", task.number),
-            TaskKind::Tokio(TokioTask::Job) => "a job of `spawn_blocking`".to_owned(),
-        };
+        let name = own_name(task.log.kind).unwrap_or_else(|| format!("task {}", task.number));
         name + &self.of_nodes(&OrderedSet::from_iter([task.log.owner.node]))
     }
 
@@ -312,6 +305,18 @@ impl Writer<'_> {
     }
 }
 
+/// `None` for a spawned task of tokio, which has only a number.
+pub(super) fn own_name(kind: TaskKind) -> Option<String> {
+    Some(match kind {
+        TaskKind::Own("", _, place) => format!("the task spawned at {}:{}", place.file(), place.line()),
+        TaskKind::Own(name, 0, _) => format!("task `{name}`"),
+        TaskKind::Own(name, key, _) => format!("task `{name}({key})`"),
+        TaskKind::Tokio(TokioTask::Main { .. }) => "the main future".to_owned(),
+        TaskKind::Tokio(TokioTask::Job) => "a job of `spawn_blocking`".to_owned(),
+        TaskKind::Tokio(TokioTask::Spawned { .. }) => return None,
+    })
+}
+
 /// The waits of a `select!` or `join!` share their lines.
 fn by_line(waits: &[Located]) -> Vec<Vec<&Located>> {
     let mut lines = Vec::<Vec<&Located>>::new();
@@ -325,7 +330,7 @@ fn by_line(waits: &[Located]) -> Vec<Vec<&Located>> {
 }
 
 /// Begins with a space, unless it is empty.
-fn at(places: &[Place]) -> String {
+pub(super) fn at(places: &[Place]) -> String {
     let Some((innermost, callers)) = places.split_first() else { return String::new() };
     let callers = Vec::from_iter(callers.iter().map(|place| place.text.as_str())).join(", ");
     let from = if callers.is_empty() { callers } else { format!(" (from {callers})") };

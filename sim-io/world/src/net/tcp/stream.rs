@@ -18,6 +18,7 @@ use std::time::Duration;
 
 use futures::io::{AsyncRead, AsyncWrite};
 use sim_runtime::device::DeviceApi;
+use sim_runtime::waits::{Io, Transfer};
 use sim_runtime::{Handle, Owner};
 
 use super::connection::Key;
@@ -56,6 +57,8 @@ struct Simulated {
     local_port: u16,
     peer: SocketAddr,
     _descriptor: Descriptor,
+    reading: Transfer,
+    writing: Transfer,
 }
 
 impl TcpStream {
@@ -113,7 +116,9 @@ impl TcpStream {
         (local_port, peer): (u16, SocketAddr),
         descriptor: Descriptor,
     ) -> Self {
-        let stream = Simulated { world, tcp, owner, key, local_port, peer, _descriptor: descriptor };
+        let (reading, writing) = Default::default();
+        let stream =
+            Simulated { world, tcp, owner, key, local_port, peer, _descriptor: descriptor, reading, writing };
         Self { backend: Backend::Simulated(stream) }
     }
 
@@ -238,6 +243,9 @@ impl Simulated {
         if read.is_pending() {
             self.world.note_wait(cx.waker(), "bytes of a stream");
         }
+        if is_taken {
+            self.reading.note(&self.world, Io::Read, buffer, &read);
+        }
         read
     }
 
@@ -250,6 +258,7 @@ impl Simulated {
         if written.is_pending() {
             self.world.note_wait(cx.waker(), "room in a stream");
         }
+        self.writing.note(&self.world, Io::Write, bytes, &written);
         written
     }
 

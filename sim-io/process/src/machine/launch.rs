@@ -40,6 +40,8 @@ pub(crate) struct Launch {
     pub(crate) program: RefCell<Option<ExternalProgram>>,
     /// The real time for which a thread has run without a system call.
     pub(crate) silent_for: Cell<Duration>,
+    /// The real time for which its threads have only spun and handed locks to each other.
+    pub(crate) contended_for: Cell<Duration>,
     /// One of its processes may have failed because of `ulimit`.
     pub(crate) shell_limit_note: RefCell<Option<String>>,
     /// It hangs, uses too much memory, or was killed from outside.

@@ -157,13 +157,18 @@ pub(crate) struct SpinSeries {
 impl SpinSeries {
     /// Counts a new spin, and returns whether the series is long.
     pub(crate) fn count(&self) -> bool {
-        const LONGEST_GAP_NS: u64 = 10_000_000;
         /// Finding so many takes about a second of real time.
         const MANY_SPINS: u32 = 64;
 
-        let goes_on = Handle::current().now_ns() - self.last_held_ns.get() <= LONGEST_GAP_NS;
+        let goes_on = self.goes_on();
         self.spins.update(|spins| if goes_on { spins.saturating_add(1) } else { 1 });
         self.spins.get() > MANY_SPINS
+    }
+
+    /// Whether the thread has spun just now.
+    pub(crate) fn goes_on(&self) -> bool {
+        const LONGEST_GAP_NS: u64 = 10_000_000;
+        self.spins.get() > 0 && Handle::current().now_ns() - self.last_held_ns.get() <= LONGEST_GAP_NS
     }
 
     pub(crate) fn note_held(&self) {

@@ -1,4 +1,5 @@
-//! Ends the run of a thread that computes without a system call for too long, and says where it is.
+//! Ends the run of a thread that computes without a system call for too long, or only contends with other spinning threads, and says
+//! where it is.
 //!
 //! This is the only place where real time decides a verdict. Not here: the limit (`SIM_HUNG_AFTER`, `--hung-after-s`).
 
@@ -29,13 +30,21 @@ const MESSAGE_TAKES: Duration = Duration::from_micros(50);
 /// The thread has stopped. A message is no progress: it takes no virtual time, so a loop that only logs would never end.
 pub(super) async fn note_event(thread: &Thread, event: Option<&Event>) {
     status::offer_sometimes();
+    let launch = &thread.process.launch;
+    if let Some(Event::Call(call)) = event
+        && !launch.contended_for.get().is_zero()
+        && !(call.number == libc::SYS_futex && thread.polling.series.goes_on())
+    {
+        launch.contended_for.take();
+    }
+
     match event {
         Some(Event::Call(call))
             if matches!(HostCall::of(call), Some(HostCall::Exported | HostCall::SilentQuestion)) =>
         {
             note_silence(thread, MESSAGE_TAKES).await;
         }
-        _ => note_progress(&thread.process.launch),
+        _ => note_progress(launch),
     }
 }
 
@@ -56,7 +65,27 @@ pub(super) async fn note_silence(thread: &Thread, waited: Duration) {
     launch.silent_for.set(silent_for);
     let limit = launch.with_program(|program| program.hung_after()).flatten();
     let Some(limit) = limit.filter(|limit| silent_for >= *limit) else { return };
-    let stopped = stop(thread);
+    end_run(thread, stop(thread), "runs without a system call", limit).await;
+}
+
+/// `thread` is stopped in a spin, which `took` so long to find. At the limit, this ends the run and never returns.
+///
+/// Threads that spin with a lock in their loops make a call whenever one hands it to another. Each turn takes ten virtual microseconds
+/// and up to a real second, so such a run would reach no limit of time. A server may spin for long, so only code of a test is judged.
+pub(super) async fn note_spin_after_call(thread: &Thread, took: Duration) {
+    if thread.process.space().image.executable.is_some() {
+        return;
+    }
+    let launch = &thread.process.launch;
+    launch.contended_for.update(|time| time + took);
+
+    let limit = launch.with_program(|program| program.hung_after()).flatten();
+    let Some(limit) = limit.filter(|limit| launch.contended_for.get() >= *limit) else { return };
+    end_run(thread, shared(thread), "has only threads that spin and contend for a lock", limit).await;
+}
+
+async fn end_run(thread: &Thread, stopped: Option<Rc<Thread>>, conduct: &str, limit: Duration) {
+    let launch = &thread.process.launch;
     let stack = stopped.as_ref().and_then(crash::stack_note);
     let position = match stack {
         Some(_) => String::new(),
@@ -66,7 +95,7 @@ pub(super) async fn note_silence(thread: &Thread, waited: Duration) {
         ),
     };
     let evidence = format!(
-        "a node process runs without a system call for {} s of real time: {}, thread {} ({}){}\n  help: if it only needs more \
+        "a node process {conduct} for {} s of real time: {}, thread {} ({}){}\n  help: if it only needs more \
          time, set `SIM_HUNG_AFTER` or `--hung-after-s` (`campaign`, `replay`). If it waits, see \"Loops that wait\" in \
          sim-io/docs/reference/limits.md{}",
         limit.as_secs(),
@@ -86,6 +115,10 @@ fn stop(thread: &Thread) -> Option<Rc<Thread>> {
         Some(_) => thread.real.hold().ok()?,
         None => thread.real.stop().map(drop).ok()?,
     }
+    shared(thread)
+}
+
+fn shared(thread: &Thread) -> Option<Rc<Thread>> {
     thread.process.threads().into_iter().find(|other| other.id() == thread.id())
 }
 

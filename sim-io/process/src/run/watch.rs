@@ -5,7 +5,7 @@
 use std::future::poll_fn;
 use std::rc::Rc;
 use std::task::Poll;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::FutureExt;
 use rand_core::Rng;
@@ -111,6 +111,7 @@ pub(super) async fn until_halt(machine: &Machine, thread: &Thread) -> Result<Hal
         return Ok(Halt::Event(event));
     }
     let (mut detector, mut search) = (Detector::default(), loops::Search::default());
+    let began = real_time();
     let mut patience = if has_spun { detector.interval() } else { LOOK_EVERY };
     loop {
         if let Some(event) = thread.real.wait(patience) {
@@ -128,12 +129,20 @@ pub(super) async fn until_halt(machine: &Machine, thread: &Thread) -> Result<Hal
             if let Some(cycle) =
                 detector.look(&thread.real, &|| machine.enforce_memory_limit(&thread.process))?
             {
+                if !has_spun {
+                    hang::note_spin_after_call(thread, real_time() - began).await;
+                }
                 return Ok(Halt::Spin(cycle));
             }
             thread.real.resume();
             patience = detector.interval();
         }
     }
+}
+
+#[expect(clippy::disallowed_methods, reason = "it only tells when a run is hung")]
+fn real_time() -> Instant {
+    sim_guard::unwatched(Instant::now)
 }
 
 /// Never returns if the node exceeds its limit.

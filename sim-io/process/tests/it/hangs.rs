@@ -1,7 +1,7 @@
 //! Node processes that compute for ever: they are named with their stack, and end with the simulation.
 
 use std::process::{Command, Stdio};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use std::{env, fs, thread};
 
@@ -93,6 +93,18 @@ fn expect_one_hang(simulation: Simulation, words: &str) {
 fn a_campaign_goes_on_after_a_process_that_hangs() {
     let script = || format!("while [ {} = 2 ]; do i=$((i + 1)); done | cat", Handle::current().seed());
     expect_one_hang(alone(move || shell(&script())), "(sh)\nat offset 0x");
+}
+
+#[sim_io::test]
+fn threads_that_spin_and_contend_for_a_lock_hang() {
+    let simulation = Simulation::new("contention").workloads(1, |_| {
+        let is_done = Mutex::new(Handle::current().seed() != 2);
+        process(move || {
+            let spin = || while !*is_done.lock().unwrap() {};
+            thread::scope(|scope| drop([scope.spawn(spin), scope.spawn(spin)]));
+        })
+    });
+    expect_one_hang(simulation, "only threads that spin and contend for a lock");
 }
 
 #[sim_io::test]

@@ -215,6 +215,22 @@ async fn threads_switch_within_a_poll() {
     sell_seats().await;
 }
 
+/// `send` reserves a place and then fills it. A receiver that is dropped in between leaves the message in the channel.
+#[sim_tokio::test(flavor = "multi_thread", worker_threads = 2, seeds = 1_000)]
+#[should_panic(expected = "a request is neither answered nor dropped")]
+async fn threads_switch_within_an_operation_of_tokio() {
+    for _ in 0..8 {
+        let (sender, receiver) = tokio::sync::mpsc::channel(1);
+        let request = Arc::new(());
+        let sent = request.clone();
+        let sending = tokio::spawn(async move { (sender.send(sent).await.is_ok(), sender) });
+        let closing = tokio::spawn(async move { drop(receiver) });
+
+        let (_sender, _) = (sending.await.unwrap(), closing.await.unwrap());
+        assert!(Arc::strong_count(&request) == 1, "a request is neither answered nor dropped");
+    }
+}
+
 #[sim_tokio::test(flavor = "multi_thread", worker_threads = 2, seeds = 40)]
 async fn threads_do_not_switch_in_a_body_that_keeps_its_order() {
     keep_task_order();

@@ -132,6 +132,18 @@ fn a_kept_sender_is_named_with_its_holder() {
     assert_report(|| program().boxed(), "2 tasks wait for each other", &waits);
 }
 
+#[sim_tokio::test]
+fn a_kept_receiver_is_named_with_its_holder() {
+    async fn program() {
+        let (sender, _inbox) = mpsc::channel::<u8>(1);
+        let watcher = async move { sender.closed().await }; // the closing
+        tokio::spawn(watcher).await.unwrap();
+    }
+    let waits =
+        [("waits for the closing of a channel", "the closing"), ("holds the receiver", "the closing")];
+    assert_report(|| program().boxed(), "2 tasks wait for each other", &waits);
+}
+
 /// Two idle tasks hold each other's senders, and the main future holds the sender of a second branch. Neither is the cause.
 #[sim_tokio::test]
 fn a_leaked_permit_gets_its_line_and_no_cause() {

@@ -44,6 +44,8 @@ pub(super) enum Resource {
     RwLock,
     Permit,
     Room,
+    /// Of a sender that waits until its receiver is gone.
+    Closing,
     Barrier,
     /// A future that is written by hand, or of a crate that we do not know.
     Unknown,
@@ -112,6 +114,7 @@ impl Resource {
             Self::RwLock => "a RwLock",
             Self::Permit => "a permit of a Semaphore",
             Self::Room => "room in a channel",
+            Self::Closing => "the closing of a channel",
             Self::Barrier => "a Barrier",
             Self::Unknown => "a wake",
             Self::Turn => "its next turn",
@@ -210,6 +213,7 @@ impl Site {
         let mut matches = self.matches.iter().map(|(_, resource)| *resource);
         let in_stack = match matches.find(|resource| !is_nested || *resource != Resource::Set) {
             Some(Resource::Message) if self.has("sync/batch_semaphore") => Resource::Room,
+            Some(Resource::Message) if self.has("sync/mpsc") && self.has("sync/notify") => Resource::Closing,
             Some(Resource::Channel) if self.is_sending() => Resource::Other(Resource::Room.words()),
             resource => resource.unwrap_or(Resource::Unknown),
         };

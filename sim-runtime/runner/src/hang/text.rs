@@ -284,6 +284,7 @@ impl Writer<'_> {
             Resource::Task => format!("; that is {holder}"),
             Resource::Message | Resource::Reply | Resource::Change => format!("; {holder} holds the sender"),
             Resource::Room => format!("; {holder} holds the receiver, or has reserved the room"),
+            Resource::Closing => format!("; {holder} holds the receiver"),
             Resource::Channel | Resource::Pipe => format!("; {holder} holds the other end"),
             _ => format!("; the end of {holder} would wake it"),
         })

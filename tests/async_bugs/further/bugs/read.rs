@@ -421,3 +421,56 @@ async fn hyper_dispatch() {
 
     finish("requests", users.join_all()).await;
 }
+
+/// A supervisor stops, also while its child asks it something.
+#[cfg(feature = "second")]
+#[crate::test]
+async fn kameo_stop() {
+    use kameo::error::Infallible;
+    use kameo::prelude::*;
+
+    struct Parent;
+    #[derive(Clone)]
+    struct Child(ActorRef<Parent>);
+
+    impl Actor for Parent {
+        type Args = Self;
+        type Error = Infallible;
+
+        async fn on_start(parent: Self, _: ActorRef<Self>) -> Result<Self, Infallible> {
+            Ok(parent)
+        }
+    }
+
+    impl Actor for Child {
+        type Args = Self;
+        type Error = Infallible;
+
+        async fn on_start(child: Self, _: ActorRef<Self>) -> Result<Self, Infallible> {
+            Ok(child)
+        }
+    }
+
+    impl Message<()> for Parent {
+        type Reply = ();
+
+        async fn handle(&mut self, (): (), _: &mut Context<Self, ()>) {}
+    }
+
+    impl Message<()> for Child {
+        type Reply = ();
+
+        async fn handle(&mut self, (): (), _: &mut Context<Self, ()>) {
+            // A parent that has stopped answers with an error.
+            let _ = self.0.ask(()).await;
+        }
+    }
+
+    let parent = Parent::spawn(Parent);
+    let child = Child::supervise(&parent, Child(parent.clone())).spawn().await;
+    child.wait_for_startup().await;
+
+    child.tell(()).await.unwrap();
+    parent.stop_gracefully().await.unwrap();
+    finish("the parent", parent.wait_for_shutdown()).await;
+}

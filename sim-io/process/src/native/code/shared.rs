@@ -32,6 +32,10 @@ const SYNCHRONISING: [(&CStr, &[&str]); 8] = [
     (c"5tokio4task5spawn", &[]),
 ];
 
+/// The parts of the symbol of an `async fn` of `tokio::sync`. It has several steps, as `send` first reserves a place and then fills it.
+/// An optimised build inlines it into the program, so an unoptimised one gets its sites too.
+const OPERATION: [&CStr; 2] = [c"N5tokio4sync", c"$u7b$closure$u7d$"];
+
 const RELATIVE_RELOCATION: u64 = 8;
 const LOCK: u8 = 0xf0;
 
@@ -50,7 +54,9 @@ pub(super) fn sites(code: &Code, file: &File) -> Option<Vec<SharedSite>> {
     let section = |name: &str| sections.iter().find(|it| name_at(&names, it.name_offset) == name);
     let bytes = |name| section(name).and_then(|it| elf::read(file, it.offset, it.len)).unwrap_or_default();
 
-    let targets = targets(&bytes(".symtab"), &bytes(".strtab"), &bytes(".rela.dyn"));
+    let (symbols, symbol_names) = (bytes(".symtab"), bytes(".strtab"));
+    let targets = targets(&symbols, &symbol_names, &bytes(".rela.dyn"));
+    let operations = addresses(&symbols, &symbol_names, is_operation);
     let text = section(".text")?;
     let text_bytes = bytes(".text");
     let primitives = PRIMITIVES.map(|name| Package::Other(hash_name(name)));
@@ -59,8 +65,13 @@ pub(super) fn sites(code: &Code, file: &File) -> Option<Vec<SharedSite>> {
         Package::Standard | Package::Python => false,
     };
 
+    let has_sites = |function: &Function| {
+        let address = text.address.wrapping_add(function.offset).wrapping_sub(text.offset);
+        is_of_program(function) || operations.binary_search(&address).is_ok()
+    };
+
     let mut found = OrderedSet::new();
-    for (place, function) in code.functions.iter().enumerate().filter(|(_, it)| is_of_program(it)) {
+    for (place, function) in code.functions.iter().enumerate().filter(|(_, it)| has_sites(it)) {
         let start = function.offset.checked_sub(text.offset)?;
         let bytes = text_bytes.get(start as usize..(start + function.len) as usize)?;
         for candidate in candidates(bytes, text.address.wrapping_add(start), &targets) {
@@ -71,17 +82,23 @@ pub(super) fn sites(code: &Code, file: &File) -> Option<Vec<SharedSite>> {
     Some(found.into_iter().collect())
 }
 
-/// The addresses of the functions that synchronise, and of the words that point to them, in ascending order.
-fn targets(symbols: &[u8], names: &[u8], relocations: &[u8]) -> Vec<u64> {
+/// The addresses of the functions whose symbols are wanted, in ascending order.
+fn addresses(symbols: &[u8], names: &[u8], is_wanted: fn(&CStr) -> bool) -> Vec<u64> {
     const FUNCTION: u8 = 2;
     let mut addresses = Vec::new();
     for entry in symbols.as_chunks::<24>().0.iter().filter(|entry| entry[4] & 0xf == FUNCTION) {
         let name = names.get(number(&entry[..4]) as usize..).map(CStr::from_bytes_until_nul);
-        if name.is_some_and(|name| name.is_ok_and(synchronises)) {
+        if name.is_some_and(|name| name.is_ok_and(is_wanted)) {
             addresses.push(number(&entry[8..16]));
         }
     }
     addresses.compact_sort();
+    addresses
+}
+
+/// The addresses of the functions that synchronise, and of the words that point to them, in ascending order.
+fn targets(symbols: &[u8], names: &[u8], relocations: &[u8]) -> Vec<u64> {
+    let mut addresses = addresses(symbols, names, synchronises);
 
     // Calls of another crate go through the global offset table.
     let points_to_one = |entry: &&[u8; 24]| {
@@ -95,11 +112,18 @@ fn targets(symbols: &[u8], names: &[u8], relocations: &[u8]) -> Vec<u64> {
 }
 
 #[allow(unsafe_code, reason = "unlike our code, the search of libc is fast in a debug build")]
-fn synchronises(symbol: &CStr) -> bool {
+fn has(symbol: &CStr, part: &CStr) -> bool {
     // SAFETY: both texts end with a zero.
-    let has = |part: &CStr| !unsafe { libc::strstr(symbol.as_ptr(), part.as_ptr()) }.is_null();
+    !unsafe { libc::strstr(symbol.as_ptr(), part.as_ptr()) }.is_null()
+}
+
+fn is_operation(symbol: &CStr) -> bool {
+    has(symbol, OPERATION[0]) && has(symbol, OPERATION[1])
+}
+
+fn synchronises(symbol: &CStr) -> bool {
     let has_any = |parts: &[&str]| parts.iter().any(|part| symbol.to_string_lossy().contains(part));
-    SYNCHRONISING.iter().any(|(first, others)| has(first) && (others.is_empty() || has_any(others)))
+    SYNCHRONISING.iter().any(|(first, others)| has(symbol, first) && (others.is_empty() || has_any(others)))
 }
 
 /// Bytes of a function that look like a shared site. Each counts from the start of the function.

@@ -1,7 +1,7 @@
-//! Runs tokio's own tests, as they were published, on the real kernel and in a node, and compares the results.
+//! Runs the tests of tokio or of five other crates, as they were published, on the real kernel and in a node, and compares the results.
 //!
 //! ```text
-//!   cargo run --manifest-path tests/tokio/Cargo.toml [-- [--tasks | --seeds] [FILTER]]
+//!   cargo run --manifest-path tests/tokio/Cargo.toml [-- [--tasks | --seeds | --crates] [FILTER]]
 //!
 //!   published, swapped: build the tests ──► main: runs each of them in two processes ──► table, exceptions
 //!                                                   └──► node, or `#[sim_tokio::test]`: in a simulation
@@ -32,6 +32,18 @@ const TOPICS: [&str; 10] = ["fs", "io_", "net_", "rt_", "signal_", "sync_", "tas
 /// The topics for task nodes. `ud` is UDP and Unix sockets.
 const TASK_TOPICS: [&str; 5] = ["net_lookup_host", "sync_", "tcp_", "time_", "ud"];
 
+/// Crates without a known bug. Their tests show how often a seed fails for a mere assumption.
+const CRATES: [&str; 5] = ["bb8", "deadpool", "tokio-stream", "tokio-util", "tower"];
+
+/// Their tests that would take minutes, with the seeds that they get. The one without any has 16 threads, and takes 25 s on Linux.
+const FEWER_SEEDS: [(&str, u64); 5] = [
+    ("bb8_test::test_lots_of_waiters", 4),
+    ("deadpool_managed_cancellation::test_cancellations", 0),
+    ("tower_buffer::clears_canceled_requests", 10),
+    ("tower_buffer::req_and_res", 10),
+    ("tower_buffer::when_inner_is_not_ready", 10),
+];
+
 /// Tests that take longer hang, even on a busy machine.
 const LONGEST: Duration = Duration::from_secs(600);
 
@@ -44,6 +56,8 @@ enum Mode {
     Tasks,
     /// `--seeds`: the same under 20 seeds, most of which reorder the tasks.
     Seeds,
+    /// `--crates`: the tests of [`CRATES`] under the default seeds, in the kind of node that the attribute chooses.
+    Crates,
 }
 
 impl Mode {
@@ -54,6 +68,7 @@ impl Mode {
             Self::Processes => &[include_str!("../exceptions.txt")],
             Self::Tasks => &[of_tasks],
             Self::Seeds => &[of_tasks, include_str!("../seed_exceptions.txt")],
+            Self::Crates => &[include_str!("../crate_exceptions.txt")],
         };
 
         let lines = files.iter().flat_map(|file| file.lines());
@@ -66,6 +81,7 @@ impl Mode {
             Self::Processes => process_tests(),
             Self::Tasks => task_tests(1),
             Self::Seeds => task_tests(20),
+            Self::Crates => crate_tests(),
         }
     }
 }
@@ -91,6 +107,7 @@ fn main() -> ExitCode {
         &["node", executable, name] => return node::run(executable.to_owned(), name.to_owned()),
         ["--tasks", rest @ ..] => (Mode::Tasks, rest),
         ["--seeds", rest @ ..] => (Mode::Seeds, rest),
+        ["--crates", rest @ ..] => (Mode::Crates, rest),
         rest => (Mode::Processes, rest),
     };
 
@@ -98,7 +115,7 @@ fn main() -> ExitCode {
         [] => report(mode, ""),
         [filter] if !filter.starts_with('-') => report(mode, filter),
         _ => {
-            eprintln!("error: unexpected arguments: expected `[--tasks | --seeds] [FILTER]`");
+            eprintln!("error: unexpected arguments: expected `[--tasks | --seeds | --crates] [FILTER]`");
             ExitCode::FAILURE
         }
     }
@@ -148,7 +165,25 @@ fn process_tests() -> io::Result<Vec<Test>> {
 }
 
 fn task_tests(seeds: u64) -> io::Result<Vec<Test>> {
-    let [native, swapped] = swapped::build(&TASK_TOPICS)?;
+    let mut tests = swapped_tests(&["tokio"], &TASK_TOPICS)?;
+    for test in &mut tests {
+        test.in_node.env("SIM_TOKIO", "task").env("SIM_SEEDS", seeds.to_string());
+    }
+    Ok(tests)
+}
+
+fn crate_tests() -> io::Result<Vec<Test>> {
+    let mut tests = swapped_tests(&CRATES, &[""])?;
+    tests.retain_mut(|test| {
+        let Some((_, seeds)) = FEWER_SEEDS.iter().find(|(name, _)| *name == test.name) else { return true };
+        test.in_node.env("SIM_SEEDS", seeds.to_string());
+        *seeds > 0
+    });
+    Ok(tests)
+}
+
+fn swapped_tests(crates: &[&str], topics: &[&str]) -> io::Result<Vec<Test>> {
+    let [native, swapped] = swapped::build(crates, topics)?;
     let names = tests_of(&native)?;
 
     // The command for a missing or ignored test would succeed.
@@ -159,7 +194,7 @@ fn task_tests(seeds: u64) -> io::Result<Vec<Test>> {
     let tests = names.into_iter().map(|name| {
         let really = command_for(&native, &name);
         let mut in_node = command_for(&swapped, &name);
-        in_node.env("SIM_TOKIO", "task").env("SIM_SEEDS", seeds.to_string()).env_remove("SIM_SEED");
+        in_node.env_remove("SIM_TOKIO").env_remove("SIM_SEEDS").env_remove("SIM_SEED");
 
         Test { name, really, in_node }
     });

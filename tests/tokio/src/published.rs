@@ -1,4 +1,4 @@
-//! Builds the tests that are in tokio's published package, as they are.
+//! Builds the tests that are in the published packages of tokio and other crates, as they are.
 //!
 //! ```text
 //!   a manifest in the target folder ──cargo metadata──► package in the registry's folder ──► its tests as targets of the manifest
@@ -11,7 +11,7 @@ use std::{env, fs, io};
 
 use serde_json::Value;
 
-/// The version whose tests these are, and what they need. The features are named as tokio's: the tests ask for them.
+/// The versions whose tests these are, and what they need. The features are named as those of the crates: the tests ask for them.
 const MANIFEST: &str = r#"
 [workspace]
 
@@ -25,7 +25,7 @@ autotests = false
 path = "lib.rs"
 
 [features]
-default = ["full", "test-util"]
+default = ["full", "test-util", "of-others"]
 full = ["fs", "io-std", "io-util", "macros", "net", "process", "rt", "rt-multi-thread", "signal", "sync", "time"]
 fs = []
 io-std = []
@@ -39,23 +39,58 @@ signal = []
 sync = []
 test-util = []
 time = []
+of-others = [
+    "balance", "buffer", "compat", "filter", "hedge", "join-map", "limit", "load-shed", "managed",
+    "ready-cache", "retry", "rt_tokio_1", "spawn-ready", "steer", "unmanaged", "util",
+]
+balance = []
+buffer = []
+compat = []
+filter = []
+hedge = []
+join-map = []
+limit = []
+load-shed = []
+managed = []
+ready-cache = []
+retry = []
+rt_tokio_1 = []
+spawn-ready = []
+steer = []
+unmanaged = []
+util = []
 
 [dependencies]
 async-stream = "0.3"
+bb8 = "=0.9.1"
 bytes = "1"
+deadpool = { version = "=0.13.1", features = ["rt_tokio_1"] }
 futures = { version = "0.3", features = ["async-await"] }
+futures-core = "0.3"
+futures-io = "0.3"
+futures-sink = "0.3"
 futures-test = "0.3"
+futures-util = "0.3"
+itertools = "0.15"
 libc = "0.2"
 nix = { version = "0.31", default-features = false, features = ["fs", "socket"] }
+parking_lot = "0.12"
 pin-project-lite = "0.2"
 rand = "0.9"
 socket2 = { version = "0.6", features = ["all"] }
 tempfile = "3"
 tokio = { version = "=1.54.2", features = ["full", "test-util"] }
-tokio-stream = "0.1"
+tokio-stream = { version = "=0.1.19", features = ["full"] }
 tokio-test = "0.4"
+tokio-util = { version = "=0.7.20", features = ["full"] }
+tower = { version = "=0.5.3", features = ["full"] }
+tower-layer = "0.3"
+tower-service = "0.3"
+tower-test = "0.4"
+tracing = "0.1"
+tracing-subscriber = "0.3"
 
-# Warnings are tokio's.
+# Warnings are those of the crates.
 [lints.rust]
 warnings = "allow"
 
@@ -74,45 +109,52 @@ pub struct Binary {
     pub path: PathBuf,
 }
 
-/// A generated package with the dependencies of tokio's tests.
+/// A generated package with the dependencies of the tests.
 pub struct Package {
     pub folder: PathBuf,
-    /// tokio's folder `tests`, in the registry's folder.
-    pub sources: PathBuf,
+    /// The folder `tests` of each dependency, in the registry's folder.
+    sources: BTreeMap<String, PathBuf>,
 }
 
 impl Package {
-    /// Creates the package `target/NAME`, and downloads tokio.
+    /// Creates the package `target/NAME`, and downloads the crates.
     pub fn create(name: &str) -> io::Result<Self> {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("target").join(name);
         fs::create_dir_all(&folder)?;
         write(&folder.join("lib.rs"), "")?;
 
         let manifest = folder.join("Cargo.toml");
-        if !manifest.exists() {
+        if !fs::read_to_string(&manifest).is_ok_and(|before| before.starts_with(MANIFEST)) {
             fs::write(&manifest, MANIFEST)?;
         }
 
         let metadata: Value =
             serde_json::from_slice(&cargo(&manifest, &["metadata", "--format-version=1"])?)?;
         let packages = metadata["packages"].as_array().into_iter().flatten();
-        let tokio = packages
-            .filter(|package| package["name"] == "tokio")
-            .find_map(|package| package["manifest_path"].as_str())
-            .ok_or_else(|| io::Error::other("tokio is not in the registry's folder"))?;
+        let sources = packages.filter_map(|package| {
+            let tests = Path::new(package["manifest_path"].as_str()?).with_file_name("tests");
+            Some((package["name"].as_str()?.to_owned(), tests))
+        });
 
-        Ok(Self { folder, sources: Path::new(tokio).with_file_name("tests") })
+        Ok(Self { folder, sources: sources.collect() })
     }
 
-    /// The files of tests whose names begin with one of `topics`, by their names without `.rs`.
-    pub fn files(&self, topics: &[&str]) -> io::Result<BTreeMap<String, PathBuf>> {
+    /// The folder `tests` of a crate.
+    pub fn sources(&self, of_crate: &str) -> io::Result<&Path> {
+        let missing = || io::Error::other(format!("{of_crate} is not in the registry's folder"));
+        self.sources.get(of_crate).map(PathBuf::as_path).ok_or_else(missing)
+    }
+
+    /// The root files of the crate's test targets whose names begin with one of `topics`, by those names.
+    pub fn files(&self, of_crate: &str, topics: &[&str]) -> io::Result<BTreeMap<String, PathBuf>> {
         let mut files = BTreeMap::new();
-        for entry in fs::read_dir(&self.sources)? {
-            let file = entry?.path();
-            let name = file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+        for entry in fs::read_dir(self.sources(of_crate)?)? {
+            let path = entry?.path();
+            let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
             let is_asked_for = topics.iter().any(|topic| name.starts_with(topic))
                 && !OTHERS.iter().any(|other| name.contains(other));
 
+            let file = if path.is_dir() { path.join("main.rs") } else { path };
             if file.is_file() && is_asked_for {
                 files.insert(name, file);
             }
@@ -130,7 +172,7 @@ impl Package {
     }
 }
 
-/// Builds the files whose names begin with one of `topics`, in the order of their names.
+/// Builds tokio's files whose names begin with one of `topics`, in the order of their names.
 ///
 /// # Errors
 /// When cargo fails, with what it says.
@@ -138,7 +180,7 @@ pub fn build(topics: &[&str]) -> io::Result<Vec<Binary>> {
     let package = Package::create("published")?;
 
     let mut tables = String::new();
-    for (name, file) in package.files(topics)? {
+    for (name, file) in package.files("tokio", topics)? {
         tables += &format!("\n[[test]]\nname = {name:?}\npath = {file:?}\n");
     }
     package.build(&tables)

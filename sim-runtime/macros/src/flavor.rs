@@ -80,6 +80,7 @@ impl Flavor {
             "::core::option::Option::Some(::sim_tokio::attribute::Flavor {{
                 has_threads: {has_threads},
                 is_local: {is_local},
+                starts_paused: {starts_paused},
                 builder: || {{
                     let mut builder = ::sim_tokio::attribute::Builder::{new}();
                     builder.enable_all(){setting};

@@ -19,7 +19,7 @@ const HELP_FOR_ORDER: &str = "
   help: if the test may rely on the usual order, call `sim_tokio::keep_task_order()` at its start";
 
 const HELP_FOR_FREEDOMS: &str = "
-  help: if the test may rely on what tokio usually does, call `sim_tokio::keep_task_order()` at its start";
+  help: this can also happen in production. If the test may rely on what tokio usually does, call `sim_tokio::keep_task_order()` at its start";
 
 const HELP_FOR_BUG: &str = "
   help: this can also happen in production. To see the decisions that it needs, run the command below with `SIM_SHRINK=1`";

@@ -116,6 +116,8 @@ pub struct WaitEnd {
     pub polls: u64,
     /// The number of the next wait of the run.
     pub next_wait: u64,
+    /// The number of its next poll.
+    pub next_poll: u64,
     /// When it happened.
     pub at_ns: u64,
 }

@@ -217,6 +217,7 @@ impl Recorder {
             is_within_poll: task.is_running,
             polls: task.polls,
             next_wait: self.waits,
+            next_poll: self.polls + 1,
             at_ns,
         };
         self.wait(id)?.end.get_or_insert(end);

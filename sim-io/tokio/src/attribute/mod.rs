@@ -66,6 +66,7 @@ pub struct Flavor {
     pub builder: fn() -> Builder,
     pub has_threads: bool,
     pub is_local: bool,
+    pub starts_paused: bool,
 }
 
 /// Runs the seeds of a test.

@@ -113,10 +113,15 @@ impl Invariant for BodyWatch {
         Some(if steps < MOST_STEPS && now < LONGEST {
             AtLimit::Extend { until_ns: 2 * view.now_ns() }
         } else {
+            let advice = match self.body.settings.flavor {
+                Some(flavor) if flavor.starts_paused => "",
+                _ => {
+                    " (if it needs longer, add `start_paused = true`, or return a `Simulation` with a longer `grace`)"
+                }
+            };
+            let seconds = now.as_secs();
             AtLimit::Stuck(format!(
-                "the test has not ended after {} s of virtual time and {steps} steps \
-                 (if it needs longer, add `start_paused = true`, or return a `Simulation` with a longer `grace`)",
-                now.as_secs()
+                "the test has not ended after {seconds} s of virtual time and {steps} steps{advice}"
             ))
         })
     }

@@ -494,6 +494,47 @@ mod bodies {
         assert!(result.is_ok());
     }
 
+    #[sim_tokio::test(start_paused = true)]
+    #[ignore = "it fails"]
+    async fn times_out_with_a_paused_clock() {
+        timeout(1_000 * MS, transfers_in_a_ring(2)).await.unwrap();
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "it fails"]
+    async fn times_out_and_cleans_up() {
+        let result = timeout(1_000 * MS, transfers_in_a_ring(2)).await;
+        tokio::spawn(async {}).await.unwrap();
+        sleep(10 * MS).await;
+        result.unwrap();
+    }
+
+    async fn wait_for_an_idle_worker() -> Result<(), tokio::time::error::Elapsed> {
+        let (_sender, mut inbox) = mpsc::channel::<u8>(1);
+        let worker = tokio::spawn(async move { while inbox.recv().await.is_some() {} });
+        timeout(50 * MS, worker).await.map(drop)
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "it fails"]
+    async fn keeps_a_sender() {
+        wait_for_an_idle_worker().await.unwrap();
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "it fails"]
+    async fn fails_after_an_expected_timeout() {
+        assert!(wait_for_an_idle_worker().await.is_err());
+        panic!("it is not about the worker");
+    }
+
+    #[sim_tokio::test(start_paused = true)]
+    #[ignore = "it hangs"]
+    async fn outlasts_the_limit_with_a_paused_clock() {
+        #[expect(clippy::disallowed_methods, reason = "the sleep of a job is simulated")]
+        spawn_blocking(|| std::thread::sleep(Duration::from_secs(20 * 365 * 86_400))).await.unwrap();
+    }
+
     #[sim_tokio::test]
     #[ignore = "it fails"]
     async fn fails_after_a_sleep() {
@@ -533,12 +574,32 @@ mod bodies {
 
 #[test]
 fn a_timeout_that_fails_the_body_has_the_view() {
-    let output = output_of("times_out", &[]);
-    assert!(output.contains("when the time ran out: 2 tasks wait for each other"), "{output}");
-    assert!(output.contains(&line("the second lock")), "{output}");
+    for body in ["times_out", "times_out_with_a_paused_clock", "times_out_and_cleans_up"] {
+        let output = output_of(body, &[]);
+        assert!(output.contains("when the time ran out: 2 tasks wait for each other"), "{output}");
+        assert!(output.contains(&line("the second lock")), "{output}");
+    }
 
     let output = output_of("fails_after_a_sleep", &[]);
     assert!(output.contains("not about the transfers") && !output.contains("time ran out"), "{output}");
+}
+
+#[test]
+fn a_timeout_that_may_be_expected_is_no_deadlock() {
+    let output = output_of("keeps_a_sender", &[]);
+    assert!(output.contains("2 tasks wait for each other"), "{output}");
+
+    let output = output_of("fails_after_an_expected_timeout", &[]);
+    assert!(output.contains("not about the worker") && !output.contains("each other"), "{output}");
+}
+
+#[test]
+fn a_paused_test_is_not_told_to_pause() {
+    let output = output_of("outlasts_the_limit_with_a_paused_clock", &[]);
+    assert!(
+        output.contains("the test has not ended after") && !output.contains("add `start_paused"),
+        "{output}"
+    );
 }
 
 #[test]

@@ -44,8 +44,23 @@ pub(super) type Try<'a> = &'a dyn Fn(Experiment) -> Option<WaitLog>;
 pub(super) struct Search<'a> {
     pub(super) tasks: &'a Tasks,
     pub(super) run: Try<'a>,
-    /// If a timer is about to end the wait of the awaited task.
-    pub(super) has_deadline: bool,
+    pub(super) limit: Limit,
+}
+
+/// Whether a timer is about to end the wait of the awaited task.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum Deadline {
+    None,
+    /// The test has failed for it.
+    Failed,
+    /// The test may have meant to wait in vain, and have failed for something else.
+    MayBeExpected,
+}
+
+/// What has ended the wait for the tasks.
+#[derive(Copy, Clone)]
+pub(super) struct Limit {
+    pub(super) deadline: Deadline,
     /// A task that was polled later is taken to go on for ever.
     pub(super) rests_since_ns: u64,
 }
@@ -72,19 +87,23 @@ impl Search<'_> {
         (cause, holders)
     }
 
+    fn has_deadline(&self) -> bool {
+        self.limit.deadline != Deadline::None
+    }
+
     fn rests(&self, task: &Task) -> bool {
-        let is_ready = task.log.is_woken && !(self.has_deadline && task.log.is_awaited);
-        task.log.polled_ns <= self.rests_since_ns && !task.log.is_running && !is_ready
+        let is_ready = task.log.is_woken && !(self.has_deadline() && task.log.is_awaited);
+        task.log.polled_ns <= self.limit.rests_since_ns && !task.log.is_running && !is_ready
     }
 
     fn experiment(&self, step: Step, tasks: Vec<usize>) -> Option<WaitLog> {
-        let deadline_ns = if self.has_deadline { self.tasks.now_ns } else { u64::MAX };
+        let deadline_ns = if self.has_deadline() { self.tasks.now_ns } else { u64::MAX };
         (self.run)(Experiment { step, tasks, after_polls: self.tasks.finished_polls.clone(), deadline_ns })
     }
 
     /// The waits of `task` without the deadline.
     fn waits_of<'t>(&self, task: &'t Task) -> impl Iterator<Item = &'t Located> + use<'t> {
-        let has_deadline = self.has_deadline && task.log.is_awaited;
+        let has_deadline = self.has_deadline() && task.log.is_awaited;
         task.waits.iter().filter(move |wait| !(has_deadline && wait.resource == Resource::Timer))
     }
 
@@ -252,8 +271,10 @@ impl Search<'_> {
 
     /// The shortest circle. One with a channel may be two idle tasks that serve each other, so an awaited task must depend on it.
     fn circle(&self, holders: &Holders, awaited: &OrderedSet<usize>) -> Option<Vec<usize>> {
-        let is_closed =
-            |task: &Task| self.rests(task) && self.holders_of(task, holders).all(|it| it.is_some());
+        let may_go_on = |task: &Task| task.log.is_awaited && self.limit.deadline == Deadline::MayBeExpected;
+        let is_closed = |task: &Task| {
+            self.rests(task) && !may_go_on(task) && self.holders_of(task, holders).all(|it| it.is_some())
+        };
         let successors = |index: usize| {
             let task = Some(&self.tasks.all[&index]).filter(|task| is_closed(task));
             Vec::from_iter(task.into_iter().flat_map(|task| self.holders_of(task, holders).flatten()))

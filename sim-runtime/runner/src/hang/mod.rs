@@ -25,21 +25,27 @@ mod dropped;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use sim_ordered::OrderedSet;
 use sim_runtime::NodeId;
 use sim_runtime::details::Details;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 use sim_runtime::waits::{Examination, Plan, TaskLog, Until, WaitLog};
 
-use self::causes::{Holders, Search};
-use self::site::Resource;
-use self::tasks::Tasks;
+use self::causes::{Deadline, Holders, Limit, Search};
+use self::site::{Place, Resource};
+use self::tasks::{Located, Task, Tasks};
 use self::text::Writer;
 use crate::isolation::{as_repeat, isolated};
 
 /// The properties of the runs that the executor ends as stuck.
 const NOTHING_CAN_RUN: &str = "nothing can run again";
 const TIME_LIMIT: &str = "time limit";
+
+/// How the error of tokio's `timeout` is printed.
+const ELAPSED: [&str; 2] = ["Elapsed(", "deadline has elapsed"];
+/// Only a paused clock ends a timer sooner.
+const TICK_OF_TOKIO_NS: u64 = 1_000_000;
 
 const DIFFERS: &str =
     "note: these waits are from a run of the same seed that has taken a slightly different course";
@@ -94,33 +100,31 @@ impl Examiner<'_> {
 
         // The limit of a run doubles, or is far beyond its work.
         let rests_since_ns = if failure.property == NOTHING_CAN_RUN { u64::MAX } else { tasks.0.now_ns / 2 };
-        self.view(tasks, Some((false, rests_since_ns)))
+        self.view(tasks, Some(Limit { deadline: Deadline::None, rests_since_ns }))
     }
 
-    /// If the main future of a tokio node has failed when a timer ended its wait for something else: the view just before.
+    /// If the main future of a tokio node has failed after a timer ended its wait for something else: the view just before that timer.
     pub fn of_timeout(&self) -> Option<View> {
-        let is_crash = self.report.findings.category() == Category::Crash;
-        if !is_crash || self.report.findings.hosts.runtimes.is_empty() {
+        let findings = &self.report.findings;
+        let failure = findings.first().filter(|first| first.category == Category::Crash)?;
+        if findings.hosts.runtimes.is_empty() {
             return None;
         }
 
         let (log, _) = self.log(Plan::default())?;
         let main = log.tasks.iter().filter(|task| task.is_awaited).max_by_key(|task| task.latest_poll)?;
-        let until = Until::Poll(main.latest_poll);
-        let main = Some(main).filter(|main| has_left_a_wait(main))?.clone();
 
-        let tasks = self.tasks(until)?;
-        let before = tasks.0.awaited().find(|task| task.log.owner == main.owner)?;
-        let is_woken = |wait: &&tasks::Located| wait.wait.end.is_some_and(|end| end.is_wake);
-        let timer = before.waits.iter().find(|wait| wait.resource == Resource::Timer && is_woken(wait))?;
-        if !timer.site.is_within_timeout() && before.waits.iter().all(|wait| wait.resource == Resource::Timer)
-        {
-            return None;
-        }
-
-        // A task that was polled within the second half of the wait is busy, or slow.
-        let rests_since_ns = before.log.polled_ns.midpoint(tasks.0.now_ns);
-        self.view(tasks, Some((true, rests_since_ns)))
+        // A test may clean up before it unwraps the result of its timeout.
+        let names_timeout = ELAPSED.iter().any(|words| failure.evidence.contains(words));
+        let mut polls =
+            polls_after_wakes(main).into_iter().filter(|it| names_timeout || *it == main.latest_poll);
+        let (tasks, limit) = polls.find_map(|poll| {
+            let tasks = self.tasks(Until::Poll(poll))?;
+            let before = tasks.0.awaited().find(|task| task.log.owner == main.owner)?;
+            let limit = expired_limit(before, tasks.0.now_ns, failure, names_timeout)?;
+            Some((tasks, limit))
+        })?;
+        self.view(tasks, Some(limit))
     }
 
     /// The view after everything up to this virtual time, without a cause.
@@ -148,12 +152,11 @@ impl Examiner<'_> {
         sentences().unwrap_or_default()
     }
 
-    /// `search` has [`Search::has_deadline`] and [`Search::rests_since_ns`].
-    fn view(&self, (tasks, is_same): (Tasks, bool), search: Option<(bool, u64)>) -> Option<View> {
+    /// Without a `limit`, no cause is looked for.
+    fn view(&self, (tasks, is_same): (Tasks, bool), limit: Option<Limit>) -> Option<View> {
         let run = |experiment| Some(self.log(Plan { experiment: Some(experiment), ..Plan::default() })?.0);
-        let (cause, holders) = search.map_or((None, Holders::new()), |(has_deadline, rests_since_ns)| {
-            Search { tasks: &tasks, run: &run, has_deadline, rests_since_ns }.cause()
-        });
+        let search = limit.map(|limit| Search { tasks: &tasks, run: &run, limit });
+        let (cause, holders) = search.map_or((None, Holders::new()), |search| search.cause());
 
         let mut view = Writer { tasks: &tasks, cause, holders, node_name: self.node_name }.view()?;
         let hosts = &self.report.findings.hosts;
@@ -209,8 +212,30 @@ fn is_stuck(failure: &Failure) -> bool {
     failure.category == Category::Stuck && [NOTHING_CAN_RUN, TIME_LIMIT].contains(&failure.property.as_str())
 }
 
-/// Whether the latest poll of a task has followed a wake by its runtime, as that of a timer is.
-fn has_left_a_wait(task: &TaskLog) -> bool {
-    let mut ends = task.waits.iter().filter_map(|wait| wait.end);
-    ends.any(|end| end.is_wake && !end.is_within_poll && end.polls + 1 == task.polls)
+/// The numbers of the polls that have followed the latest wakes of `task` from outside, as that of a timer is. The latest comes first.
+fn polls_after_wakes(task: &TaskLog) -> Vec<u64> {
+    let wakes =
+        task.waits.iter().filter_map(|wait| wait.end).filter(|end| end.is_wake && !end.is_within_poll);
+    let polls = wakes.map(|end| if end.polls + 1 == task.polls { task.latest_poll } else { end.next_poll });
+    let polls = OrderedSet::from_iter(polls.filter(|poll| *poll <= task.latest_poll));
+    Vec::from_iter(polls).into_iter().rev().collect()
+}
+
+/// `None` unless a timer has just ended a wait of `main` for something else.
+fn expired_limit(main: &Task, now_ns: u64, failure: &Failure, names_timeout: bool) -> Option<Limit> {
+    let is_woken = |wait: &&Located| wait.wait.end.is_some_and(|end| end.is_wake);
+    let timer = main.waits.iter().find(|wait| wait.resource == Resource::Timer && is_woken(wait))?;
+    if !timer.site.is_within_timeout() && main.waits.iter().all(|wait| wait.resource == Resource::Timer) {
+        return None;
+    }
+
+    let has_panicked_at = |place: &Place| failure.evidence.contains(&format!("panicked at {}:", place.text));
+    let is_failure = names_timeout || timer.site.places.iter().any(has_panicked_at);
+
+    // A task that was polled within the second half of the wait is busy, or slow. A paused clock jumps only while all tasks are idle.
+    let is_paused = now_ns - main.log.polled_ns < TICK_OF_TOKIO_NS;
+    Some(Limit {
+        deadline: if is_failure { Deadline::Failed } else { Deadline::MayBeExpected },
+        rests_since_ns: if is_paused { u64::MAX } else { main.log.polled_ns.midpoint(now_ns) },
+    })
 }

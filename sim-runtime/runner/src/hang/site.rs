@@ -312,7 +312,9 @@ fn place_of(call: &Call) -> Option<Place> {
         }),
         None => {
             let name = name_of(&call.function);
-            let is_shown = name.contains("::") && !begins_with(&STD, &name) && !is_plumbing(&name);
+            // The path of a slice or of a type parameter names no crate.
+            let has_crate = name.contains("::") && name.starts_with(char::is_lowercase);
+            let is_shown = has_crate && !begins_with(&STD, &name) && !is_plumbing(&name);
             let is_of_program = !RESOURCES.iter().any(|(part, _)| name.starts_with(part));
             is_shown.then(|| Place { text: format!("`{name}`"), is_line: false, is_of_program })
         }
@@ -360,7 +362,9 @@ fn name_of(function: &str) -> String {
         depth = depth.saturating_sub((*letter == '>').into());
         was_outside
     };
-    let plain = String::from_iter(function.trim_start_matches("&mut ").chars().filter(&mut is_outside));
+    let pointers = ["&mut ", "&", "*const ", "*mut "];
+    let function = pointers.into_iter().fold(function, str::trim_start_matches);
+    let plain = String::from_iter(function.chars().filter(&mut is_outside));
     let parts = plain.split("::").chain(method.split("::"));
     Vec::from_iter(parts.filter(|part| !part.is_empty() && !part.starts_with('{'))).join("::")
 }
@@ -375,6 +379,7 @@ mod tests {
             ("bank::transfer::{{closure}}", "bank::transfer"),
             ("tokio::sync::mutex::Mutex<T>::lock::{{closure}}", "tokio::sync::mutex::Mutex::lock"),
             ("<shop::Queue<T> as core::future::future::Future>::poll", "shop::Queue::poll"),
+            ("<&core::task::Waker as tokio::WakerRef>::into_waker", "core::task::Waker::into_waker"),
             ("{async_fn#0}", ""),
         ] {
             assert_eq!(name_of(function), name);

@@ -286,6 +286,7 @@ impl Writer<'_> {
             Resource::Room => format!("; {holder} holds the receiver, or has reserved the room"),
             Resource::Closing => format!("; {holder} holds the receiver"),
             Resource::Channel | Resource::Pipe => format!("; {holder} holds the other end"),
+            room if room.words() == Resource::Room.words() => format!("; {holder} holds the receiver"),
             _ => format!("; the end of {holder} would wake it"),
         })
     }

@@ -31,6 +31,16 @@ struct Running {
     task: TaskId,
     /// The stack address of its [`POLL_FRAME`].
     floor: usize,
+    /// The clone that it has made last in this poll, unless it has woken something since.
+    latest_clone: Option<(Origin, u64)>,
+}
+
+/// Equal for the clones of one waker that one `.await` makes in different polls.
+#[derive(Copy, Clone, PartialEq, Eq)]
+struct Origin {
+    waker: usize,
+    /// The bytes of stack above the [`POLL_FRAME`].
+    depth: usize,
 }
 
 thread_local! {
@@ -135,7 +145,7 @@ fn poll_examined(task: TaskId, reply: Reply, waker: &Waker, step: &mut dyn FnMut
         KEPT_WAKERS.fetch_add(former.is_none().into(), Ordering::Relaxed);
     }
 
-    RUNNING.set(Some(Running { task, floor: (&raw const polled).addr() }));
+    RUNNING.set(Some(Running { task, floor: (&raw const polled).addr(), latest_clone: None }));
     polled.has_ended = step(next);
 }
 
@@ -160,11 +170,19 @@ fn wakers() -> MutexGuard<'static, OrderedMap<usize, Waker>> {
 struct Tracked {
     wait: WaitId,
     waker: Waker,
+    origin: Origin,
 }
 
 impl Wake for Tracked {
+    /// `will_wake` is false for a tracked clone, so a future replaces it in each poll. Some, such as those of hyper's client, then wake the
+    /// one that they have replaced. A plain run would have kept that, and this one would poll the task for ever.
     fn wake(self: Arc<Self>) {
-        self.wake_by_ref();
+        let latest_clone = RUNNING.get().and_then(|running| running.latest_clone);
+        let is_replaced =
+            latest_clone.is_some_and(|(origin, number)| origin == self.origin && number != self.wait.number);
+        if !is_replaced {
+            self.wake_by_ref();
+        }
     }
 
     fn wake_by_ref(self: &Arc<Self>) {
@@ -172,7 +190,7 @@ impl Wake for Tracked {
         let running = RUNNING.take();
         Request::Woken { wait: self.wait, by: running.map(|running| running.task) }.send();
         self.waker.wake_by_ref();
-        RUNNING.set(running);
+        RUNNING.set(running.map(|running| Running { latest_clone: None, ..running }));
     }
 }
 
@@ -186,13 +204,16 @@ impl Drop for Tracked {
 /// several futures of the task, as those of a `FuturesUnordered` do.
 #[inline]
 pub fn track(clone: Waker, is_nested: bool) -> Waker {
-    match RUNNING.get().and_then(|running| begin_wait(running, is_nested)) {
-        Some(wait) => Arc::new(Tracked { wait, waker: clone }).into(),
-        None => clone,
-    }
+    let Some(running) = RUNNING.get() else { return clone };
+    let Some(wait) = begin_wait(running, is_nested) else { return clone };
+
+    let depth = running.floor.wrapping_sub((&raw const wait).addr());
+    let origin = Origin { waker: clone.data().addr(), depth };
+    RUNNING.set(Some(Running { latest_clone: Some((origin, wait.number)), ..running }));
+    Arc::new(Tracked { wait, waker: clone, origin }).into()
 }
 
-fn begin_wait(Running { task, floor }: Running, is_nested: bool) -> Option<WaitId> {
+fn begin_wait(Running { task, floor, .. }: Running, is_nested: bool) -> Option<WaitId> {
     let Reply::Wait { wait, wants_stack } = (Request::Cloned { task, is_nested }).send() else { return None };
     if wants_stack {
         Request::Stands { wait, site: site::of_caller(floor).unwrap_or(wait.number) }.send();
@@ -211,7 +232,7 @@ pub fn note_self_wake(address: Option<usize>) {
 /// The calling thread of a task node is about to block.
 #[inline]
 pub fn note_block() {
-    if let Some(Running { task, floor }) = RUNNING.get() {
+    if let Some(Running { task, floor, .. }) = RUNNING.get() {
         Request::Blocks { task, site: site::of_caller(floor).unwrap_or_default() }.send();
     }
 }

@@ -144,6 +144,22 @@ fn a_kept_receiver_is_named_with_its_holder() {
     assert_report(|| program().boxed(), "2 tasks wait for each other", &waits);
 }
 
+/// As the crate `want` does, which hyper's client uses.
+#[sim_tokio::test]
+fn a_future_that_wakes_the_waker_that_it_replaces_is_at_rest() {
+    async fn program() {
+        let mut stored = None::<Waker>;
+        let wanted = poll_fn(|cx| {
+            if !stored.as_ref().is_some_and(|stored| stored.will_wake(cx.waker())) {
+                stored.replace(cx.waker().clone()).into_iter().for_each(Waker::wake); // the replacement
+            }
+            Poll::<()>::Pending
+        });
+        tokio::join!(wanted, sleep(MS));
+    }
+    assert_report(|| spawned(program()), "2 tasks wait", &[("task 1", "the replacement")]);
+}
+
 /// Two idle tasks hold each other's senders, and the main future holds the sender of a second branch. Neither is the cause.
 #[sim_tokio::test]
 fn a_leaked_permit_gets_its_line_and_no_cause() {

@@ -71,7 +71,7 @@ pub(super) enum Resource {
 }
 
 /// Parts of the paths of files or functions. The first row that matches counts, so a type comes before those of which it is built.
-const RESOURCES: [(&str, Resource); 32] = [
+const RESOURCES: [(&str, Resource); 33] = [
     ("scheduler/defer", Resource::Turn),
     ("yield_now", Resource::Turn),
     ("cancellation_token", Resource::Cancellation),
@@ -95,6 +95,7 @@ const RESOURCES: [(&str, Resource); 32] = [
     ("task/join_set", Resource::AnyTask),
     ("task_tracker", Resource::AnyTask),
     ("task/join", Resource::Task),
+    ("harness/can_read_output", Resource::Task),
     ("tcp/listener", Resource::Connection),
     ("unix/listener", Resource::Connection),
     ("runtime/io/", Resource::Socket),

@@ -49,19 +49,25 @@ pub fn ask_with(exchange: Exchange) {
 /// Asks the run of this node process. `None` in any other process.
 pub fn ask<A: DeserializeOwned>(question: Question<'_>) -> Option<A> {
     let exchange = EXCHANGE.get()?;
-    let mut buffer = serde_json::to_vec(&question).expect("a question is plain data");
-    buffer.resize(buffer.len().max(ANSWER_BYTES), b' ');
+    let text = serde_json::to_vec(&question).expect("a question is plain data");
+    let mut buffer = vec![b' '; text.len().max(ANSWER_BYTES)];
+    buffer[..text.len()].copy_from_slice(&text);
 
     let is_silent = matches!(question, Question::OfRuntime(_));
     exchange(if is_silent { Manner::Silent } else { Manner::Call }, &mut buffer);
-    Some(serde_json::from_slice(&buffer).expect("the simulation answers a node process"))
+    Some(first_value(&buffer).expect("the simulation answers a node process"))
+}
+
+/// Leaves the padding unread. In a debug build, to skip it takes ten times as long as the rest of a question.
+fn first_value<T: DeserializeOwned>(buffer: &[u8]) -> Option<T> {
+    T::deserialize(&mut serde_json::Deserializer::from_slice(buffer)).ok()
 }
 
 /// Replaces a question of a process on the current node by its answer. `stack` reads the frames of the thread that asks. Returns
 /// `None` if the bytes are no question.
 pub fn answer(buffer: &mut [u8], stack: &StackReader) -> Option<()> {
     let world = Handle::current();
-    let question = serde_json::from_slice(buffer).ok()?;
+    let question = first_value(buffer)?;
 
     buffer.fill(b' ');
     let written = match question {

@@ -298,7 +298,9 @@ where
     }
     let failed = settings.failed.clone();
     let seeds = seeds.take_while(move |_| !failed.load(Ordering::Relaxed));
-    let (mut latest, mut traffic) = (Instant::now(), Traffic::default());
+    let began = Instant::now();
+    let mut latest = began;
+    let mut traffic = Traffic::default();
     let mut survived = SurvivedPanics::default();
     let mut reports = OrderedMap::new();
     let run_seed = by_seed(scenario.clone());
@@ -358,6 +360,15 @@ where
         return expect_pass(test, &summary, scenario.known_failures());
     };
     let first = &run.first;
+    if began.elapsed() > PROGRESS {
+        let what = format!("{}: {}", first.category, first.property);
+        eprintln!(
+            "{}: seed {} fails ({}), and is repeated for its report",
+            test.path(),
+            run.seed,
+            printable(&what)
+        );
+    }
     let evidence = reports.get(&run.seed).and_then(|report| evidence_with_waits(&*scenario, report));
     let what =
         format!("{}: {}: {}", first.category, first.property, evidence.as_ref().unwrap_or(&first.evidence));
@@ -393,8 +404,8 @@ fn evidence_with_waits<S: Scenario>(scenario: &S, report: &RunReport) -> Option<
 
     let of_stuck_run = examiner.of_stuck_run().map(|view| view.evidence(&report.findings.details(first)));
     of_stuck_run.or_else(|| {
-        let waits = examiner.of_timeout()?.text().replace('\n', "\n  ");
-        Some(format!("{}\n  when the time ran out: {waits}", first.evidence))
+        let waits = examiner.of_timeout()?.text_of_timeout().replace('\n', "\n  ");
+        Some(format!("{}\n  {waits}", first.evidence))
     })
 }
 

@@ -148,6 +148,8 @@ pub struct WaitLog {
     pub finished_polls: Vec<u64>,
     /// The virtual time of the moment.
     pub now_ns: u64,
+    /// The task whose spin has ended the run before the moment of the plan.
+    pub spinning: Option<usize>,
     /// The latest ones.
     pub dropped: VecDeque<DroppedIo>,
     /// The steps of the experiment.

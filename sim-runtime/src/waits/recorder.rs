@@ -24,6 +24,10 @@ use crate::wait_reasons::MAIN;
 const KEPT_POLLS: u64 = 4;
 const KEPT_DROPS: usize = 64;
 
+/// A task of a node process spins once it has ended so many of its own waits in a row, and the run then ends. A round of a spin takes
+/// nanoseconds in a plain run, and several system calls in an examined one, so to follow it to the end would take minutes.
+const ROUNDS_OF_SPIN: u64 = 2_000;
+
 /// Names a task while it lives.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) struct TaskId {
@@ -92,6 +96,8 @@ pub(crate) struct Recorder {
     threads: OrderedMap<usize, StackReader>,
     /// By the numbers of waits, also of old ones.
     sites: OrderedMap<u64, u64>,
+    /// By the index of a task in a node process: the waits that it has ended itself since it last woke another task, or was woken.
+    rounds: OrderedMap<usize, u64>,
     polls: u64,
     waits: u64,
     course: Option<Course>,
@@ -110,6 +116,7 @@ impl Recorder {
             places: Vec::new(),
             threads: OrderedMap::new(),
             sites: OrderedMap::new(),
+            rounds: OrderedMap::new(),
             polls: 0,
             waits: 0,
             course: examination.plan.experiment.clone().map(Course::new),
@@ -120,6 +127,10 @@ impl Recorder {
 
     fn takes_stacks(&self) -> bool {
         self.examination.plan.stacks.is_some()
+    }
+
+    fn has_seen_enough(&self) -> bool {
+        self.log.spinning.is_some() || self.course.as_ref().is_some_and(Course::is_over)
     }
 
     fn is_past_moment(&self, begins_poll: bool, now_ns: u64) -> bool {
@@ -224,7 +235,36 @@ impl Recorder {
         Some(())
     }
 
+    /// A task has woken itself, or has dropped a clone of its waker within the poll that made it.
+    fn count_round(&mut self, index: usize) {
+        if self.log.tasks[index].process == 0 {
+            return;
+        }
+        let rounds = self.rounds.entry(index).or_default();
+        *rounds += 1;
+        if *rounds == ROUNDS_OF_SPIN {
+            self.log.spinning = Some(index);
+        }
+    }
+
+    fn drop_wait(&mut self, id: WaitId, now_ns: u64) -> Option<()> {
+        let wait = *self.wait(id)?;
+        let task = &self.log.tasks[id.task];
+        if wait.end.is_none() && task.is_running && wait.poll == task.polls {
+            self.count_round(id.task);
+        }
+        self.end_wait(id, false, now_ns)
+    }
+
     fn wake(&mut self, id: WaitId, by: Option<usize>, now_ns: u64) -> Option<()> {
+        if by == Some(id.task) {
+            self.count_round(id.task);
+        } else {
+            for index in by.into_iter().chain([id.task]) {
+                self.rounds.remove(&index);
+            }
+        }
+
         self.end_wait(id, true, now_ns);
         let task = self.log.tasks.get_mut(id.task).filter(|task| id.run == self.run && !task.has_ended)?;
         if let Some(course) = &mut self.course {
@@ -269,7 +309,7 @@ impl Recorder {
             Request::Woken { wait, by } => {
                 self.wake(wait, by.and_then(|by| self.indices.get(&by).copied()), now_ns)?;
             }
-            Request::Dropped { wait } => self.end_wait(wait, false, now_ns)?,
+            Request::Dropped { wait } => self.drop_wait(wait, now_ns)?,
             Request::Open { .. }
             | Request::Begin { .. }
             | Request::Blocks { .. }
@@ -310,7 +350,7 @@ impl Handle {
         }
 
         let reply = recorder.borrow_mut().answer(request, self.now_ns());
-        if recorder.borrow().course.as_ref().is_some_and(Course::is_over) {
+        if recorder.borrow().has_seen_enough() {
             self.conclude_examination();
             self.core.end();
         }
@@ -397,7 +437,8 @@ impl Handle {
         }
 
         // To hold a thread for its stack changes the run, so that is done only at its end.
-        let reads_threads = examination.plan.stacks.is_some() && examination.plan.until == Until::End;
+        let is_at_end = examination.plan.until == Until::End || log.spinning.is_some();
+        let reads_threads = examination.plan.stacks.is_some() && is_at_end;
         for (index, read) in threads.iter().filter(|_| reads_threads) {
             let site = u64::MAX - *index as u64;
             stacks.insert(site, Stack::OfProcess(read()));

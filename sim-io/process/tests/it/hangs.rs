@@ -108,6 +108,23 @@ fn threads_that_spin_and_contend_for_a_lock_hang() {
 }
 
 #[sim_io::test]
+fn threads_that_contend_for_a_lock_until_a_third_acts_do_not_hang() {
+    let simulation = Simulation::new("contention").workloads(1, |_| {
+        let is_done = Mutex::new(false);
+        process(move || {
+            let spin = || while !*is_done.lock().unwrap() {};
+            thread::scope(|scope| {
+                scope.spawn(spin);
+                scope.spawn(spin);
+                thread::sleep(Duration::from_micros(100));
+                *is_done.lock().unwrap() = true;
+            });
+        })
+    });
+    assert_eq!(simulation.run_seed(1).findings.category(), Category::Pass);
+}
+
+#[sim_io::test]
 fn processes_can_be_started_after_a_task_that_hangs() {
     let simulation = Simulation::new("mixed").processes(1, |_| process(|| ())).workloads(1, |_| async {
         while Handle::current().seed() == 2 {

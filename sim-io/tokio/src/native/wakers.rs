@@ -120,12 +120,14 @@ pub(super) fn install(symbols: &Symbols) -> Option<()> {
     let table =
         Some(std::ptr::from_ref(waker.vtable()).addr()).filter(|at| symbols.constants.contains(at))?;
 
-    let (clone, wake) = (reporting_clone as CloneFunction, reporting_wake as WakeFunction);
+    let clone = reporting_clone as CloneFunction;
+    let wake = reporting_wake as WakeFunction;
     // SAFETY: a table consists of four function pointers, in an order that this finds out.
     let words = unsafe { transmute::<RawWakerVTable, Words>(RawWakerVTable::new(clone, drop, wake, drop)) };
     let place =
         |function| Some(table + words.iter().position(|word| *word == function)? * size_of::<usize>());
-    let (clone_slot, wake_slot) = (place(clone as usize)?, place(wake as usize)?);
+    let clone_slot = place(clone as usize)?;
+    let wake_slot = place(wake as usize)?;
 
     // SAFETY: those words of tokio's table are its `clone` and its `wake_by_ref`, and the waker is that of a task.
     unsafe {

@@ -569,6 +569,16 @@ mod bodies {
         waiter.await.unwrap();
     }
 
+    #[sim_tokio::test(flavor = "multi_thread", worker_threads = 2, seeds = 1)]
+    #[ignore = "it fails"]
+    async fn times_out_while_a_task_spins() {
+        let spin = poll_fn(|cx| {
+            cx.waker().wake_by_ref(); // the spin
+            Poll::<()>::Pending
+        });
+        timeout(200 * MS, tokio::spawn(spin)).await.unwrap().unwrap();
+    }
+
     #[sim_tokio::test]
     #[ignore = "it hangs"]
     async fn has_a_futurelock() {
@@ -586,6 +596,14 @@ mod bodies {
         tokio::spawn(async { panic!("on purpose") });
         sleep(MS).await;
     }
+}
+
+#[test]
+fn a_spin_in_a_process_is_named_and_not_followed_to_its_end() {
+    let output = output_of("times_out_while_a_task_spins", &[]);
+    let spins = output.lines().find(|it| it.contains(" spins at ")).unwrap_or_default();
+    assert!(spins.contains(&line("the spin")), "{output}");
+    assert!(output.contains("before the time ran out") && output.contains("too slow to follow"), "{output}");
 }
 
 #[test]

@@ -58,12 +58,19 @@ pub struct View {
     /// Without indentation.
     pub lines: Vec<String>,
     has_cause: bool,
+    /// A spin has ended the examined run before the moment that was asked for.
+    is_early: bool,
 }
 
 impl View {
     /// The headline, and the other lines indented.
     pub fn text(&self) -> String {
         self.lines.iter().fold(self.headline.clone(), |text, line| format!("{text}\n  {line}"))
+    }
+
+    /// The text of a view from [`Examiner::of_timeout`], after the words for its moment.
+    pub fn text_of_timeout(&self) -> String {
+        format!("{} the time ran out: {}", if self.is_early { "before" } else { "when" }, self.text())
     }
 
     /// The evidence of a stuck run, with this view in place of the executor's list of tasks.
@@ -112,6 +119,12 @@ impl Examiner<'_> {
         }
 
         let (log, _) = self.log(Plan::default())?;
+        if log.spinning.is_some() {
+            let tasks = self.tasks_after(&log, Until::End)?;
+            let has_timeout = |main: &Task| main.waits.iter().any(|wait| wait.site.is_within_timeout());
+            let is_timed = tasks.0.awaited().any(has_timeout);
+            return self.view(tasks, None).filter(|_| is_timed);
+        }
         let main = log.tasks.iter().filter(|task| task.is_awaited).max_by_key(|task| task.latest_poll)?;
 
         // A test may clean up before it unwraps the result of its timeout.
@@ -155,6 +168,7 @@ impl Examiner<'_> {
     /// Without a `limit`, no cause is looked for.
     fn view(&self, (tasks, is_same): (Tasks, bool), limit: Option<Limit>) -> Option<View> {
         let run = |experiment| Some(self.log(Plan { experiment: Some(experiment), ..Plan::default() })?.0);
+        let limit = limit.filter(|_| tasks.spinning.is_none());
         let search = limit.map(|limit| Search { tasks: &tasks, run: &run, limit });
         let (cause, holders) = search.map_or((None, Holders::new()), |search| search.cause());
 
@@ -171,8 +185,16 @@ impl Examiner<'_> {
     /// One run finds the waits that last, and the next takes their stacks. Also returns whether that has the digest of the first.
     fn tasks(&self, until: Until) -> Option<(Tasks, bool)> {
         let (census, _) = self.log(Plan { until, ..Plan::default() })?;
+        self.tasks_after(&census, until)
+    }
+
+    fn tasks_after(&self, census: &WaitLog, until: Until) -> Option<(Tasks, bool)> {
         let stacks = census.tasks.iter().flat_map(|task| &task.waits).map(|wait| wait.number).collect();
         let (log, report) = self.log(Plan { until, stacks: Some(stacks), ..Plan::default() })?;
+        if log.spinning.is_some() {
+            // That run has no end to compare.
+            return Some((Tasks::of(log), true));
+        }
 
         let category = |report: &RunReport| report.findings.category();
         let is_same = report.digest() == self.report.digest();

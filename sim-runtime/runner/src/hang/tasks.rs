@@ -42,6 +42,8 @@ pub(super) struct Tasks {
     pub(super) all: OrderedMap<usize, Task>,
     pub(super) finished_polls: Vec<u64>,
     pub(super) now_ns: u64,
+    /// See [`WaitLog::spinning`].
+    pub(super) spinning: Option<usize>,
 }
 
 pub(super) fn sites_of(log: &WaitLog) -> OrderedMap<u64, Rc<Site>> {
@@ -78,7 +80,7 @@ impl Tasks {
             };
             !is_job(task) || task.blocked_at.as_ref().is_some_and(is_own)
         });
-        Self { all, finished_polls: log.finished_polls, now_ns: log.now_ns }
+        Self { all, finished_polls: log.finished_polls, now_ns: log.now_ns, spinning: log.spinning }
     }
 
     pub(super) fn awaited(&self) -> impl Iterator<Item = &Task> {

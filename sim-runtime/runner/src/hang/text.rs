@@ -80,8 +80,20 @@ impl Writer<'_> {
             (!places.any(|place| place.is_line) && self.has_stacks()).then(|| HELP_FOR_LINES.to_owned()),
         );
 
+        lines.extend(self.tasks.spinning.map(|_| {
+            let now_ms = millis(self.tasks.now_ns);
+            format!(
+                "note: these are the waits at {now_ms} ms, since a spin in a process is too slow to follow"
+            )
+        }));
+
         let count = if all == 1 { "1 task waits".to_owned() } else { format!("{} tasks wait", grouped(all)) };
-        Some(View { headline: self.headline().unwrap_or(count), lines, has_cause: self.cause.is_some() })
+        Some(View {
+            headline: self.headline().unwrap_or(count),
+            lines,
+            has_cause: self.cause.is_some(),
+            is_early: self.tasks.spinning.is_some(),
+        })
     }
 
     fn has_stacks(&self) -> bool {
@@ -137,7 +149,7 @@ impl Writer<'_> {
                 Cause::Blocks(task) | Cause::Futurelock(task, _) | Cause::Loop(task) | Cause::LostWake(task),
             ) => std::slice::from_ref(task),
             Some(Cause::Circle(tasks)) => tasks,
-            None => &[],
+            None => self.tasks.spinning.as_slice(),
         }
     }
 
@@ -230,6 +242,10 @@ impl Writer<'_> {
         let since =
             format!("{} {} ms", if is_one { "since" } else { "the first since" }, millis(task.log.polled_ns));
 
+        if self.tasks.spinning == Some(task.index) {
+            let place = task.blocked_at.as_ref().map(|site| at(&site.places)).unwrap_or_default();
+            return vec![format!("{subject} spins{place}")];
+        }
         if let Some(site) = &task.blocked_at {
             let call = site.blocking_call().map(|function| format!(" in `{function}`")).unwrap_or_default();
             return vec![format!("{subject} {}{call}{}, {since}", verb("block"), at(&site.places))];

@@ -54,7 +54,8 @@ pub(super) fn sites(code: &Code, file: &File) -> Option<Vec<SharedSite>> {
     let section = |name: &str| sections.iter().find(|it| name_at(&names, it.name_offset) == name);
     let bytes = |name| section(name).and_then(|it| elf::read(file, it.offset, it.len)).unwrap_or_default();
 
-    let (symbols, symbol_names) = (bytes(".symtab"), bytes(".strtab"));
+    let symbols = bytes(".symtab");
+    let symbol_names = bytes(".strtab");
     let targets = targets(&symbols, &symbol_names, &bytes(".rela.dyn"));
     let operations = addresses(&symbols, &symbol_names, is_operation);
     let text = section(".text")?;

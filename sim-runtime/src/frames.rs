@@ -237,6 +237,14 @@ impl Frames {
         self.program().map(|at| self.0[at].line())
     }
 
+    /// Whether a function that is neither of std nor of the simulator has no line.
+    #[doc(hidden)]
+    pub fn lacks_lines(&self) -> bool {
+        self.0
+            .iter()
+            .any(|frame| frame.place.is_none() && frame.function.contains("::") && frame.is_foreign())
+    }
+
     /// The function of that line.
     pub fn program_function(&self) -> Option<&str> {
         self.program().map(|at| self.0[at].function.split("::{{").next().unwrap_or_default())

@@ -164,12 +164,18 @@ impl CauseKind {
     }
 }
 
+/// In [`Cause::what`], if [`Cause::place`] is only where the runs first differ. That type is released, and cannot gain a field.
+const NO_SOURCE: &str = "its own line is not known";
+const NO_LINES: &str = "this executable has no debug information for the program, so it has no lines: build it with \
+    `CARGO_PROFILE_DEV_DEBUG=line-tables-only`, or with `CARGO_PROFILE_RELEASE_DEBUG` for `--release`";
+
 /// The likely cause.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Cause {
     /// What kind of cause.
     pub kind: CauseKind,
-    /// Which file or variable, if one has a name; for hash maps, where the first one is created.
+    /// Which file or variable, if one has a name; for hash maps, where the first one is created. If `place` is only where the runs first
+    /// differ, this says so.
     pub what: String,
     /// The innermost line of the program, as `path:line`. Where none was running, the task and the line that spawned it.
     pub place: String,
@@ -186,7 +192,8 @@ impl fmt::Display for Cause {
             write!(f, " ({})", self.what)?;
         }
         if !self.place.is_empty() {
-            write!(f, ", in {}", self.place)?;
+            let words = if self.what.contains(NO_SOURCE) { "; the runs first differ in" } else { ", in" };
+            write!(f, "{words} {}", self.place)?;
         }
         if self.dependency.is_empty() { Ok(()) } else { write!(f, ", by {}", self.dependency) }
     }
@@ -195,8 +202,28 @@ impl fmt::Display for Cause {
 impl Cause {
     /// To accept it in the function that it was found in.
     pub fn as_known(&self) -> KnownCause {
-        let text = Frames::parse(&self.backtrace).program_function().unwrap_or_default().to_owned();
-        KnownCause { kind: self.kind, text }
+        let frames = Frames::parse(&self.backtrace);
+        let text = match frames.program_function().unwrap_or_default() {
+            // With line tables alone, an inlined async function has no name. Its file stands for it.
+            function if function.starts_with('{') => self.place.rsplit_once(':').map_or("", |(file, _)| file),
+            function => function,
+        };
+        KnownCause { kind: self.kind, text: text.to_owned() }
+    }
+
+    /// Whether its place is the line that brings the nondeterminism in.
+    pub(super) fn is_at_source(&self) -> bool {
+        !self.backtrace.is_empty() && !self.what.contains(NO_SOURCE)
+    }
+
+    /// What a report offers to accept. The function in which the runs first differ is often innocent, and would hide other causes.
+    pub(super) fn offer(&self) -> Option<KnownCause> {
+        let anywhere = KnownCause { kind: self.kind, text: String::new() };
+        if self.is_at_source() {
+            Some(self.as_known())
+        } else {
+            anywhere.has_steady_answer().then_some(anywhere)
+        }
     }
 }
 
@@ -236,14 +263,28 @@ pub(super) fn explain(evidence: &Evidence<'_>) -> Cause {
         }
         _ => by_host_call.into_iter().chain(by_entry).collect(),
     };
-    let with_line = |text: &&str| Some((Frames::parse(text), Frames::parse(text).program_line()?));
+    let with_line = |text: &&'_ str| Some((Frames::parse(text), Frames::parse(text).program_line()?));
     let Some((frames, place)) = candidates.iter().find_map(with_line) else {
+        let lacks_lines = candidates.iter().any(|text| Frames::parse(text).lacks_lines());
+        let what = joined([what, if lacks_lines { NO_LINES.to_owned() } else { String::new() }]);
         let place = evidence.task().unwrap_or_default();
         return Cause { kind, what, place, dependency: String::new(), backtrace: String::new() };
     };
+
     let is_by_door = by_host_call.is_some_and(|text| Frames::parse(text) == frames);
+    let is_source = match kind {
+        CauseKind::HashOrder => false,
+        CauseKind::Address => true,
+        CauseKind::Select => evidence.origins.iter().any(|origin| !origin.select.is_empty()),
+        _ => is_by_door,
+    };
+    let what = if is_source { what } else { joined([what, NO_SOURCE.to_owned(), evidence.stops(&place)]) };
     let dependency = if is_by_door { frames.dependency_line() } else { None };
     Cause { kind, what, place, dependency: dependency.unwrap_or_default(), backtrace: frames.to_string() }
+}
+
+fn joined(parts: impl IntoIterator<Item = String>) -> String {
+    Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join("; ")
 }
 
 impl Evidence<'_> {
@@ -284,6 +325,18 @@ impl Evidence<'_> {
         };
         let (one, other) = (&first.what, &second.what);
         one != other && one.contains("0x") && without_addresses(one) == without_addresses(other)
+    }
+
+    /// The awaits at which the task that differs has last stopped, other than `place`. Empty if there are none.
+    fn stops(&self, place: &str) -> String {
+        let of_origins = self.origins.iter().map(|origin| &origin.stops).find(|stops| !stops.is_empty());
+        let stops =
+            Vec::from_iter(of_origins.into_iter().flatten().map(String::as_str).filter(|it| *it != place));
+        if stops.is_empty() {
+            String::new()
+        } else {
+            format!("the task had last stopped at {}", stops.join(", "))
+        }
     }
 
     /// The task that was running where the runs differ.
@@ -344,10 +397,11 @@ fn kind_of_steady(evidence: &Evidence<'_>) -> Option<CauseKind> {
         // The runs differ by themselves, and did so under a perturbation by chance.
         return None;
     }
-    if evidence.diverges(P::HeapOrder) {
+    // A counter of the process can make one repetition agree by chance, and this one differ.
+    if evidence.diverges(P::HeapOrder) && evidence.isolated(P::HeapOrder) != Some(false) {
         return Some(CauseKind::AddressOrder);
     }
-    if evidence.diverges(P::FreshProcess) {
+    if evidence.diverges(P::FreshProcess) || evidence.diverges(P::HeapOrder) {
         return None;
     }
     // Without a host call: the system's time zone, a file by its relative name, the list of all variables.

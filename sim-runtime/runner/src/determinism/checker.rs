@@ -296,7 +296,15 @@ impl<'a, S: Scenario<Config: PartialEq, Plan: PartialEq>> Checker<'a, S> {
         parted: &[Parted],
         isolated: Option<&OrderedSet<Perturbation>>,
     ) -> Cause {
-        let origins = self.origins(timeline, &parted[0]);
+        let mut origins = self.origins(timeline, &parted[0]);
+        let guess = explain(&evidence(parted, &origins, isolated));
+        if guess.kind == CauseKind::Thread && !guess.is_at_source() {
+            // A library starts its thread once in a process, which only a fresh one shows.
+            let conditions = Conditions { mark: Some(Mark::END), ..Conditions::default() };
+            origins
+                .extend(self.ask(Surroundings::Process, timeline, conditions, None).and_then(|it| it.origin));
+        }
+
         let evidence = evidence(parted, &origins, isolated);
         let cause = explain(&evidence);
         if cause.kind != CauseKind::Environment {

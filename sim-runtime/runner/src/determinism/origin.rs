@@ -19,6 +19,9 @@ use super::divergence::HostCallNote;
 /// The number of a call that sets a timer, wakes a task or spawns one; 0 for none.
 pub(super) type Call = u64;
 
+/// So many lines are given at which a task has waited.
+const MOST_STOPS: usize = 3;
+
 /// Numbers calls, and knows what follows from them.
 #[derive(Debug, Default)]
 pub(super) struct Calls {
@@ -94,6 +97,11 @@ pub(super) struct Mark {
     pub(super) call: Call,
 }
 
+impl Mark {
+    /// No entry has it, so the search sees all host calls of the run.
+    pub(super) const END: Self = Self { entry: usize::MAX, call: 0 };
+}
+
 /// Where a marked entry comes from.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Origin {
@@ -107,6 +115,8 @@ pub(super) struct Origin {
     pub(super) is_shuffled: Option<bool>,
     /// The backtrace of the latest such macro in which a task waited; that of the task of the entry, if there is one.
     pub(super) select: String,
+    /// The lines of the program at which the task of the entry has last waited, the latest first.
+    pub(super) stops: Vec<String>,
 }
 
 impl Origin {
@@ -187,8 +197,21 @@ impl Search {
         })
     }
 
+    fn stops(&self) -> Vec<String> {
+        let mut waits = Vec::from_iter(self.waits.iter().filter(|((task, _), _)| *task == self.task));
+        waits.compact_sort_by_key(|(_, (number, _))| *number);
+
+        let line_of = |backtrace: &Backtrace| Frames::parse(&backtrace.to_string()).program_line();
+        let mut lines =
+            Vec::from_iter(waits.iter().rev().filter_map(|(_, (_, backtrace))| line_of(backtrace)));
+        lines.dedup();
+        lines.truncate(MOST_STOPS);
+        lines
+    }
+
     pub(super) fn into_origin(self, is_shuffled: Option<bool>) -> Origin {
         let select = is_shuffled.filter(|is| *is).and_then(|_| self.select()).unwrap_or_default();
+        let stops = self.stops();
         let text = |backtrace: Option<Backtrace>| backtrace.map(|b| b.to_string()).unwrap_or_default();
         let latest = |host_call: HostCall| {
             let own = self.host_calls.get(&(host_call, self.task));
@@ -202,6 +225,6 @@ impl Search {
             })
         };
         let host_calls = HostCall::ALL.into_iter().filter_map(latest).collect();
-        Origin { entry: text(self.entry), call: text(self.call), host_calls, is_shuffled, select }
+        Origin { entry: text(self.entry), call: text(self.call), host_calls, is_shuffled, select, stops }
     }
 }

@@ -7,6 +7,7 @@ use sim_runtime::frames::Frames;
 use sim_runtime::words::counted;
 
 use super::Checked;
+use super::cause::Cause;
 use super::divergence::{Divergence, Side};
 use super::run_log::Line;
 
@@ -22,7 +23,9 @@ impl fmt::Display for Divergence {
         };
         writeln!(f, "seed {seed}: nondeterministic: \"{perturbation}\" makes runs differ{shrunk}")?;
         writeln!(f, "  guess: {cause}")?;
-        writeln!(f, "  to accept this cause: {:?}", cause.as_known().to_string())?;
+        if let Some(offer) = cause.offer() {
+            writeln!(f, "  to accept this cause: {:?}", offer.to_string())?;
+        }
         let known = first.lines.len() - usize::from(!first.ended).min(first.lines.len());
         let records = counted(self.record, "record");
         writeln!(f, "  both runs, up to entry {} ({records}):", self.entry)?;
@@ -46,7 +49,11 @@ impl fmt::Display for Divergence {
             writeln!(f, "  {name}: {}", verdict_of(side))?;
         }
         if !cause.backtrace.is_empty() {
-            writeln!(f, "  called from:")?;
+            writeln!(
+                f,
+                "  {}:",
+                if cause.is_at_source() { "called from" } else { "the first difference is in" }
+            )?;
             for function in Frames::parse(&cause.backtrace).of_program().take(FRAMES) {
                 writeln!(f, "    {function}")?;
             }
@@ -98,9 +105,25 @@ impl fmt::Display for Checked {
             return writeln!(f, "all runs of a seed are the same");
         }
         writeln!(f, "{diverging} of them nondeterministic")?;
-        self.divergences
-            .iter()
-            .filter(|divergence| divergence.is_explained)
-            .try_for_each(|divergence| write!(f, "{divergence}"))
+        let explained = Vec::from_iter(self.divergences.iter().filter(|divergence| divergence.is_explained));
+        for (place, divergence) in explained.iter().enumerate() {
+            let Divergence { seed, cause, .. } = divergence;
+            let Some(earlier) = explained[..place].iter().find(|it| is_one_cause(&it.cause, cause)) else {
+                write!(f, "{divergence}")?;
+                continue;
+            };
+            write!(f, "seed {seed}: the same guess as for seed {}", earlier.seed)?;
+            if cause.place != earlier.cause.place {
+                write!(f, "; its runs first differ in {}", cause.place)?;
+            }
+            writeln!(f)?;
+        }
+        Ok(())
     }
+}
+
+/// One source makes runs differ at many places.
+fn is_one_cause(one: &Cause, other: &Cause) -> bool {
+    let has_no_source = !one.is_at_source() && !other.is_at_source();
+    one.kind == other.kind && (has_no_source || one.place == other.place && one.what == other.what)
 }

@@ -139,6 +139,61 @@ fn a_static_is_found_beside_a_hash_map() {
     assert_named(program, CauseKind::SurvivingState, Perturbation::Again);
 }
 
+#[test]
+fn a_first_difference_is_not_called_a_source_and_not_offered() {
+    let program = Program::of(async || {
+        sleep(Duration::from_millis(1)).await;
+        programs::static_counter().await;
+    });
+    let stop = format!("the task had last stopped at {}:{}", file!(), line!() - 3);
+
+    let text = check_determinism(&program, 1..=3).to_string();
+    assert!(text.contains(&stop) && text.contains("; the runs first differ in "), "{text}");
+    assert!(!text.contains("to accept this cause"), "{text}");
+    assert_eq!(text.matches("guess: ").count(), 1, "{text}");
+    assert!(text.contains("seed 3: the same guess as for seed 1"), "{text}");
+}
+
+#[test]
+fn a_source_is_offered() {
+    let text = caught(Program::of(programs::instant)).1.to_string();
+    assert!(text.contains("to accept this cause: \"std::time::Instant: "), "{text}");
+    assert!(!text.contains("first differ"), "{text}");
+}
+
+/// As the timer of a library does, it starts its thread only in the first run of a process.
+#[test]
+#[expect(clippy::disallowed_methods, reason = "the thread is the defect")]
+fn a_thread_that_an_earlier_run_has_started_has_its_line() {
+    type Sender = futures::channel::oneshot::Sender<()>;
+    static TIMER: std::sync::OnceLock<std::sync::mpsc::Sender<Sender>> = std::sync::OnceLock::new();
+
+    fn expire(request: Sender) {
+        std::thread::sleep(Duration::from_millis(10));
+        _ = request.send(());
+    }
+
+    let start = format!("{}:{}", file!(), line!() + 4);
+    let program = Program::of(async || {
+        let timer = TIMER.get_or_init(|| {
+            let (timer, requests) = std::sync::mpsc::channel::<Sender>();
+            std::thread::spawn(move || requests.into_iter().for_each(expire));
+            timer
+        });
+        let (request, expired) = futures::channel::oneshot::channel();
+        let mut waiter = sim_runtime::spawn(expired);
+        sleep(Duration::from_millis(100)).await;
+
+        timer.send(request).expect("the thread lives");
+        while futures::poll!(&mut waiter).is_pending() {
+            sleep(Duration::from_millis(1)).await;
+        }
+    });
+
+    let (divergence, checked) = caught(program);
+    assert!(divergence.cause.kind == CauseKind::Thread && divergence.cause.place == start, "{checked}");
+}
+
 /// The second run may be given the same address by chance; another process is not.
 #[test]
 fn pointer_printed() {

@@ -40,6 +40,6 @@ impl Handle {
         let executor = self.core.executor.borrow();
         let task = self.core.current.get().task.and_then(|id| executor.tasks.get(id as usize));
         // `will_wake` also compares the addresses of tables, which depend on the build.
-        task.is_some_and(|task| task.waker.data() == waker.data())
+        task.is_some_and(|task| task.waker.data() == waker.data() || crate::waits::is_lent(waker))
     }
 }

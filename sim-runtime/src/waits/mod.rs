@@ -32,6 +32,6 @@ pub use self::polls::{
     POLL_FRAME, Step, TokioTask, forget_task, is_examined, lend, note_block, note_runtime, note_self_wake,
     poll_tokio_task, track,
 };
-pub(crate) use self::polls::{is_watched, with_lent_waker};
+pub(crate) use self::polls::{is_lent, is_watched, with_lent_waker};
 pub(crate) use self::recorder::{Recorder, Reply, Request};
 pub use self::transfers::{Io, Transfer, WaitMark};

@@ -251,6 +251,13 @@ pub(crate) fn with_lent_waker<R>(cx: &Context<'_>, poll: impl FnOnce(&mut Contex
     poll(&mut Context::from_waker(lent.unwrap_or(cx.waker())))
 }
 
+/// Whether the current task of our executor has got `waker` in place of its own.
+pub(crate) fn is_lent(waker: &Waker) -> bool {
+    with_lent_waker(&Context::from_waker(Waker::noop()), |lent| {
+        !LENT.get().is_null() && lent.waker().data() == waker.data()
+    })
+}
+
 impl Handle {
     /// Polls a task of our executor in an examined run.
     #[cold]

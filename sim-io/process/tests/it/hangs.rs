@@ -108,6 +108,7 @@ fn threads_that_spin_and_contend_for_a_lock_hang() {
 }
 
 #[sim_io::test]
+#[expect(clippy::disallowed_methods, reason = "the sleep of a process is simulated")]
 fn threads_that_contend_for_a_lock_until_a_third_acts_do_not_hang() {
     let simulation = Simulation::new("contention").workloads(1, |_| {
         let is_done = Mutex::new(false);

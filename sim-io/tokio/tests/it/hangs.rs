@@ -576,7 +576,7 @@ mod bodies {
             cx.waker().wake_by_ref(); // the spin
             Poll::<()>::Pending
         });
-        timeout(200 * MS, tokio::spawn(spin)).await.unwrap().unwrap();
+        timeout(10 * MS, tokio::spawn(spin)).await.unwrap().unwrap();
     }
 
     #[sim_tokio::test]

@@ -8,6 +8,7 @@
 //! | [`never_decreases`] | a value is smaller than one reported before, by any node: an old fencing token |
 //! | [`exclusive`] | two nodes are between two events at a time: two holders of a lock |
 //! | [`acknowledged_stays`] | an acknowledged value is missing at the end |
+//! | [`broken_connections`] | a program gives a connection up, or finds a malformed frame, although nothing has struck that connection |
 //! | [`Linearizable`] | no order of the recorded operations explains all answers |
 //! | [`linearizable`] | the same, also where clients are processes of their own |
 //! | [`history()`] | the operations of clients contradict a model of Jepsen: register, set, counter, queue, bank, transactions, jobs, lock, unique ids |
@@ -44,3 +45,4 @@ pub use operations::{
 };
 pub(crate) use reported_operations::{OPERATION_BEGINS, OPERATION_ENDS};
 pub use reported_operations::{ReportedOperation, linearizable};
+pub use sim_world::broken_connections::broken_connections;

@@ -1,6 +1,7 @@
 //! The integration tests of this crate, as one executable.
 
 mod backends;
+mod broken_connections;
 mod byzantine;
 mod cancel_safety;
 mod checks;

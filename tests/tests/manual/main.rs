@@ -2,6 +2,7 @@
 //! name lines.
 
 mod async_rust;
+mod connections;
 mod figure_8;
 
 const ASYNC_RUST: &str = include_str!("../../../sim-io/docs/guides/async_rust.md");
@@ -17,9 +18,8 @@ fn blocks<'a>(page: &'a str, language: &str) -> Vec<&'a str> {
 
 #[test]
 fn the_code_of_the_pages_is_tested() {
-    for (page, source) in
-        [(ASYNC_RUST, include_str!("async_rust.rs")), (SCRIPTED_FAULTS, include_str!("figure_8.rs"))]
-    {
+    let of_async_rust = concat!(include_str!("async_rust.rs"), include_str!("connections.rs"));
+    for (page, source) in [(ASYNC_RUST, of_async_rust), (SCRIPTED_FAULTS, include_str!("figure_8.rs"))] {
         // The pages leave out the attribute with which these tests pass in spite of their bugs.
         let source =
             Vec::from_iter(source.lines().filter(|line| !line.starts_with("#[should_panic"))).join("\n");

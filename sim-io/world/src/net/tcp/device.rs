@@ -395,6 +395,12 @@ impl Tcp {
         self.network.borrow_mut().streams.kernel.listeners.has_listener(node)
     }
 
+    /// Whether the program at `side` of the connection with this id has ended its direction.
+    pub(crate) fn is_shut_down(&self, id: u64, side: usize) -> bool {
+        let connections = &self.network.borrow().streams.connections;
+        connections.iter().any(|(_, connection)| connection.id == id && connection.sides[side].half.fin)
+    }
+
     /// The ports at which other nodes can connect to `node`, in rising order.
     #[doc(hidden)]
     pub fn open_ports(&self, node: NodeId) -> Vec<u16> {

@@ -58,6 +58,19 @@ pub struct Details {
     /// The parameters, as JSON, of a smaller run that should have the same failure. Shrinking tries them.
     #[doc(hidden)]
     pub simpler_parameters: Option<String>,
+    /// If some nodes have not advanced their work.
+    #[doc(hidden)]
+    pub stall: Option<Stall>,
+}
+
+/// Work that has not advanced.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Stall {
+    /// Those that had to advance it. The first is the one that drives it.
+    pub nodes: Vec<NodeId>,
+    /// When it was first seen as it is.
+    pub since_ns: u64,
 }
 
 impl Details {

@@ -234,12 +234,14 @@ impl Core {
         as_repeat(|| shrink::blame(self, timeline, &kinds, name))
     }
 
-    /// Adds the tasks that wait to the story of a run that is stuck or has met a timeout, and the futures that were dropped in the
+    /// Adds the tasks that wait to the story of a run that is stuck, stalls or has met a timeout, and the futures that were dropped in the
     /// middle of I/O to any story.
     fn tell_waits(&self, timeline: &CoreTimeline, report: &RunReport, story: &mut Story) {
         let run = |context: &RunContext| run_in(self, timeline, context);
         let examiner = Examiner { run: &run, report, node_name: &|node| story.entries.name(node) };
-        if let Some(view) = examiner.of_stuck_run().or_else(|| examiner.of_timeout()) {
+        if let Some(view) =
+            examiner.of_stuck_run().or_else(|| examiner.of_stall()).or_else(|| examiner.of_timeout())
+        {
             story.proof.show_waits(&view, &report.findings, &story.entries);
         }
         story.diagnosis.tell_dropped_io(examiner.dropped_io());

@@ -24,6 +24,7 @@ use super::labels::{Label, Track};
 use super::necessity::Need;
 use super::operations::operation_spans;
 use super::output::{self, Severity};
+use super::stall;
 use super::tape::Tape;
 
 /// Why a run is a failure.
@@ -61,6 +62,11 @@ impl Proof {
             // The events before such a failure belong to later requests.
             let sentences = evidence::sentences(failure, found, entries);
             return Self { sentences, noticed: Some(noticed), ..Self::default() };
+        }
+        if let Some(stall) = &details.stall {
+            let mut proof = stall::last_round(stall, entries, noticed);
+            proof.sentences.splice(0..0, evidence::sentences(failure, found, entries));
+            return proof;
         }
         let mut roots =
             compared(failure, details, found.compared(failure).unwrap_or(&unknown), entries, tape);
@@ -104,8 +110,8 @@ impl Proof {
             let text = format!("{}: {}", failure.property.to_uppercase(), view.evidence(&details));
             self.sentences.splice(..former.len(), text.lines().map(str::to_owned));
         } else {
-            let when =
-                if failure.category == Category::Stuck { "At the end" } else { "When the time ran out" };
+            let is_at_end = failure.category == Category::Stuck || details.stall.is_some();
+            let when = if is_at_end { "At the end" } else { "When the time ran out" };
             self.sentences.extend(format!("{when}: {}", view.text()).lines().map(str::to_owned));
         }
     }

@@ -14,6 +14,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use sim_runtime::details::{Details, Stall};
 use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::rng::hash_name;
 use sim_runtime::time::sleep;
@@ -170,7 +171,9 @@ impl State {
                     let (complaint, names, from_ms) = (owed.complaint, names.join(", "), since_ns / MS);
                     let evidence =
                         format!("{complaint}: no progress since {from_ms} ms, and no fault of {names}");
-                    return world.fail(Category::Invariant, PROGRESS, complaint, evidence);
+                    let mut details = Details::new(evidence);
+                    details.stall = Some(Stall { nodes: owed.nodes, since_ns });
+                    return world.fail_with(Category::Invariant, PROGRESS, complaint, details);
                 }
                 self.open.borrow_mut().push((owed, since_ns));
             }

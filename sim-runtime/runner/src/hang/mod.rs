@@ -145,6 +145,15 @@ impl Examiner<'_> {
         self.view(self.tasks(Until::Time(time_ns))?, None)
     }
 
+    /// The view of the nodes whose work has not advanced, if that is the failure.
+    pub fn of_stall(&self) -> Option<View> {
+        let failure = self.report.findings.first()?;
+        let stall = self.report.findings.details(failure).stall?;
+        let (mut tasks, is_same) = self.tasks(Until::Time(failure.time_ns))?;
+        tasks.all.retain(|_, task| stall.nodes.contains(&task.log.owner.node));
+        self.view((tasks, is_same), None)
+    }
+
     /// The futures that tasks of our executor have dropped in the middle of I/O before the failure, as sentences.
     pub fn dropped_io(&self) -> Vec<String> {
         let hosts = &self.report.findings.hosts;

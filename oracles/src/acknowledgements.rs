@@ -3,12 +3,12 @@
 //! Not here: whether an acknowledgement is true. That needs the messages of the included Raft (`decisions/follower.rs`), or the facts
 //! of another (`judge/reported/acknowledgements.rs`).
 
-use raft_async::Planted;
 use raft_async::membership::Members;
 use raft_async::types::ServerId;
 
 use crate::cluster::Cluster;
 use crate::property::Report;
+use crate::quorum::Quorums;
 
 pub(crate) const COMMIT: &str = "commit without the acknowledgements of a quorum";
 pub(crate) const NOT_VERIFIED: &str = "entries acknowledged that the leader has not verified";
@@ -48,7 +48,7 @@ impl MatchIndexes {
         let own = Members::one(ServerId(leader.node().0));
         let others = self.holders(cluster, index).without(own);
 
-        if !cluster.configuration_of(at).has_quorum(others.or(own), Planted::NONE) {
+        if !cluster.configuration_of(at).is_quorum(others.or(own)) {
             let evidence = format!(
                 "in term {}, {} commits up to entry {index}, which only {} other servers have acknowledged",
                 leader.hard.term,

@@ -10,7 +10,6 @@
 
 use std::time::Duration;
 
-use raft_async::Planted;
 use raft_async::membership::Members;
 use raft_async::trace::{
     Became, ConfigurationAdopted, ConfigurationNamed, LeaderHeard, LeaseUsed, LogTruncated, PreVoteGranted,
@@ -25,6 +24,7 @@ use crate::cluster::Cluster;
 use crate::event::KINDS_OF_SERVERS;
 use crate::event::decode;
 use crate::log_tree::Prefix;
+use crate::quorum::Quorums;
 
 pub(crate) const WRONG_CONFIGURATION: &str = "configuration in force not that of the log";
 pub(crate) const WRONG_SNAPSHOT: &str = "configuration in a snapshot not that of its log";
@@ -143,7 +143,7 @@ impl Beliefs {
             "a later term has a leader"
         } else if self.handed_over_term == lease.term {
             "it has asked a successor to campaign"
-        } else if cluster.tree.configuration(leader.log()).has_quorum(free, Planted::NONE) {
+        } else if cluster.tree.configuration(leader.log()).is_quorum(free) {
             "a quorum would vote for another server"
         } else {
             return;

@@ -9,12 +9,12 @@
 //! Invariants: an accepted or chosen entry stays so; the predecessors of a chosen entry are chosen.
 //! Not here: when an entry or a term is durable (`replica.rs`, `cluster.rs`).
 
-use raft_async::Planted;
 use raft_async::membership::{Configuration, Members};
 use raft_async::types::ServerId;
 
 use crate::dense::Dense;
 use crate::log_tree::{LogTree, Prefix};
+use crate::quorum::Quorums;
 
 #[derive(Copy, Clone, Default, Debug)]
 struct Mark {
@@ -46,7 +46,7 @@ impl Chosen {
             return;
         }
         mark.accepted_by = mark.accepted_by.or(Members::one(server));
-        if !tree.configuration(prefix).has_quorum(mark.accepted_by, Planted::NONE) {
+        if !tree.configuration(prefix).is_quorum(mark.accepted_by) {
             return;
         }
         let mut at = prefix;
@@ -59,7 +59,7 @@ impl Chosen {
     /// appended a newer one already counts by it.
     pub fn is_chosen(&self, prefix: Prefix, configuration: &Configuration) -> bool {
         let mark = self.marks.get(prefix.slot());
-        mark.chosen || configuration.has_quorum(mark.accepted_by, Planted::NONE)
+        mark.chosen || configuration.is_quorum(mark.accepted_by)
     }
 
     /// The number of servers that have accepted the last entry of `prefix`.

@@ -15,13 +15,14 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use linearizability::models::kv::{Input, Kv, Output, Value};
-use linearizability::{History, OpId, Options, Verdict, check};
+use linearizability::{History, OpId, Options, Verdict, Violation, check};
 use raft_async::kv::MAX_LIST_ITEMS;
 use raft_async::types as raft;
 use raft_async::types::{Key, Op, OpReply, Sequence, SessionId};
 use sim_ordered::OrderedMap;
 use sim_runtime::{Handle, trace};
 
+use crate::operation_names;
 use crate::records::{Acknowledged, Invoked, Unknown};
 
 /// A history of the key-value store, by key.
@@ -40,6 +41,8 @@ pub struct Call {
 #[derive(Debug, Default)]
 struct Log {
     history: KvHistory,
+    /// Session, sequence number and content of each operation of the history.
+    calls: Vec<((u64, u64), Op)>,
     /// By key: the number of appends, to know when a list may be full.
     pushes: OrderedMap<Key, usize>,
 }
@@ -62,6 +65,7 @@ impl Recorder {
             if matches!(op, Op::Append { .. } | Op::PutList { .. }) {
                 *log.pushes.entry(op.key()).or_default() += 1;
             }
+            log.calls.push(((session.0, sequence.0), op));
             log.tick();
             log.history.invoke(process, op.key().0, input(&op))
         };
@@ -121,6 +125,12 @@ impl Recorder {
     /// Checks the history, key by key.
     pub fn judge(&self, options: &Options) -> Verdict<u64> {
         check(&Kv, &self.0.borrow().history, options)
+    }
+
+    /// The explanation of a violation, with the names that stories have for operations and values.
+    pub(crate) fn explain(&self, violation: &Violation<u64>) -> String {
+        let explanation = operation_names::renamed(&violation.explanation, &self.0.borrow().calls);
+        format!("key k{}: {explanation}", violation.key)
     }
 }
 

@@ -3,7 +3,6 @@
 //! The manual's `design/raft_rules.md` lists all guards.
 //! Not here: durability (`premises.rs`), and the guards on messages (`decisions`).
 
-use raft_async::Planted;
 use raft_async::membership::Members;
 use raft_async::trace::RoleKind;
 use raft_async::types::ServerId;
@@ -12,6 +11,7 @@ use sim_ordered::OrderedMap;
 use crate::cluster::Cluster;
 use crate::log_tree::Prefix;
 use crate::property::Report;
+use crate::quorum::Quorums;
 use crate::replica::HardState;
 
 pub(crate) const TAKEN_BACK: &str = "term or vote taken back";
@@ -107,7 +107,7 @@ impl Guards {
         candidacy.is_won = true;
         let votes = &candidacy.votes;
         let voters = votes.iter().map(|(voter, _)| cluster.server(*voter)).chain([server]);
-        let is_quorum = |voters| cluster.configuration_of(at).has_quorum(voters, Planted::NONE);
+        let is_quorum = |voters| cluster.configuration_of(at).is_quorum(voters);
         let durable =
             voters.filter(|voter| !self.known.durable_votes || !voter.durable_hard.falls_short_of(vote));
         let voters: Members = durable.map(|voter| ServerId(voter.node().0)).collect();

@@ -255,7 +255,7 @@ impl Checkers {
         match clients.judge(&self.options) {
             Verdict::Linearizable(_) => self.judged.add(Topic::Linearizability, self.acknowledged),
             Verdict::Violation(violation) => {
-                let evidence = || format!("key {}: {}", violation.key, violation.explanation);
+                let evidence = || clients.explain(&violation);
                 let shape = "no order of the operations explains the answers";
                 report.failure(Category::Linearizability, Property::Linearizability, shape, evidence);
             }

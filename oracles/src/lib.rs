@@ -51,7 +51,8 @@
 //! | `dense` | list with integer keys |
 //! | [`property`] | names of the properties |
 //! | `checks` | the rows in the table of checks |
-//! | `operation_names` | names of sessions and operations |
+//! | `operation_names` | names of sessions, operations and values |
+//! | `quorum` | which servers are a quorum |
 
 pub mod facts;
 mod any_raft;
@@ -92,6 +93,8 @@ pub mod property;
 mod checks;
 #[doc(hidden)]
 pub mod operation_names;
+#[doc(hidden)]
+pub mod quorum;
 mod deprecated;
 
 /// The simulator, so that the tests of a Raft need only this crate.

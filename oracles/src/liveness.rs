@@ -177,7 +177,7 @@ impl Liveness {
                 let waited = (now_ns - call.since_ns) / 1_000_000;
                 let past = (now_ns - healed.at_ns) / 1_000_000;
                 format!(
-                    "{client} gives up {} after {waited} ms, {past} ms after faults ended",
+                    "the client gives up {} after {waited} ms, {past} ms after faults ended",
                     operation(session, sequence)
                 )
             });
@@ -250,7 +250,7 @@ impl Liveness {
                     || {
                         let Call { session, sequence, since_ns, .. } = *call;
                         let waited = (now_ns - since_ns) / 1_000_000;
-                        format!("{} at {node} has waited for {waited} ms", operation(session, sequence))
+                        format!("{} has waited for {waited} ms", operation(session, sequence))
                     },
                 );
             }

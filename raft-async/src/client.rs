@@ -18,12 +18,14 @@ use crate::connection::{Connection, Reply};
 use crate::transport::Transport;
 use crate::types::{Op, OpReply, Sequence, ServerId, SessionId};
 use crate::wire::{Answer, ClientReply, ClientRequest, Message, SessionAnswer, SessionRequest};
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
 use serde::{Deserialize, Serialize};
 use sim_runtime::sync::{Either, race};
 use sim_runtime::time::{Instant, sleep_until};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
-use std::future::poll_fn;
+use std::future::{poll_fn, ready};
 use std::io;
 use std::net::SocketAddr;
 use std::task::{Context, Poll, Waker};
@@ -150,7 +152,19 @@ impl Client {
     /// Not cancel safe: as after [`Unknown::TimedOut`], the operation may still take effect, at most once. The client stays usable
     /// and ignores the late reply, but a new call with the same `op` is a second operation.
     pub async fn call(&self, op: Op, time_limit: Duration) -> Result<OpReply, Unknown> {
-        Call::begin(self, op).run(time_limit).await
+        Call::begin(self, op).run::<false, _>(time_limit, |_| ready(())).await
+    }
+
+    /// [`Client::call`] for a test of the servers. `patience` is called with each server that is asked. The next one is asked only
+    /// after the timeout of the attempt, and after the future of `patience` has then ended.
+    #[doc(hidden)]
+    pub async fn call_patiently<F: Future<Output = ()>>(
+        &self,
+        op: Op,
+        time_limit: Duration,
+        patience: impl Fn(ServerId) -> F,
+    ) -> Result<OpReply, Unknown> {
+        Call::begin(self, op).run::<true, _>(time_limit, patience).await
     }
 
     /// Reads replies until there is one for the call with that number. Replies to other calls are delivered to them,
@@ -211,7 +225,11 @@ impl<'a> Call<'a> {
         Self { client, sequence, op }
     }
 
-    async fn run(self, time_limit: Duration) -> Result<OpReply, Unknown> {
+    async fn run<const IS_PATIENT: bool, F: Future<Output = ()>>(
+        self,
+        time_limit: Duration,
+        patience: impl Fn(ServerId) -> F,
+    ) -> Result<OpReply, Unknown> {
         let ClientConfig { attempt_timeout_ms, retry_pause_ms, .. } = self.client.config;
         let mut now = Instant::now();
         let deadline = now + time_limit;
@@ -221,7 +239,13 @@ impl<'a> Call<'a> {
             let asked = self.ask();
             let silence = (now + Duration::from_millis(attempt_timeout_ms)).min(deadline);
             let answer = poll_fn(|cx| self.client.poll_answer(self.sequence, cx));
-            match race(answer, sleep_until(silence)).await {
+            let longer = patience(self.client.connection.server_at(asked));
+            let silence = sleep_until(silence).then(|()| longer);
+            let ended = match IS_PATIENT {
+                true => race(only_when_woken(answer), silence).await,
+                false => race(answer, silence).await,
+            };
+            match ended {
                 Either::Left(Answer::Done(reply)) => return known(reply),
                 Either::Left(Answer::NotLeader { hint }) => {
                     let somewhere_new = self.client.connection.follow_hint(asked, hint);
@@ -264,6 +288,11 @@ impl<'a> Call<'a> {
         }
         None
     }
+}
+
+/// Gives `future` a waker of its own. Otherwise each timer of the task polls it too, which hides a lost wake-up.
+async fn only_when_woken<F: Future>(future: F) -> F::Output {
+    FuturesUnordered::from_iter([future]).next().await.expect("the set has a future")
 }
 
 /// Only the end of a session makes the cluster forget a pending operation.

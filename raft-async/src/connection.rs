@@ -71,6 +71,10 @@ impl Connection {
         presumed_leader
     }
 
+    pub(crate) fn server_at(&self, position: usize) -> ServerId {
+        self.servers[position].0
+    }
+
     /// Repeats a request until it is answered; `None` after `time_limit`. `read` is called with each message that arrives.
     pub(crate) async fn ask_until_answered<T>(
         &self,

@@ -2,7 +2,7 @@
 //!
 //! With them, an oracle takes each decision a second time. Times are those of the server's own clock.
 
-use crate::wire::{AppendOutcome, Ballot, Message};
+use crate::wire::{AppendOutcome, Ballot, ClientReply, Message};
 use sim_runtime::time::Instant;
 use sim_runtime::trace::Word;
 use sim_runtime::{Handle, NodeId};
@@ -20,6 +20,12 @@ sim_runtime::records! {
     RoundSent = 234 { round, at_ns }
     /// A leader will answer a read once it has applied `index`. Its commit index was `commit` when the read arrived.
     ReadConfirmed = 235 { index, arrived_ns, commit }
+    /// A server reads the request of a client.
+    #[doc(hidden)]
+    RequestRead = 236 { session, sequence }
+    /// A server sends its reply to a client: a result, or a redirection.
+    #[doc(hidden)]
+    RequestAnswered = 237 { session, sequence }
 }
 
 /// The kind of message in a [`MessageRead`].
@@ -68,8 +74,15 @@ pub(crate) fn report(world: &Handle, message: &Message<'_>) {
             match_index: if let AppendOutcome::Matched(index) = reply.outcome { index.0 } else { 0 },
             round: reply.round,
         }),
+        Message::ClientRequest(request) => {
+            world.emit(RequestRead { session: request.session.0, sequence: request.sequence.0 });
+        }
         _ => report_other(world, message),
     }
+}
+
+pub(crate) fn report_answer(reply: &ClientReply) {
+    sim_runtime::trace::emit(RequestAnswered { session: reply.session.0, sequence: reply.sequence.0 });
 }
 
 fn report_other(world: &Handle, message: &Message<'_>) {

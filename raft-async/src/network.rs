@@ -56,6 +56,7 @@ impl Network {
                     &others,
                     connect_timeout,
                     limits.connections(others.len()),
+                    config.planted,
                 )
                 .await?,
             ),
@@ -86,6 +87,9 @@ impl Network {
 
     /// Sends to an address, for example of a client.
     pub(crate) fn send_to(&self, at: SocketAddr, message: &Message<'_>) {
+        if let Message::ClientReply(reply) = message {
+            inputs::report_answer(reply);
+        }
         let mut frame = self.frame.borrow_mut();
         wire::encode(message, &mut frame);
         if self.planted.has(Mutant::ControlLateReply) && is_reply(message) {

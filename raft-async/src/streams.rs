@@ -18,10 +18,12 @@
 //! slow reader fills the sender's outbox, which then drops frames; all tasks end with the [`Streams`].
 //! Not here: the contents of frames (`wire.rs`).
 
+use crate::mutant::{AsyncMutant, Planted};
+use crate::trace::{CONNECTION_LOST, MALFORMED_FRAME};
 use crate::wire::{self, FRAME_HEADER_BYTES, MAX_FRAME_BYTES, TYPICAL_FRAME_BYTES};
 use futures::io::{AsyncReadExt, AsyncWriteExt};
 use sim_io::net::{TcpListener, TcpStream};
-use sim_runtime::sync::{Notify, race};
+use sim_runtime::sync::{Either, Notify, race};
 use sim_runtime::time::sleep;
 use sim_runtime::{JoinHandle, task};
 use std::cell::{Cell, RefCell};
@@ -98,6 +100,7 @@ struct Arrivals {
     waiting: RefCell<Vec<Waker>>,
     room: Notify,
     ticks: Cell<u64>,
+    planted: Planted,
 }
 
 impl Arrivals {
@@ -211,8 +214,10 @@ impl Streams {
         servers: &[SocketAddr],
         connect_timeout: Duration,
         most: usize,
+        planted: Planted,
     ) -> io::Result<Self> {
         let mut streams = Self::new(servers, connect_timeout);
+        streams.arrivals = Rc::new(Arrivals { planted, ..Arrivals::default() });
         let listener = TcpListener::bind(own).await?;
         let (incoming, arrivals) = (streams.incoming.clone(), streams.arrivals.clone());
         streams.acceptor =
@@ -359,7 +364,41 @@ async fn exchange(
     // Where the system has no such option, the connection works without it.
     let _ =
         stream.set_user_timeout(Some(connect_timeout.saturating_mul(SILENT_TIMEOUTS).max(SHORTEST_SILENCE)));
-    let _ = race(read(stream, peer, outbox, arrivals), write(stream, outbox)).await;
+    let ended = if arrivals.planted.has_async(AsyncMutant::HalfReadFrame) {
+        Box::pin(read_until_sending(stream, peer, outbox, arrivals)).await
+    } else {
+        let (Either::Left(ended) | Either::Right(ended)) =
+            race(read(stream, peer, outbox, arrivals), write(stream, outbox)).await;
+        ended
+    };
+    if let (Err(error), Ok(local)) = (ended, stream.local_addr()) {
+        report(error.kind(), local, peer);
+    }
+}
+
+#[cold]
+fn report(error: io::ErrorKind, local: SocketAddr, peer: SocketAddr) {
+    match error {
+        io::ErrorKind::InvalidData => tracing::warn!(%local, %peer, "{MALFORMED_FRAME}"),
+        _ => tracing::debug!(%local, %peer, ?error, "{CONNECTION_LOST}"),
+    }
+}
+
+/// [`AsyncMutant::HalfReadFrame`]: one loop reads and writes.
+async fn read_until_sending(
+    mut stream: &TcpStream,
+    from: SocketAddr,
+    outbox: &Outbox,
+    arrivals: &Arrivals,
+) -> io::Result<()> {
+    let mut bytes = Vec::new();
+    loop {
+        match race(outbox.take(&mut bytes), read(stream, from, outbox, arrivals)).await {
+            Either::Left(()) => stream.write_all(&bytes).await?,
+            Either::Right(ended) => return ended,
+        }
+        bytes.clear();
+    }
 }
 
 async fn write(mut stream: &TcpStream, outbox: &Outbox) -> io::Result<()> {

@@ -16,6 +16,13 @@ use sim_runtime::trace::Word;
 #[allow(deprecated)]
 pub use crate::deprecated::{AppendAnswered, VoteAnswered, VoteAsked};
 
+/// The `tracing` event of a connection that has ended with an error, or that its peer has closed.
+#[doc(hidden)]
+pub const CONNECTION_LOST: &str = "connection lost";
+/// The `tracing` event of a connection that is given up for the header of a frame.
+#[doc(hidden)]
+pub const MALFORMED_FRAME: &str = "malformed frame";
+
 /// A role, in [`Became`].
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[repr(u8)]

@@ -9,6 +9,7 @@
 //!
 //! Not here: contents of frames (`wire.rs`), connections (`streams.rs`).
 
+use crate::mutant::Planted;
 use crate::streams::Streams;
 use crate::wire::MAX_FRAME_BYTES;
 use serde::{Deserialize, Serialize};
@@ -67,11 +68,12 @@ impl Endpoint {
         servers: &[SocketAddr],
         connect_timeout: Duration,
         most_connections: usize,
+        planted: Planted,
     ) -> io::Result<Self> {
         Ok(match transport {
             Transport::Udp => Self::Udp(UdpSocket::bind(own).await?),
             Transport::Tcp => {
-                Self::Tcp(Streams::listen(own, servers, connect_timeout, most_connections).await?)
+                Self::Tcp(Streams::listen(own, servers, connect_timeout, most_connections, planted).await?)
             }
         })
     }

@@ -20,8 +20,8 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use oracles::Recorder;
-use raft_async::types::{Key, Op, OpReply, Sequence, SessionId, Value};
+use oracles::{Property, Recorder, operation_names};
+use raft_async::types::{Key, Op, OpReply, Sequence, ServerId, SessionId, Value};
 use raft_async::{Client, ClientConfig, Unknown};
 use sim_io::simulation::{ENDLESS_OPERATIONS, Phase, Run};
 use sim_runtime::condition::Condition;
@@ -29,10 +29,12 @@ use sim_runtime::device::DeviceApi;
 use sim_runtime::rng::mix;
 use sim_runtime::sync::{Either, race};
 use sim_runtime::time::sleep;
-use sim_runtime::{Handle, cancellable, task};
+use sim_runtime::verdict::Category;
+use sim_runtime::{Handle, NodeId, cancellable, task};
 
 use super::operator;
 use super::parameters::{self, Config, Parameters};
+use super::patience::{self, Call, Requests};
 use sim_io::checks::{OPERATIONS_FAILED, OPERATIONS_OK, OPERATIONS_UNKNOWN};
 
 use super::Node;
@@ -161,6 +163,7 @@ struct Lane {
     shared: Rc<Shared>,
     world: Handle,
     recorder: Recorder,
+    requests: Rc<Requests>,
     process: u32,
     /// Operations chosen so far.
     ordinal: u64,
@@ -172,7 +175,8 @@ impl Lane {
     fn new(number: u16, shared: Rc<Shared>) -> Self {
         let (process, recorder) = (shared.next_process(), Recorder::clone(&shared.me.shared()));
         let world = Handle::current();
-        Self { number, shared, world, recorder, process, ordinal: 0, last_seen: RefCell::default() }
+        let requests = shared.me.shared();
+        Self { number, shared, world, recorder, requests, process, ordinal: 0, last_seen: RefCell::default() }
     }
 
     async fn work(&mut self) {
@@ -237,7 +241,8 @@ impl Lane {
         let sequence = session.next.get();
         let call = self.recorder.begin(self.process, session.client.session(), sequence, op);
         session.next.set(Sequence(sequence.0 + 1));
-        match race(self.ask(&session.client, op), give_up(&self.shared.me)).await {
+        let id = (session.client.session().0, sequence.0);
+        match race(self.ask(&session.client, id, op), give_up(&self.shared.me, id)).await {
             Either::Left(Some(Ok(reply))) => {
                 self.recorder.answered(call, &reply);
                 let is_failure = matches!(reply, OpReply::Mismatch(_) | OpReply::Refused);
@@ -251,7 +256,7 @@ impl Lane {
                 self.process = self.shared.next_process();
                 let has_ended = matches!(unknown, Either::Left(Some(Err(Unknown::SessionEnded))));
                 if has_ended {
-                    self.world.count("operations in a session that had ended", 1);
+                    self.note_end_of_session(id);
                 }
                 if has_ended || !self.shared.me.parameters().sessions_outlive_unknowns {
                     self.shared.leave(session);
@@ -261,13 +266,28 @@ impl Lane {
         }
     }
 
+    /// The server's word that a session has ended exempts an operation from the other checks.
+    fn note_end_of_session(&self, id: Call) {
+        self.world.count("operations in a session that had ended", 1);
+        if self.shared.me.parameters().raft.session_timeout_ms.is_none() {
+            let evidence = format!("{} is told that its session has ended", operation_names::call(id));
+            let shape = "a session without a timeout ends";
+            self.world.fail(Category::Invariant, Property::ExactlyOnce.name(), shape, evidence);
+        }
+    }
+
     /// `None` if the call was dropped. That tests the client only if its session is used afterwards.
-    async fn ask(&self, client: &Client, op: Op) -> Option<Result<OpReply, Unknown>> {
+    async fn ask(&self, client: &Client, id: Call, op: Op) -> Option<Result<OpReply, Unknown>> {
         let is_marked = self.shared.me.parameters().sessions_outlive_unknowns
             && self.ordinal.is_multiple_of(CALLS_PER_MARK);
         if is_marked {
             // The box keeps the future of the usual call small.
             Box::pin(cancellable(client.call(op, FOR_EVER))).await
+        } else if self.requests.are_patient() {
+            let began_ns = self.world.now_ns();
+            let patience =
+                |server: ServerId| patience::attempt(&self.shared.me, id, began_ns, NodeId(server.0));
+            Some(Box::pin(client.call_patiently(op, FOR_EVER, patience)).await)
         } else {
             Some(client.call(op, FOR_EVER).await)
         }
@@ -339,8 +359,9 @@ impl Lane {
 }
 
 /// Waits until an operation must be given up. Operations that are pending when the faults end get the whole recovery time.
-async fn give_up(me: &Node) {
+async fn give_up(me: &Node, id: Call) {
     sleep(Duration::from_millis(me.parameters().operation_timeout_ms)).await;
+    Box::pin(patience::await_reply(me, id)).await;
     if me.phase() != Phase::Faults {
         sleep(parameters::recovery_time(me.config()) + GRACE).await;
     }

@@ -8,8 +8,8 @@ use std::rc::Rc;
 use oracles::RecordObserver;
 use oracles::cluster::Cluster;
 use oracles::event::{Event, decode};
+use oracles::quorum::Quorums;
 use oracles::records::{Applied, Restored};
-use raft_async::Planted;
 use raft_async::membership::{Configuration, Members};
 use raft_async::trace::{Became, CommitAdvanced, RoleKind};
 use raft_async::types::ServerId;
@@ -64,7 +64,7 @@ impl ReplicationLag {
     pub(super) fn is_core(&self, servers: &[NodeId]) -> bool {
         let servers = servers.iter().map(|node| ServerId(node.0)).collect();
         let configurations = self.configurations.borrow();
-        configurations.iter().all(|configuration| configuration.has_quorum(servers, Planted::NONE))
+        configurations.iter().all(|configuration| configuration.is_quorum(servers))
     }
 
     #[inline(never)]

@@ -3,6 +3,7 @@
 //! | obligation | of | advances with |
 //! |---|---|---|
 //! | a snapshot is taken | a server that goes on applying entries while one is due | a stored snapshot |
+//! | a snapshot is finished | a server that says that it writes one | a stored snapshot |
 //! | covered segments are removed | a follower: a leader may keep them for others | the oldest segment |
 
 use std::cell::RefCell;
@@ -19,6 +20,9 @@ use sim_runtime::{Handle, NodeId};
 
 use super::Parameters;
 use super::model::{Activity, Model};
+
+/// A server that writes a snapshot gets so many times the usual patience.
+const SYNCS_OF_SNAPSHOT: u32 = 3;
 
 /// The servers whose next snapshot was due at the previous call.
 #[derive(Default)]
@@ -38,7 +42,10 @@ pub(super) fn obligations(run: &Run<Parameters>, health: &Health, within: Durati
     for server in model.cluster().servers().iter().filter(|server| health.is_sound(&[server.node()])) {
         let (node, applied) = (server.node(), server.applied);
         let Activity { snapshot, acknowledged_at_snapshot, .. } = model.activity(node);
-        if applied >= snapshot + interval && !is_window_open(&world, node, moments::SNAPSHOT_WRITTEN) {
+        if is_window_open(&world, node, moments::SNAPSHOT_WRITTEN) {
+            let within = SYNCS_OF_SNAPSHOT * within;
+            all.push(Obligation::new("a server does not finish its snapshot", &[node], snapshot, within));
+        } else if applied >= snapshot + interval {
             let known = before.get(&node).copied().filter(|due| due.snapshot == snapshot);
             let due = known.unwrap_or(Due { snapshot, applied });
             overdue.0.borrow_mut().insert(node, due);

@@ -1,10 +1,11 @@
 //! A check of the store: its saved state is no larger than that of a new store with the same contents. Otherwise memory and
-//! snapshots grow with the history, and not with the data.
+//! snapshots grow with the history, and not with the data. The version of a key grows by one with each write.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use oracles::{Property, operation_names};
 use raft_async::types::{Index, Key, Op, OpReply, Sequence, SessionId, Term, Value};
 use raft_async::wire::Malformed;
 use raft_async::{Origin, Store};
@@ -28,6 +29,8 @@ pub(super) struct Measured<S> {
     written: Rc<Written>,
     /// Without snapshots, nothing is measured.
     is_saved: bool,
+    /// Of the keys that were written since the last restore, and not deleted.
+    versions: BTreeMap<Key, u64>,
 }
 
 impl<S: Store> Measured<S> {
@@ -37,6 +40,25 @@ impl<S: Store> Measured<S> {
             new,
             written: me.shared(),
             is_saved: me.parameters().raft.snapshot_interval.is_some(),
+            versions: BTreeMap::new(),
+        }
+    }
+
+    fn check_version(&mut self, op: &Op, version: u64) {
+        let before = match op {
+            Op::Delete { key } => self.versions.remove(key),
+            _ => self.versions.insert(op.key(), version),
+        };
+        if let Some(before) = before.filter(|before| version != before + 1) {
+            let world = Handle::current();
+            let name = operation_names::op(op);
+            let evidence = format!("{} gives {name} version {version}, after {before}", world.owner().node);
+            world.fail(
+                Category::Invariant,
+                Property::Monotonicity.name(),
+                "a version does not grow by one",
+                evidence,
+            );
         }
     }
 
@@ -66,7 +88,11 @@ impl<S: Store> Store for Measured<S> {
             self.written.keys.borrow_mut().insert(op.key());
             self.written.is_due.set(self.written.is_due.get() || matches!(op, Op::Delete { .. }));
         }
-        self.store.execute(origin, op)
+        let reply = self.store.execute(origin, op);
+        if let OpReply::Done { version } = reply {
+            self.check_version(op, version);
+        }
+        reply
     }
 
     fn query(&self, op: &Op) -> OpReply {
@@ -86,6 +112,7 @@ impl<S: Store> Store for Measured<S> {
     }
 
     fn restore(&mut self, state: &[u8]) -> Result<(), Malformed> {
+        self.versions.clear();
         self.store.restore(state)
     }
 }

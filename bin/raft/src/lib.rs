@@ -9,6 +9,7 @@
 //! | `lost_files`, `idle_connections` | faults of a server's folder and of its open files |
 //! | `settings` | a fault: other settings at each start |
 //! | `clients` | closed-loop clients of the key-value store |
+//! | `patience` | seeds whose clients do not ask again while a server owes them a reply |
 //! | `probes` | a write and a read at every server after each election |
 //! | `flapping` | links that fail while the cluster is idle |
 //! | `operator`, `answers` | an operator that changes leaders and members, and a check of the answers that it gets |
@@ -36,6 +37,7 @@ mod lost_files;
 mod idle_connections;
 mod settings;
 mod clients;
+mod patience;
 mod probes;
 mod flapping;
 mod operator;
@@ -58,13 +60,14 @@ use clap::{Args, value_parser};
 use oracles::records::{Healed, Quiesced, Settled};
 use oracles::{Instrumented, Judge, JudgeConfig, Recorder, Sweeps};
 use raft_async::mutant::Mutant;
+use raft_async::trace::{CONNECTION_LOST, MALFORMED_FRAME};
 use raft_async::{ELECTION_TIMEOUT, Halt, Kv, Limits, Planted, Sessions, Transport, moments};
 use serde::{Deserialize, Serialize};
-use sim_io::CustomFault;
 use sim_io::fs::{DiskConfig, FSYNC_IN_FLIGHT};
 use sim_io::nemesis::{Fault, FaultKind, PlanConfig};
 use sim_io::net::{Net, NetConfig};
 use sim_io::simulation::{self, LastingFault, Phase, Run, Simulation, SimulationTimeline};
+use sim_io::{CustomFault, checks};
 use sim_runtime::verdict::Category;
 use sim_runtime::{Handle, World};
 
@@ -74,6 +77,7 @@ use cluster_stats::{ClusterStats, ReplicationLag};
 use footprint::Measured;
 use model::Model;
 pub use parameters::{Config, Parameters};
+use patience::RequestWatch;
 use session_table::CheckedSessions;
 use state_signature::StateSignature;
 
@@ -159,12 +163,16 @@ const NO_MUTANT: &str = "none";
 
 /// The values of `--mutant`, with their sentences for `--help`.
 fn mutant_values() -> impl Iterator<Item = PossibleValue> {
-    let defects = Mutant::all().map(|mutant| PossibleValue::new(mutant.name()).help(mutant.row().sentence));
+    let defects = Planted::all().map(|(_, name, sentence)| PossibleValue::new(name).help(sentence));
     defects.chain([PossibleValue::new(NO_MUTANT).help("The correct Raft")])
 }
 
 fn planted(text: &str) -> Result<Planted, String> {
-    if text == NO_MUTANT { Ok(Planted::NONE) } else { mutant(text).map(Planted::one) }
+    match Planted::all().find(|(_, name, _)| *name == text) {
+        Some((planted, ..)) if cfg!(feature = "mutants") => Ok(planted),
+        _ if text == NO_MUTANT => Ok(Planted::NONE),
+        _ => mutant(text).map(Planted::one),
+    }
 }
 
 /// The names of the defects.
@@ -202,6 +210,10 @@ impl Raft {
         let raft = Simulation::with_parameters("raft", parameters)
             .processes(self.servers.unwrap_or(5), server)
             .workloads(self.clients.unwrap_or(3), clients::run)
+            .node_names(|config, node| match node.0.saturating_sub(config.processes) {
+                0 => node.to_string(),
+                client => format!("c{client}"),
+            })
             .operations(simulation::ENDLESS_OPERATIONS)
             .shrink_to(&[3, 5])
             .probes(probes::definition())
@@ -211,6 +223,7 @@ impl Raft {
             .custom_fault(idle_connections::definition())
             .custom_fault(CustomFault::old_datagrams().weight(0))
             .custom_fault(settings::definition())
+            .custom_fault(patience::definition())
             .observe(judge)
             .progress(if self.profile == Profile::Swarm {
                 progress::watched_obligations
@@ -323,6 +336,11 @@ fn judge(run: &Run<Parameters>, world: &mut World) {
         judge = judge.sessions_last(least);
     }
     Model::install(run, world, judge.with(ClusterStats::new(run.shared(), lasting.is_some())));
+
+    world.watch_rare(RequestWatch(run.shared()));
+    if raft.transport == Transport::Tcp {
+        world.watch(checks::broken_connections(CONNECTION_LOST, MALFORMED_FRAME));
+    }
 }
 
 /// Whether data that was durable may be damaged or gone.

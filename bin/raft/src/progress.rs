@@ -7,19 +7,21 @@
 //! | writes are accepted | the same, while they have the leader's log and no other server can answer | nothing |
 //! | idle sessions end | the same, while the leader has sessions and no backlog | the time in the log |
 //! | a leader steps down | a leader that can hear no quorum, if it is configured to | nothing |
+//! | a request is answered | a server that has read it, a patient client, and the quorum of a leader | the servers that lack what the leader's log had then |
 //!
-//! Each ends with the leader's term. Not here: elections, and the end of a run (`oracles::liveness`).
+//! Each but the last ends with the leader's term. Not here: elections, and the end of a run (`oracles::liveness`).
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use oracles::Cluster;
+use oracles::quorum::Quorums;
 use oracles::replica::Replica;
+use raft_async::Transport;
 use raft_async::membership::Members;
 use raft_async::trace::RoleKind;
 use raft_async::types::ServerId;
-use raft_async::{Planted, Transport};
 use sim_io::simulation::{Health, Obligation, Run};
 use sim_runtime::rng::mix;
 use sim_runtime::{Handle, NodeId};
@@ -27,6 +29,7 @@ use sim_runtime::{Handle, NodeId};
 use super::compaction;
 use super::model::Model;
 use super::parameters::{self, Config, Parameters};
+use super::patience::{Attempt, Requests};
 use super::session_table::SessionTimes;
 
 /// A refused write is remembered for so many samples, because some clients write rarely.
@@ -60,6 +63,16 @@ pub(super) fn obligations(run: &Run<Parameters>, health: &Health) -> Vec<Obligat
     let (model, histories) = (run.shared::<Model>(), run.shared::<Histories>());
     let (cluster, within, before) = (model.cluster(), patience(run.config()), histories.0.take());
     let mut all = compaction::obligations(run, health, within);
+    run.shared::<Requests>().for_each_owed(|attempt| {
+        let server = cluster.servers().iter().find(|server| server.node() == attempt.server);
+        let leader = server.expect("clients ask only servers");
+        let owed = Leadership { model: &model, cluster: &cluster, health, leader, within }.answering(attempt);
+        match owed {
+            Some(owed) => all.push(owed),
+            None => attempt.release(),
+        }
+    });
+
     let leads = |server: &&Replica| server.role == RoleKind::Leader && !server.log_unknown;
     for leader in cluster.servers().iter().filter(leads).filter(|leader| health.is_sound(&[leader.node()])) {
         let leadership = Leadership { model: &model, cluster: &cluster, health, leader, within };
@@ -149,7 +162,7 @@ impl Leadership<'_> {
 
     fn is_quorum(&self, part: &[NodeId]) -> bool {
         let servers: Members = part.iter().map(|node| ServerId(node.0)).collect();
-        self.cluster.tree.configuration(self.leader.log()).has_quorum(servers, Planted::NONE)
+        self.cluster.tree.configuration(self.leader.log()).is_quorum(servers)
     }
 
     /// Whether the server has the leader's log up to `index`.
@@ -187,6 +200,30 @@ impl Leadership<'_> {
         Some(Obligation::new("a leader with a quorum commits nothing", part, mark, self.within))
     }
 
+    /// `None` if the server need not answer. It may have any role: one that does not lead needs nobody to redirect its client.
+    fn answering(&self, attempt: &mut Attempt) -> Option<Obligation> {
+        let needs_quorum = self.leader.role == RoleKind::Leader && !attempt.is_answered();
+        let mut part = if needs_quorum { self.sound_part() } else { vec![attempt.server] };
+        let is_connected = self.health.is_sound(&[attempt.server, attempt.client]);
+        if !is_connected || self.leader.log_unknown || needs_quorum && !self.is_quorum(&part) {
+            return None;
+        }
+
+        // The entries of later requests are no progress of this one.
+        let needed = attempt.needed(self.leader.last_index());
+        let servers = self.followers().filter(|server| part.contains(&server.node())).chain([self.leader]);
+        let lacking = servers.filter(|server| server.applied < needed);
+        let mark = lacking.map(|server| self.mark_of(server)).fold(attempt.number, mix);
+
+        let complaint = match attempt.is_answered() {
+            true => "a reply does not reach its client",
+            false => "a server does not answer a request that it has read",
+        };
+        // Only the link to the server matters, but all nodes of an obligation must reach each other.
+        part.push(attempt.client);
+        self.health.is_sound(&part).then(|| Obligation::new(complaint, &part, mark, self.within))
+    }
+
     fn stepping_down(&self, run: &Run<Parameters>) -> Option<Obligation> {
         let (leader, limit_ms) = (self.leader.node(), run.parameters().raft.step_down_after_ms?);
         let in_reach =
@@ -206,7 +243,8 @@ impl Leadership<'_> {
         let &(recent, _) = history.samples.back()?;
         // A leader without followers has no heartbeats, and reads its clock only when a request arrives.
         (self.leader.applied >= recent && self.followers().next().is_some()).then(|| {
-            let mark = mix(history.term, time.0);
+            // A clock that crawls makes no progress. The leader tells the time four times in a timeout.
+            let mark = mix(history.term, time.0 / (timeout.as_millis() as u64 / 8).max(1));
             Obligation::new("idle sessions do not end", &history.part, mark, self.within.max(timeout))
         })
     }

@@ -1,4 +1,5 @@
-//! A check of the session table: it keeps no session that has ended, and no reply that its client has acknowledged.
+//! A check of the session table: it keeps no session that has ended, and no reply that its client has acknowledged. Its time only
+//! grows.
 //!
 //! Not here: sessions that end too soon (`oracles`), a leader that never tells the time (`progress.rs`).
 
@@ -6,6 +7,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use oracles::Property;
 use raft_async::Sessions;
 use raft_async::machine::{StateMachine, Store};
 use raft_async::types::{ClusterTime, Command, Index, Op, OpReply, Sequence, SessionId, Term};
@@ -39,6 +41,10 @@ pub(super) struct CheckedSessions<S> {
     table: Sessions<S>,
     /// `None` after a restore: the entries of a snapshot are not known.
     needed: Option<BTreeMap<SessionId, Needed>>,
+    /// Of the configuration. The entries have it too, but those are the work of the server.
+    timeout_ms: Option<u64>,
+    /// A client with one operation at a time needs only the latest reply, whatever the entries say.
+    has_one_lane: bool,
     time: ClusterTime,
     times: Rc<SessionTimes>,
 }
@@ -47,13 +53,22 @@ impl<S> CheckedSessions<S> {
     pub(super) fn new(me: &Node, table: Sessions<S>) -> Self {
         let times = me.shared::<SessionTimes>();
         times.0.borrow_mut().remove(&me.id);
-        Self { node: me.id, table, needed: Some(BTreeMap::new()), time: ClusterTime(0), times }
+        Self {
+            node: me.id,
+            table,
+            needed: Some(BTreeMap::new()),
+            timeout_ms: me.parameters().raft.session_timeout_ms,
+            has_one_lane: me.parameters().outstanding == 1,
+            time: ClusterTime(0),
+            times,
+        }
     }
 
     fn follow(&mut self, index: Index, command: &Command) {
         let Some(needed) = &mut self.needed else { return };
         match *command {
             Command::Client { session, sequence, ack_below, .. } => {
+                let ack_below = if self.has_one_lane { sequence } else { ack_below };
                 if session.opened_by().is_none() || needed.contains_key(&session) {
                     let known = needed.entry(session).or_default();
                     let end_of_replies = known.end_of_replies.max(sequence.0 + 1);
@@ -68,10 +83,26 @@ impl<S> CheckedSessions<S> {
             Command::OpenSession => {
                 needed.insert(SessionId::opened_at(index), Needed::default());
             }
-            Command::EndSessions { now, idle_ms } => {
+            Command::EndSessions { now, .. } => {
+                if now.0 < self.time.0 {
+                    let evidence = format!(
+                        "{} applies the time {} ms at entry {index}, after {} ms",
+                        self.node, now.0, self.time.0
+                    );
+                    let shape = "the time of sessions goes back";
+                    Handle::current().fail(
+                        Category::Invariant,
+                        Property::Monotonicity.name(),
+                        shape,
+                        evidence,
+                    );
+                }
                 self.time = now;
+
+                let idle_ms = self.timeout_ms.unwrap_or(u64::MAX);
                 needed.retain(|id, known| {
-                    id.opened_by().is_none() || now.0 < known.idle_since.get_or_insert(now).0 + idle_ms
+                    id.opened_by().is_none()
+                        || now.0 < known.idle_since.get_or_insert(now).0.saturating_add(idle_ms)
                 });
             }
             Command::Noop | Command::Configure(_) => {}

@@ -20,7 +20,7 @@ use sim_runtime::probe::PREMISE_BROKEN;
 use sim_runtime::rng::Stream;
 
 use super::pursuit::Pursuit;
-use super::{RaftTimeline, calm, idle_connections, lost_files, operator, settings};
+use super::{RaftTimeline, calm, idle_connections, lost_files, operator, patience, settings};
 
 const OLD_DATAGRAMS: FaultName = FaultName::new("old datagrams");
 
@@ -45,6 +45,7 @@ pub(super) fn draw(draws: &Draws, timeline: &mut RaftTimeline) {
     if timeline.config.parameters.raft.snapshot_interval.is_some() && disturbs_transfers(draws) {
         disturb_transfers(&mut draws.stream("transfers"), has_datagrams, timeline);
     }
+    patience::draw(draws, timeline);
 }
 
 pub(super) fn disturbs_transfers(draws: &Draws) -> bool {

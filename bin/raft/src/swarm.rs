@@ -22,7 +22,7 @@ use sim_runtime::NodeId;
 use super::features::{Feature, Without};
 use super::parameters::{Config, OperatorParameters, Parameters, recovery_time};
 use super::pursuit::Pursuit;
-use super::{Raft, calm, clients, plans, strikes};
+use super::{Raft, calm, clients, patience, plans, strikes};
 
 /// The usual election timeout. Everything below is in proportion to it.
 pub(super) const TIMEOUT_MS: u64 = 100;
@@ -71,6 +71,7 @@ impl Raft {
                     config.processes = config.processes.max(5);
                 }
                 let counts: &[u16] = match Pursuit::of(draws) {
+                    _ if patience::has_one_lane(draws) => &[1],
                     Some(Pursuit::Leases) => &[3, 4, 5],
                     Some(Pursuit::FormerLeaders) => &[1],
                     _ => &[1, 2, 3, 4, 5],
@@ -139,7 +140,7 @@ fn draw(draws: &Draws, config: &mut Config, transport: Transport, clock_drift_pe
     };
     let changes_members = Pursuit::of(draws) == Some(Pursuit::Members)
         || !pursues_leases(draws) && !draws.chance("only handovers", 330_000);
-    let outstanding = if draws.chance("several outstanding", 500_000) {
+    let outstanding = if draws.chance("several outstanding", 500_000) && !patience::has_one_lane(draws) {
         draws.doubling("outstanding", 2, 8) as u16
     } else {
         1

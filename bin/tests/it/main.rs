@@ -17,6 +17,7 @@ mod protocols;
 mod released_commands;
 mod released_digests;
 mod released_files;
+mod retries;
 mod shrinking;
 mod signals;
 mod story;

@@ -70,7 +70,7 @@ fn the_story_of_a_repeated_command_has_both_executions_and_the_lost_reply() {
         "n1 executes c3#1 put k1=v3.1 for entry 2\n",
         "c3#1 done, version 1 [lost on its way]",
         "n1 executes c3#1 put k1=v3.1 for entry 3",
-        "n1 executed operation 1 of session c3 for entry 2",
+        "n1 executed operation c3#1 for entry 2",
     ] {
         assert!(text.contains(part), "{part}: {text}");
     }

@@ -9,7 +9,6 @@
 use std::cell::RefCell;
 use std::time::Duration;
 
-use raft_async::Planted;
 use raft_async::membership::Members;
 use raft_async::trace::RoleKind;
 use raft_async::types::ServerId;
@@ -19,6 +18,7 @@ use sim_runtime::NodeId;
 
 use crate::facts::Function;
 use crate::judge::reported::Reported;
+use crate::quorum::Quorums;
 use crate::replica::Replica;
 
 const LOOK_EVERY: Duration = Duration::from_millis(20);
@@ -99,7 +99,7 @@ fn standing(reported: &Reported, lasting: Option<&LastingFault>) -> Standing {
     let leaders = running().filter(|(_, server)| server.role == RoleKind::Leader);
     let Some((leader_at, leader)) = leaders.max_by_key(|(_, server)| server.hard.term) else {
         let up: Members = running().map(|(_, server)| id_of(server)).collect();
-        let can_elect = running().any(|(at, _)| cluster.configuration_of(at).has_quorum(up, Planted::NONE));
+        let can_elect = running().any(|(at, _)| cluster.configuration_of(at).is_quorum(up));
         return if can_elect {
             Standing::NoLeader
         } else {
@@ -130,7 +130,7 @@ pub(super) fn can_go_on(reported: &Reported, running: &[NodeId]) -> bool {
     let mut places = running.iter().filter_map(|node| cluster.place(*node));
 
     !reported.called.contains(&Function::Members)
-        || places.all(|at| cluster.configuration_of(at).has_quorum(up, Planted::NONE))
+        || places.all(|at| cluster.configuration_of(at).is_quorum(up))
 }
 
 fn lag_of(reported: &Reported, at: usize, leader_at: usize, leader: &Replica) -> Option<Lag> {

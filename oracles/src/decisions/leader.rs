@@ -1,6 +1,5 @@
 //! A leader's requests, commits, reads and changes of members, against the replies that it has read in its term.
 
-use raft_async::Planted;
 use raft_async::inputs::{AppendReplyRead, ReadConfirmed, RoundSent};
 use raft_async::membership::{Configuration, Members};
 use raft_async::trace::{AppendSent, Became, CommitAdvanced, RoleKind};
@@ -12,6 +11,7 @@ use crate::acknowledgements::{COMMIT, MatchIndexes};
 use crate::checks::Topic;
 use crate::cluster::Cluster;
 use crate::member_changes::Change;
+use crate::quorum::Quorums;
 
 pub(crate) const UNTRUE_REQUEST: &str = "AppendEntries not true";
 pub(crate) const UNTRUE_ROUND: &str = "round answered but not received";
@@ -167,8 +167,7 @@ impl Decisions {
             (&mut self.servers[step.at].leadership, step.server(), &step.cluster.tree);
         let (new, old) = (tree.configuration(model.log()), tree.configuration(tree.parent(model.log())));
         let me = super::member(model.node());
-        let is_confirmed =
-            |at_ns: &u64| old.has_quorum(leadership.following_since(*at_ns, step).or(me), Planted::NONE);
+        let is_confirmed = |at_ns: &u64| old.is_quorum(leadership.following_since(*at_ns, step).or(me));
         let mut times_ns = leadership.rounds.iter().map(|sent| sent.at_ns).chain([step.now_ns()]);
         leadership.earlier_lease_ns = leadership.earlier_lease_ns.max(times_ns.rfind(is_confirmed));
 

@@ -15,13 +15,13 @@ pub(crate) mod elections;
 pub(crate) mod follower;
 pub(crate) mod leader;
 
+use raft_async::Config;
 use raft_async::inputs::{
     AppendRead, AppendReplyRead, MessageRead, ReadConfirmed, RoundSent, Subject, TimerReset,
 };
 use raft_async::membership::Members;
 use raft_async::trace::*;
 use raft_async::types::ServerId;
-use raft_async::{Config, Planted};
 use sim_ordered::OrderedSet;
 use sim_runtime::NodeId;
 use sim_runtime::trace::{Kind, Payload, Record};
@@ -30,6 +30,7 @@ use crate::checks::Judged;
 use crate::cluster::Cluster;
 use crate::event::decode;
 use crate::property::Report;
+use crate::quorum::Quorums;
 use crate::replica::Replica;
 use leader::Leadership;
 
@@ -126,9 +127,7 @@ impl<'a> Step<'a, '_> {
     }
 
     fn is_quorum_with(&self, others: Members) -> bool {
-        self.cluster
-            .configuration_of(self.at)
-            .has_quorum(others.or(member(self.server().node())), Planted::NONE)
+        self.cluster.configuration_of(self.at).is_quorum(others.or(member(self.server().node())))
     }
 
     /// `what` continues a sentence that begins with the server.
@@ -194,7 +193,14 @@ impl Decisions {
             VoteCounted::KIND => self.counts_vote(&decode(record), step),
             PreVoteGranted::KIND => self.grants_pre_vote(step),
             SnapshotInstalled::KIND => self.installs(&decode(record), step),
-            RoundSent::KIND => server.leadership.rounds.push(decode(record)),
+            RoundSent::KIND => {
+                let sent: RoundSent = decode(record);
+                // Old answers would confirm the reads of a round whose number is used again.
+                if server.leadership.rounds.last().is_some_and(|last| sent.round <= last.round) {
+                    step.breaks(leader::UNTRUE_ROUND, format_args!("goes back to round {}", sent.round));
+                }
+                server.leadership.rounds.push(sent);
+            }
             LeaseUsed::KIND => server.leadership.uses_lease = true,
             ReadConfirmed::KIND => self.confirms_read(&decode(record), step),
             ConfigurationAdopted::KIND if step.server().role == RoleKind::Leader => self.has_configured(step),

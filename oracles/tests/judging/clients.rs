@@ -332,7 +332,7 @@ mod linearizability {
         let failure = found.first().expect("the read is stale");
         assert_eq!(failure.category, Category::Linearizability);
         assert_eq!(failure.property, Property::Linearizability.name());
-        assert!(failure.evidence.contains("put#0(7)"), "{}", failure.evidence);
+        assert!(failure.evidence.contains("1#1 put k1=7"), "{}", failure.evidence);
         assert_eq!(put_and_see(None, &[Property::Linearizability.name()], 1_000).failures, []);
     }
 

@@ -344,7 +344,7 @@ fn a_command_takes_effect_once_and_a_snapshot_has_the_whole_state() {
     assert_ends("2 execute 7 1, 1 apply 2 12, 1 execute 7 1, 1 state 2 50, 2 state 2 50", "");
     assert_ends(
         "1 execute 7 1, 2 execute 7 1",
-        "n2 executed operation 1 of session 7 for entry 1, and again for entry 2",
+        "n2 executed operation 7#1 for entry 1, and again for entry 2",
     );
     assert_ends(
         "2 state 2 50, 3 snapshot 2 2, 3 state 2 51",

@@ -10,7 +10,7 @@
 //! Invariant: a client is told `done` only for the entry that carries its command, found by index *and* term.
 
 use crate::inputs::ReadConfirmed;
-use crate::mutant::Mutant;
+use crate::mutant::{AsyncMutant, Mutant};
 use crate::server::node::Node;
 use crate::server::reads::Read;
 use crate::server::snapshots;
@@ -171,19 +171,22 @@ pub(crate) fn follow_commit(node: &Node) {
 }
 
 fn catch_up(node: &Node, committed: Index) {
-    apply_up_to(node, committed);
-    while let Some((term, index, read)) = node.pending_replies.take_read() {
+    let has_command = apply_up_to(node, committed);
+    let wakes_reads = has_command || !node.planted().has_async(AsyncMutant::ReadWaitsForCommand);
+    while wakes_reads && let Some((term, index, read)) = node.pending_replies.take_read() {
         read.answer(node, term, index);
     }
     snapshots::take_if_due(node);
 }
 
-/// Applies the committed entries of the log.
-fn apply_up_to(node: &Node, committed: Index) {
+/// Applies the committed entries of the log. Returns whether a command of a client was among them.
+fn apply_up_to(node: &Node, committed: Index) -> bool {
     let (log, mut machine) = (node.log.entries(), node.machine.borrow_mut());
     let applied = node.pending_replies.applied();
     let due = committed.0.saturating_sub(applied.0);
+    let mut has_command = false;
     for entry in log.batch(applied.next(), due as usize) {
+        has_command |= matches!(entry.command, Command::Client { .. });
         let index = node.pending_replies.applied().next();
         let reply = machine.apply(index, entry.term, &entry.command);
         node.pending_replies.applied.set(index);
@@ -197,6 +200,7 @@ fn apply_up_to(node: &Node, committed: Index) {
             node.pending_replies.session_opened(node, index, entry.term);
         }
     }
+    has_command
 }
 
 fn acknowledge(node: &Node, pending: &PendingWrite, reply: OpReply) {

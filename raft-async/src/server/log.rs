@@ -19,9 +19,10 @@ use crate::disk::segments::Segments;
 use crate::entries::{Base, Entries};
 use crate::halt::Halt;
 use crate::membership::Configuration;
-use crate::mutant::{Mutant, Planted};
+use crate::mutant::{AsyncMutant, Mutant, Planted};
 use crate::rules::{self, Reconciliation};
 use crate::server::node::Node;
+use crate::server::planted;
 use crate::trace::{self, ConfigurationAdopted, EntryAppended, LogCompacted, LogTruncated};
 use crate::types::{Command, Entry, Index, LastEntry, Term};
 use crate::wire;
@@ -260,7 +261,11 @@ pub(crate) async fn write(node: &Node, mut files: Segments) -> Result<Infallible
             WriterStep::Cut { keep } => files.cut(keep).await?,
             WriterStep::Restart { base } => files.restart_after(base).await?,
             WriterStep::Write => {
-                files.write().await?;
+                if !node.planted().has_async(AsyncMutant::LogWriteTimeout) {
+                    files.write().await?;
+                } else if !Box::pin(planted::write_with_timeout(node, &mut files)).await? {
+                    continue;
+                }
                 if log.synced_up_to(files.last()) {
                     node.log_synced();
                 }

@@ -5,6 +5,7 @@
 
 use crate::disk::hard_state::HardState;
 use crate::disk::image::Corrupt;
+use crate::disk::segments::Segments;
 use crate::disk::wal::{self, SegmentBytes};
 use crate::halt::Halt;
 use crate::mutant::Mutant;
@@ -34,6 +35,12 @@ pub(crate) async fn save_with_timeout(node: &Node, state: HardState) {
     let time_limit = node.config.heartbeat() / 4;
     let _ = time::timeout(time_limit, node.hard_state.save(state)).await;
     node.hard_state.set_unsaved(state);
+}
+
+/// [`AsyncMutant::LogWriteTimeout`](crate::mutant::AsyncMutant): a slow write is dropped. Returns whether it was in time.
+pub(crate) async fn write_with_timeout(node: &Node, files: &mut Segments) -> Result<bool, Halt> {
+    let written = time::timeout(node.config.shortest_election_timeout(), files.write()).await;
+    written.map_or(Ok(false), |written| written.map(|()| true))
 }
 
 /// [`Mutant::ReplyRelabelled`] and [`Mutant::BorrowedState`]: a vote is decided at once, but saved and answered in a

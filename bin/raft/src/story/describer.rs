@@ -23,6 +23,7 @@ use sim_runtime::trace::Record;
 
 use super::beliefs::Beliefs;
 use super::history::{History, Receipt, records};
+use super::restarts::Unsynced;
 use super::words::{self, Call};
 
 /// Describes runs of Raft. Numbers without another meaning are ordinals of records.
@@ -46,6 +47,12 @@ pub(super) struct Describer {
     pub beliefs: Beliefs,
     pub leaders: Vec<Leader>,
     pub lost: Vec<Lost>,
+    /// By server and time: what a power loss has found unsynced, according to the disk.
+    pub unsynced: OrderedMap<(NodeId, u64), Unsynced>,
+    /// The number of records at the first failure.
+    pub failed_at: Option<u64>,
+    /// The state of each server at that moment, in words.
+    pub states: OrderedMap<NodeId, String>,
     /// The time of each record so far.
     pub times_ns: Vec<u64>,
 }
@@ -111,6 +118,9 @@ impl Describer {
             beliefs: Beliefs::default(),
             leaders: Vec::new(),
             lost: Vec::new(),
+            unsynced: OrderedMap::new(),
+            failed_at: None,
+            states: OrderedMap::new(),
             times_ns: Vec::new(),
         }
     }
@@ -376,6 +386,7 @@ impl Program for Describer {
         let (at, record) = (seen.ordinal, seen.record);
         self.times_ns.resize(at as usize + 1, record.time_ns);
         self.update(at, record);
+        self.note_states(at);
         if !seen.messages.is_empty() {
             return Some(self.messages(seen));
         }
@@ -383,6 +394,10 @@ impl Program for Describer {
     }
 
     fn amend(&mut self, seen: &Seen<'_>, told: &mut Description) {
+        // The records of the connection say the same.
+        if seen.event.is_some_and(|event| event.name == raft::CONNECTION_LOST) {
+            told.weight = Weight::Detail;
+        }
         if (1..=self.servers).contains(&seen.record.node.0) {
             self.device(seen.ordinal, seen.record, told);
         }

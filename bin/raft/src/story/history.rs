@@ -3,7 +3,7 @@
 //! The state itself (role, term, log, commit index) is in the model, [`oracles::Cluster`]. In this file, `at` and all other
 //! numbers without a unit or name of their own are ordinals of records.
 
-use sim_ordered::OrderedMap;
+use sim_ordered::{OrderedMap, OrderedSet};
 
 use oracles::replica::HardState;
 
@@ -76,6 +76,8 @@ impl Replies {
 pub(super) struct History {
     /// By index, from 1.
     entries: Vec<Stored>,
+    /// The files to which entries were written.
+    pub log_files: OrderedSet<u64>,
     /// The file of term and vote.
     pub hard_file: Option<u64>,
     pub hard_written: Option<u64>,
@@ -165,6 +167,7 @@ impl History {
     }
 
     pub fn entry_written(&mut self, index: u64, file: u64) {
+        self.log_files.insert(file);
         self.life.unsynced.entry(file).or_default().push(index);
     }
 

@@ -7,6 +7,7 @@
 //! | `beliefs` | configurations, leases and pre-votes as causes |
 //! | `describer`, `logs`, `snapshots`, `messages`, `reads`, `restarts` | text and causes of records and messages |
 //! | `evidence` | votes, losses and operations that explain a failure |
+//! | `states` | the servers at the end of a stall |
 //!
 //! Messages are decoded from the bytes that were sent; the state of disks comes from records of the devices. The planted
 //! defect is never read.
@@ -23,6 +24,7 @@ mod messages;
 mod reads;
 mod restarts;
 mod evidence;
+mod states;
 
 use linearizability::{Options, Verdict};
 use oracles::{Property, Recorder};
@@ -37,7 +39,9 @@ use describer::Describer;
 pub(super) fn read(recorded: &Recorded<Parameters>) -> Story {
     let Recorded { report, tape, run, .. } = recorded;
     let mut describer = Describer::new(&run.processes());
+    describer.failed_at = report.findings.first().map(|first| first.record.min(tape.records.len() as u64));
     describer.read_operations(tape);
+    describer.read_power_losses(tape);
     let entries = TimelineEntries::read(tape, &mut describer);
     let mut proof = Proof::of_first(&report.findings, &entries, tape);
     if let Some(failure) = report.findings.first() {
@@ -48,7 +52,12 @@ pub(super) fn read(recorded: &Recorded<Parameters>) -> Story {
             proof = Proof { noticed, ..describer.operations_without_order(&violation, &entries) };
         }
         describer.add_evidence(failure, &mut proof);
+        if let Some(stall) = report.findings.details(failure).stall {
+            proof.sentences.splice(1..1, describer.states_of(&stall.nodes));
+            proof.roots.extend(describer.election_among(&stall.nodes));
+        }
         if failure.property == Property::Liveness.name() {
+            proof.sentences.extend(describer.states_of(&run.processes()));
             proof.sentences.extend(flapping::sentence(tape, failure.record));
         }
     }

@@ -4,18 +4,49 @@ use oracles::log_tree::Prefix;
 use oracles::replica::HardState;
 use raft_async::trace as raft;
 use sim_io::records as io;
-use sim_io::story::{Description, Origin, Weight};
+use sim_io::story::{Description, Origin, Tape, Weight};
 use sim_runtime::trace::{Down, NodeDown, Record};
 
 use super::describer::{Describer, Lost};
 use super::history::Life;
 use super::words;
 
+/// What a disk had not stored when its power failed.
+#[derive(Copy, Clone, Debug, Default)]
+pub(super) struct Unsynced {
+    has_data: bool,
+    has_names: bool,
+}
+
+impl Unsynced {
+    fn words(self) -> &'static str {
+        match (self.has_data, self.has_names) {
+            (false, false) => "nothing",
+            (true, false) => "data other than entries and votes",
+            (false, true) => "names of files",
+            (true, true) => "names of files, and data other than entries and votes",
+        }
+    }
+}
+
 impl Describer {
+    /// The records of a disk follow that of the power loss.
+    pub(super) fn read_power_losses(&mut self, tape: &Tape) {
+        for record in &tape.records {
+            let key = (record.node, record.time_ns);
+            if record.get::<io::CrashedFile>().is_some() {
+                self.unsynced.entry(key).or_default().has_data = true;
+            } else if record.get::<io::CrashedNames>().is_some() {
+                self.unsynced.entry(key).or_default().has_names = true;
+            }
+        }
+    }
+
     /// Adds the meaning of a device record for a server.
     pub(super) fn device(&mut self, at: u64, record: &Record, told: &mut Description) {
         let node = u64::from(record.node.0);
         let last_index = self.replica(node).last_index();
+        let of_disk = self.unsynced.get(&(record.node, record.time_ns)).copied().unwrap_or_default();
         let history = self.history(node);
         if let Some(NodeDown { how, .. }) = record.get() {
             if how == Down::PowerOff {
@@ -25,7 +56,7 @@ impl Describer {
                 let hard = hard.map(|hard| format!("term {} with {}", hard.term, words::vote(hard.vote)));
                 let unsynced: Vec<String> = log.into_iter().chain(hard).collect();
                 let unsynced =
-                    if unsynced.is_empty() { "nothing".to_owned() } else { unsynced.join(" and ") };
+                    if unsynced.is_empty() { of_disk.words().to_owned() } else { unsynced.join(" and ") };
                 told.text = format!("loses power; not synced: {unsynced}");
             }
             history.life = Life::default();
@@ -40,7 +71,7 @@ impl Describer {
             told.origin = Origin::Program;
             if let Some(hard) = history.sync_ends(file, at) {
                 told.text = format!("synced {}", words::hard_state(hard));
-            } else {
+            } else if history.log_files.contains(&file) {
                 told.text = format!("synced its log up to {}", history.durable());
             }
         }

@@ -3,12 +3,12 @@
 //! `c2#3` is the third operation of client 2 (`c2s4#3` in its fourth session, `s9#3` in the session that entry 9 opened), `v2.7` the value of its seventh write,
 //! `5/2` the entry of term 2 at index 5, `t3` term 3.
 
-use oracles::operation_names;
+pub(super) use oracles::operation_names::{call, op, value};
 use oracles::replica::HardState;
 use raft_async::Halt;
 use raft_async::membership::Configuration;
 use raft_async::trace::RoleKind;
-use raft_async::types::{Command, Entry, Key, LastEntry, Op, OpReply, ServerId, Value};
+use raft_async::types::{Command, Entry, LastEntry, OpReply, ServerId, Value};
 use sim_runtime::words::millis;
 
 use raft_async::wire::{
@@ -26,26 +26,6 @@ pub(super) fn nodes(nodes: impl IntoIterator<Item = u64>, separator: &str) -> St
     nodes.into_iter().map(|node| format!("n{node}")).collect::<Vec<_>>().join(separator)
 }
 
-pub(super) fn call((session, sequence): Call) -> String {
-    match operation_names::probe_of(session) {
-        Some(number) => format!("probe#{number}"),
-        None => format!("{}#{sequence}", operation_names::session(session)),
-    }
-}
-
-/// Values contain the number of the client, its lane and an ordinal.
-pub(super) fn value(value: u64) -> String {
-    if let Some(number) = operation_names::probe_of(value) {
-        return format!("p{number}");
-    }
-    let (client, lane, ordinal) = (value >> 32, value >> 24 & 0xFF, value & 0xFF_FFFF);
-    match (client, lane) {
-        (0, _) => value.to_string(),
-        (_, 0) => format!("v{client}.{ordinal}"),
-        (_, _) => format!("v{client}.{ordinal}.{lane}"),
-    }
-}
-
 fn values(held: Option<&Value>) -> String {
     match held {
         None => "nothing".to_owned(),
@@ -56,24 +36,6 @@ fn values(held: Option<&Value>) -> String {
             let before = if left_out > 0 { format!("{left_out} more, ") } else { String::new() };
             format!("[{before}{}]", shown.join(" "))
         }
-    }
-}
-
-fn key(key: Key) -> String {
-    format!("k{key}")
-}
-
-pub(super) fn op(op: &Op) -> String {
-    match *op {
-        Op::Get { key: k } => format!("get {}", key(k)),
-        Op::Put { key: k, value: v } => format!("put {}={}", key(k), value(v)),
-        Op::PutList { key: k, item } => format!("put {}=[{}]", key(k), value(item)),
-        Op::Append { key: k, item } => format!("append {} {}", key(k), value(item)),
-        Op::Cas { key: k, expected, new } => {
-            let expected = expected.map_or_else(|| "nothing".to_owned(), value);
-            format!("cas {} from {expected} to {}", key(k), value(new))
-        }
-        Op::Delete { key: k } => format!("delete {}", key(k)),
     }
 }
 

@@ -60,7 +60,8 @@ impl Leader<'_> {
             return;
         }
         let Some(latest) = node.machine.borrow().session_time() else {
-            self.clock.told = None;
+            // The log may hold later times that are not applied yet, so the clock stands still and does not begin again.
+            self.clock.told = self.clock.told.map(|(time, _)| (time, Instant::now()));
             return;
         };
         let (told, at) = *self.clock.told.get_or_insert_with(|| (latest, Instant::now()));

@@ -1,0 +1,232 @@
+//! Patient clients: they do not ask again while a server that has read their request is connected to them and to a quorum.
+//!
+//! ```text
+//!   asked ──the server reads it──► read ──it replies──► answered ──► the client has the reply
+//!                                    └────── a fault separates the server ──► released: the client asks again
+//! ```
+//!
+//! A retry hides a request that a server has forgotten. So does the request of another client, whose work can wake the first. That is
+//! why some of these seeds have only one operation at a time.
+//!
+//! Not here: the bound (`progress.rs`).
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
+use raft_async::Transport;
+use raft_async::inputs::{RequestAnswered, RequestRead};
+use sim_io::nemesis::{PlannedCustomFault, Target, When};
+use sim_io::records::ConnectionEnded;
+use sim_io::simulation::{Draws, Phase, Run};
+use sim_io::{CustomFault, FaultName};
+use sim_runtime::invariant::{Invariant, View};
+use sim_runtime::time::sleep;
+use sim_runtime::trace::{Kind, NodeDown, Payload};
+use sim_runtime::verdict::Findings;
+use sim_runtime::{Handle, NodeId};
+
+use super::pursuit::Pursuit;
+use super::{Node, Parameters, RaftTimeline};
+
+/// [`Parameters`] is released and cannot gain a field, so a timeline has this as a fault at its start.
+const PATIENT_CLIENTS: FaultName = FaultName::new("patient clients");
+
+/// An operation, by session and sequence number.
+pub(super) type Call = (u64, u64);
+
+/// The requests of patient clients. A shared value of a run.
+#[derive(Default)]
+pub(super) struct Requests {
+    are_patient: Cell<bool>,
+    /// A call has one attempt at a time.
+    attempts: RefCell<BTreeMap<Call, Attempt>>,
+    /// The number of attempts so far.
+    count: Cell<u64>,
+    /// When a connection of each node has last ended.
+    ended_ns: RefCell<BTreeMap<NodeId, u64>>,
+}
+
+/// One sending of a request.
+#[derive(Copy, Clone)]
+pub(super) struct Attempt {
+    pub(super) number: u64,
+    pub(super) client: NodeId,
+    pub(super) server: NodeId,
+    /// When its call began, if the reply travels over TCP. Datagrams get lost without a fault.
+    stream_since_ns: Option<u64>,
+    state: State,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum State {
+    Asked,
+    /// The answer may have to wait for the entries up to `needed`, which is noted when the request is first judged.
+    Read {
+        needed: Option<u64>,
+    },
+    Answered,
+    Released,
+}
+
+impl Attempt {
+    /// Whether the reply is on its way.
+    pub(super) fn is_answered(&self) -> bool {
+        self.state == State::Answered
+    }
+
+    /// The last entry that the server's log had when this was first called. `last` is today's.
+    pub(super) fn needed(&mut self, last: u64) -> u64 {
+        match &mut self.state {
+            State::Read { needed } => *needed.get_or_insert(last),
+            _ => 0,
+        }
+    }
+
+    /// Lets the client ask again.
+    pub(super) fn release(&mut self) {
+        self.state = State::Released;
+    }
+}
+
+impl Requests {
+    pub(super) fn are_patient(&self) -> bool {
+        self.are_patient.get()
+    }
+
+    fn is_owed(&self, attempt: &Attempt) -> bool {
+        let may_lose_reply = |since_ns| {
+            let ended_ns = self.ended_ns.borrow();
+            [attempt.client, attempt.server]
+                .iter()
+                .any(|node| ended_ns.get(node).is_some_and(|at| *at >= since_ns))
+        };
+        match attempt.state {
+            State::Read { .. } => true,
+            State::Answered => attempt.stream_since_ns.is_some_and(|since_ns| !may_lose_reply(since_ns)),
+            State::Asked | State::Released => false,
+        }
+    }
+
+    /// Calls `judge` with each attempt whose client may expect a reply.
+    pub(super) fn for_each_owed(&self, judge: impl FnMut(&mut Attempt)) {
+        self.attempts.borrow_mut().values_mut().filter(|attempt| self.is_owed(attempt)).for_each(judge);
+    }
+
+    fn advance(&self, server: NodeId, call: Call, from: fn(State) -> bool, to: State) -> bool {
+        let mut attempts = self.attempts.borrow_mut();
+        let attempt = attempts.get_mut(&call).filter(|it| it.server == server && from(it.state));
+        attempt.map(|attempt| attempt.state = to).is_some()
+    }
+}
+
+/// Waits while a server owes the reply to `call`.
+pub(super) async fn await_reply(me: &Node, call: Call) {
+    let requests = me.shared::<Requests>();
+    let is_owed = || requests.attempts.borrow().get(&call).is_some_and(|attempt| requests.is_owed(attempt));
+
+    // Nothing is judged after the recovery.
+    while me.phase() <= Phase::Recovery && is_owed() {
+        sleep(Duration::from_millis(me.config().timeout_ms.div_ceil(2))).await;
+    }
+}
+
+/// Notes that `call`, which began at `began_ns`, has just been sent to `server`. The result ends once the client may ask again.
+pub(super) fn attempt(me: &Node, call: Call, began_ns: u64, server: NodeId) -> impl Future<Output = ()> {
+    struct Registered(Rc<Requests>, Call);
+
+    impl Drop for Registered {
+        fn drop(&mut self) {
+            self.0.attempts.borrow_mut().remove(&self.1);
+        }
+    }
+
+    let requests = me.shared::<Requests>();
+    requests.count.update(|count| count + 1);
+    let attempt = Attempt {
+        number: requests.count.get(),
+        client: me.id,
+        server,
+        stream_since_ns: (me.parameters().raft.transport == Transport::Tcp).then_some(began_ns),
+        state: State::Asked,
+    };
+    requests.attempts.borrow_mut().insert(call, attempt);
+
+    let registered = Registered(requests, call);
+    async move {
+        await_reply(me, call).await;
+        drop(registered);
+    }
+}
+
+/// Follows the requests in the trace.
+pub(super) struct RequestWatch(pub(super) Rc<Requests>);
+
+impl Invariant for RequestWatch {
+    fn name(&self) -> &'static str {
+        PATIENT_CLIENTS.as_str()
+    }
+
+    fn concerns(&self, kind: Kind) -> bool {
+        matches!(kind, RequestRead::KIND | RequestAnswered::KIND | ConnectionEnded::KIND | NodeDown::KIND)
+    }
+
+    fn observe(&mut self, view: &View<'_>, _found: &mut Findings) {
+        let requests = &self.0;
+        if !requests.are_patient() {
+            return;
+        }
+
+        for record in view.fresh() {
+            let node = record.node;
+            if let Some(RequestRead { session, sequence }) = record.get() {
+                let read = State::Read { needed: None };
+                requests.advance(node, (session, sequence), |state| state == State::Asked, read);
+            } else if let Some(RequestAnswered { session, sequence }) = record.get() {
+                let is_read = |state| matches!(state, State::Read { .. });
+                if requests.advance(node, (session, sequence), is_read, State::Answered) {
+                    view.count("requests of patient clients judged", 1);
+                }
+            } else if record.kind == ConnectionEnded::KIND {
+                requests.ended_ns.borrow_mut().insert(node, record.time_ns);
+            } else if record.kind == NodeDown::KIND {
+                let mut attempts = requests.attempts.borrow_mut();
+                attempts.values_mut().filter(|attempt| attempt.server == node).for_each(Attempt::release);
+            }
+        }
+    }
+}
+
+pub(super) fn definition() -> CustomFault<Parameters> {
+    CustomFault::new(PATIENT_CLIENTS)
+        .weight(0)
+        .only_on(|run: &Run<Parameters>, node| node.0 > run.config().processes)
+        .on_begin(|run, _| {
+            run.shared::<Requests>().are_patient.set(true);
+            Handle::current().count("requests of patient clients judged", 0);
+        })
+        .describe(|_| {
+            "and all other clients become patient: they wait for a server that has read their request"
+                .to_owned()
+        })
+}
+
+fn is_drawn(draws: &Draws) -> bool {
+    draws.chance("patient clients", 250_000)
+}
+
+/// Whether the seed has one client with one operation at a time.
+pub(super) fn has_one_lane(draws: &Draws) -> bool {
+    // These pursuits need several.
+    let needs_lanes = matches!(Pursuit::of(draws), Some(Pursuit::Leases | Pursuit::LateReplies));
+    is_drawn(draws) && !needs_lanes && draws.chance("one lane", 400_000)
+}
+
+pub(super) fn draw(draws: &Draws, timeline: &mut RaftTimeline) {
+    if is_drawn(draws) {
+        let first_client = Target::Nodes(vec![NodeId(timeline.config.processes + 1)]);
+        PlannedCustomFault::new(PATIENT_CLIENTS, When::At { at_ns: 0 }, first_client, Duration::ZERO)
+            .add_to(timeline);
+    }
+}

@@ -573,10 +573,12 @@ mod bodies {
     #[ignore = "it fails"]
     async fn times_out_while_a_task_spins() {
         let spin = poll_fn(|cx| {
+            // A loop that makes no call at all is only recognised after seconds of real time.
+            std::hint::black_box(tokio::time::Instant::now());
             cx.waker().wake_by_ref(); // the spin
             Poll::<()>::Pending
         });
-        timeout(10 * MS, tokio::spawn(spin)).await.unwrap().unwrap();
+        timeout(200 * MS, tokio::spawn(spin)).await.unwrap().unwrap();
     }
 
     #[sim_tokio::test]

@@ -98,7 +98,14 @@ pub(crate) fn print_table(checks: &CheckTable, out: &mut Out) {
         return;
     }
 
-    grid.lines().iter().for_each(|line| out.verbatim(line));
+    for line in grid.lines() {
+        // The last cell of a row that is too wide for the terminal gets a line of its own.
+        let is_too_wide = out.columns().is_some_and(|columns| line.chars().count() > columns);
+        match line.rsplit_once("  ").filter(|_| is_too_wide) {
+            Some((front, last)) => out.verbatim(format_args!("{}\n      {last}", front.trim_end())),
+            None => out.verbatim(line),
+        }
+    }
     if is_folded {
         say!(out, "  ({unreached} other checks were not reached)");
     }

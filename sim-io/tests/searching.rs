@@ -135,3 +135,19 @@ fn the_assertions_of_the_crate_that_makes_the_processes_are_the_programs() {
 fn the_builder_checks_determinism() {
     echo().check_determinism(1..=1).expect_deterministic();
 }
+
+/// The tests of this crate are built without debug information.
+#[test]
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[expect(clippy::disallowed_methods, reason = "the real clock is the defect")]
+fn a_build_without_lines_says_how_to_get_them() {
+    let program = async |_| {
+        let began = std::time::Instant::now();
+        sim_io::time::sleep(began.elapsed()).await;
+    };
+    let text = Simulation::new("clock").workloads(1, program).check_determinism([1]).to_string();
+    assert!(
+        text.contains("std::time::Instant is read") && text.contains("CARGO_PROFILE_DEV_DEBUG"),
+        "{text}"
+    );
+}

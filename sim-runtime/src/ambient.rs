@@ -30,6 +30,8 @@ use std::sync::Arc;
 use rand_core::Rng;
 use serde::{Deserialize, Serialize};
 
+#[doc(hidden)]
+pub use sim_guard::statics;
 use sim_guard::{Clock, Variable, Watcher};
 pub use sim_guard::{GuardSupport, HostCall};
 

@@ -13,11 +13,12 @@
 //! | [`host_call`] | kinds of host calls |
 //! | [`watch`] | the watcher of a thread, which answers its calls |
 //! | [`interrupt`] | backtrace of a thread that hangs |
+//! | `statics` | the lines that change statics |
 //! | [`support`] | supported platforms |
 //! | `interpose` | the functions that replace libc's |
 //!
 //! Invariants: without a watcher on the calling thread the real function answers, with its own result and `errno`; calls of
-//! the watcher itself are not watched; nothing is allocated here.
+//! the watcher itself are not watched; nothing is allocated for a call.
 //!
 //! Not intercepted: raw system calls (rustix, getrandom 0.2 and earlier where they make them), vDSO reads without libc, calls
 //! from shared libraries that bind to libc first (on macOS all of them do), processor instructions (`rdtsc`, `rdrand`), and
@@ -27,11 +28,13 @@
 //! were never run ([`GuardSupport`]). Elsewhere [`IS_ACTIVE`] is false, and [`watched()`] only calls its argument.
 //!
 //! `unsafe` is in `watch` (a borrow kept in a thread-local slot for the length of a call), in `interpose` (the C calling
-//! convention) and in `interrupt` (signals); each use says why it holds.
+//! convention), and in `interrupt` and `statics` (signals); each use says why it holds.
 
 pub mod host_call;
 pub mod watch;
 pub mod interrupt;
+#[doc(hidden)]
+pub mod statics;
 pub mod support;
 #[cfg(interposed)]
 mod interpose;

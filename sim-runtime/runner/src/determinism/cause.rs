@@ -166,6 +166,8 @@ impl CauseKind {
 
 /// In [`Cause::what`], if [`Cause::place`] is only where the runs first differ. That type is released, and cannot gain a field.
 const NO_SOURCE: &str = "its own line is not known";
+/// The same where the source is a static. Known causes match the place, so that stays the first difference.
+const STATIC: &str = "the static is written in";
 const NO_LINES: &str = "this executable has no debug information for the program, so it has no lines: build it with \
     `CARGO_PROFILE_DEV_DEBUG=line-tables-only`, or with `CARGO_PROFILE_RELEASE_DEBUG` for `--release`";
 
@@ -192,7 +194,7 @@ impl fmt::Display for Cause {
             write!(f, " ({})", self.what)?;
         }
         if !self.place.is_empty() {
-            let words = if self.what.contains(NO_SOURCE) { "; the runs first differ in" } else { ", in" };
+            let words = if self.is_at_first_difference() { "; the runs first differ in" } else { ", in" };
             write!(f, "{words} {}", self.place)?;
         }
         if self.dependency.is_empty() { Ok(()) } else { write!(f, ", by {}", self.dependency) }
@@ -213,16 +215,29 @@ impl Cause {
 
     /// Whether its place is the line that brings the nondeterminism in.
     pub(super) fn is_at_source(&self) -> bool {
-        !self.backtrace.is_empty() && !self.what.contains(NO_SOURCE)
+        !self.backtrace.is_empty() && !self.is_at_first_difference()
+    }
+
+    fn is_at_first_difference(&self) -> bool {
+        self.what.contains(NO_SOURCE) || self.static_source().is_some()
+    }
+
+    pub(super) fn with_static_of(self, line: &str) -> Self {
+        Self { what: format!("{STATIC} {line}"), ..self }
+    }
+
+    /// The line that writes the static.
+    pub(super) fn static_source(&self) -> Option<&str> {
+        self.what.strip_prefix(STATIC)
     }
 
     /// What a report offers to accept. The function in which the runs first differ is often innocent, and would hide other causes.
     pub(super) fn offer(&self) -> Option<KnownCause> {
-        let anywhere = KnownCause { kind: self.kind, text: String::new() };
-        if self.is_at_source() {
-            Some(self.as_known())
-        } else {
-            anywhere.has_steady_answer().then_some(anywhere)
+        match self.kind {
+            _ if self.is_at_source() => Some(self.as_known()),
+            // All maps of a thread have their keys from one call, so they can be accepted only together.
+            CauseKind::HashOrder => Some(KnownCause { kind: self.kind, text: String::new() }),
+            _ => None,
         }
     }
 }

@@ -26,7 +26,7 @@ use super::perturbation::Perturbation;
 use super::process::{Children, Surroundings};
 use super::run_log::Recording;
 use super::smaller::{Smaller, smaller};
-use super::{CauseKind, Settings, Step};
+use super::{CauseKind, Settings, Step, statics};
 use crate::scenario::{Scenario, Timeline};
 
 /// Seeds whose divergences are explained.
@@ -266,7 +266,7 @@ impl<'a, S: Scenario<Config: PartialEq, Plan: PartialEq>> Checker<'a, S> {
             (smallest, shrink_steps, parted[0]) = (timeline, steps, *first);
         }
         let cause = if is_explained {
-            self.cause(&smallest, &parted, self.isolate(&smallest).as_ref())
+            self.with_static(self.cause(&smallest, &parted, self.isolate(&smallest).as_ref()), &smallest)
         } else {
             explain(&evidence(&parted, &[], None))
         };
@@ -311,6 +311,26 @@ impl<'a, S: Scenario<Config: PartialEq, Plan: PartialEq>> Checker<'a, S> {
             return cause;
         }
         explain(&Evidence { variable: self.variable(timeline, &evidence), ..evidence })
+    }
+
+    /// Adds the line that writes the static, if one is the cause.
+    fn with_static(&self, cause: Cause, timeline: &TimelineOf<S>) -> Cause {
+        if cause.kind != CauseKind::SurvivingState {
+            return cause;
+        }
+
+        let ask = |earlier_run| {
+            self.ask(
+                Surroundings::Process,
+                timeline,
+                Conditions { earlier_run, ..Conditions::default() },
+                None,
+            )
+        };
+        match statics::find(timeline.seed, &ask) {
+            Some(line) => cause.with_static_of(&line),
+            None => cause,
+        }
     }
 
     /// Origins of the entries that differ. The second run is asked only where the first was not in the program.

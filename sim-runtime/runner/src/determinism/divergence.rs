@@ -10,6 +10,7 @@ use super::known::Accepted;
 use super::origin::{Mark, Origin};
 use super::perturbation::Perturbation;
 use super::run_log::{Line, Recording, have_same_shape};
+use super::statics::Writer;
 
 /// One of two runs, in a report.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -115,6 +116,8 @@ pub(super) struct Answer {
     pub(super) difference: Option<Difference>,
     pub(super) origin: Option<Origin>,
     pub(super) accepted: Accepted,
+    /// Of the statics that its earlier run has changed.
+    pub(super) writers: Vec<Writer>,
 }
 
 impl Answer {
@@ -122,7 +125,7 @@ impl Answer {
     pub(super) fn of(run: Recording, expected: &[u64]) -> Self {
         let difference = if expected.is_empty() { None } else { Difference::first(expected, &run) };
         let digest = digest(&run.fingerprints());
-        Self { digest, difference, origin: run.origin, accepted: run.accepted }
+        Self { digest, difference, origin: run.origin, accepted: run.accepted, writers: Vec::new() }
     }
 }
 

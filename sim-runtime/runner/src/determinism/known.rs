@@ -72,7 +72,7 @@ impl KnownCause {
     }
 
     /// Whether it can be held still: its host call has an answer of the simulation.
-    pub(super) fn has_steady_answer(&self) -> bool {
+    fn has_steady_answer(&self) -> bool {
         match self.kind {
             CauseKind::Entropy
             | CauseKind::MonotonicClock

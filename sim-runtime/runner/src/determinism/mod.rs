@@ -15,6 +15,7 @@
 //! | `smaller` | a smaller timeline that diverges alike |
 //! | `origin` | the line of the program behind an entry |
 //! | `fairness` | whether `futures::select!` shuffled |
+//! | `statics` | the line that writes a static which matters |
 //! | `cause` | the likely cause |
 //! | `known` | causes that the user accepts |
 //! | `report` | the text for people |
@@ -30,6 +31,7 @@ mod checker;
 mod smaller;
 mod origin;
 mod fairness;
+mod statics;
 mod cause;
 mod known;
 mod report;
@@ -218,8 +220,10 @@ pub fn check_in_steps<S: Scenario<Config: PartialEq, Plan: PartialEq>>(
         Part::Child(request, expected, path) => {
             let timeline =
                 serde_json::from_value(request.timeline.clone()).expect("it was written by `check`");
+            let earlier_run = request.conditions.earlier_run.as_ref();
+            let writers = earlier_run.map(|it| it.perform(scenario, &timeline)).unwrap_or_default();
             let recording = perform(scenario, &timeline, &request.conditions);
-            process::answer(&path, &Answer::of(recording, &expected));
+            process::answer(&path, &Answer { writers, ..Answer::of(recording, &expected) });
         }
     }
     let children = Children { fresh: &settings.fresh, call };

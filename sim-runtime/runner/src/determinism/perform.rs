@@ -24,6 +24,7 @@ use super::fairness;
 use super::known::KnownCause;
 use super::origin::Mark;
 use super::run_log::{Recording, RunLog};
+use super::statics::EarlierRun;
 use crate::isolation::{STACK_BYTES, isolated};
 use crate::scenario::{Scenario, Timeline};
 
@@ -35,6 +36,8 @@ pub(super) struct Conditions {
     pub(super) heap: Option<u64>,
     /// How many other seeds are run in the process before.
     pub(super) before: u64,
+    /// A fresh process makes this run first.
+    pub(super) earlier_run: Option<EarlierRun>,
     /// How many threads run other seeds meanwhile.
     pub(super) beside: u64,
     /// How many threads compute and allocate meanwhile.
@@ -114,7 +117,7 @@ fn record<S: Scenario>(
 }
 
 /// Another run, of which nothing is noted.
-fn run_other<S: Scenario>(scenario: &S, seed: u64) {
+pub(super) fn run_other<S: Scenario>(scenario: &S, seed: u64) {
     // What it comes to is not asked here.
     let _ = catch_unwind(AssertUnwindSafe(|| scenario.run_seed(seed)));
 }

@@ -4,6 +4,8 @@
 mod programs;
 mod accepting;
 mod limits;
+#[cfg(target_arch = "x86_64")]
+mod statics;
 mod page;
 
 use std::time::Duration;
@@ -143,7 +145,7 @@ fn a_static_is_found_beside_a_hash_map() {
 fn a_first_difference_is_not_called_a_source_and_not_offered() {
     let program = Program::of(async || {
         sleep(Duration::from_millis(1)).await;
-        programs::static_counter().await;
+        tracing::info!(id = ?std::thread::current().id(), "runs");
     });
     let stop = format!("the task had last stopped at {}:{}", file!(), line!() - 3);
 

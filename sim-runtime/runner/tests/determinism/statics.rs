@@ -1,0 +1,79 @@
+//! The report names the line that writes the static which makes runs differ, and no other static.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{LazyLock, Mutex, OnceLock};
+use std::time::Duration;
+
+use sim_runner::check_determinism;
+use sim_runtime::Handle;
+use sim_runtime::time::sleep;
+
+use super::Program;
+
+/// Waits, so that the runs first differ far from the static.
+async fn use_later(value: u64) {
+    sleep(Duration::from_millis(1)).await;
+    sleep(Duration::from_micros(value)).await;
+}
+
+/// The line that ends with the comment `name` is named for the last of the `seeds`.
+#[track_caller]
+fn assert_writer(name: &str, seeds: &[u64], program: Program) {
+    let is_marked = |line: &str| line.ends_with(&format!("// {name}"));
+    let line = include_str!("statics.rs").lines().position(is_marked).expect("a line is marked") + 1;
+
+    let checked = check_determinism(&program, seeds.iter().copied());
+    let what = checked.divergences.last().map_or("", |divergence| &divergence.cause.what);
+    assert_eq!(what, format!("the static is written in {}:{line}", file!()), "{checked}");
+    assert!(!checked.to_string().contains("to accept this cause"), "{checked}");
+}
+
+#[test]
+fn a_counter_is_named_among_statistics() {
+    static STARTS: AtomicU64 = AtomicU64::new(0);
+    static NEXT_ID: AtomicU64 = AtomicU64::new(1);
+    static ENDS: AtomicU64 = AtomicU64::new(0);
+    let program = Program::of(async || {
+        STARTS.fetch_add(1, Relaxed);
+        tracing::info!("starts");
+        let id = NEXT_ID.fetch_add(1, Relaxed); // counter
+        use_later(id).await;
+        ENDS.fetch_add(1, Relaxed);
+    });
+    assert_writer("counter", &[1], program);
+}
+
+#[test]
+fn a_collection_behind_a_lock_is_named() {
+    static PEERS: LazyLock<Mutex<BTreeMap<usize, u64>>> = LazyLock::new(Mutex::default);
+    fn register() -> u64 {
+        let mut peers = PEERS.lock().expect("nobody panics"); // collection
+        let count = peers.len();
+        peers.insert(count, 0);
+        count as u64
+    }
+    assert_writer("collection", &[1], Program::of(async || use_later(register()).await));
+}
+
+#[test]
+fn a_cache_that_another_seed_has_filled_is_named() {
+    static INTERVAL: OnceLock<u64> = OnceLock::new();
+    let program = Program::of(async || {
+        let interval = INTERVAL.get_or_init(|| Handle::current().seed()); // cache
+        use_later(*interval).await;
+    });
+    assert_writer("cache", &[1, 2], program);
+}
+
+#[test]
+fn a_static_that_does_not_matter_is_not_named() {
+    static STARTS: AtomicU64 = AtomicU64::new(0);
+    let program = Program::of(async || {
+        STARTS.fetch_add(1, Relaxed);
+        tracing::info!(id = ?std::thread::current().id(), "runs");
+    });
+
+    let text = check_determinism(&program, [1]).to_string();
+    assert!(text.contains("its own line is not known") && !text.contains("the static is written"), "{text}");
+}

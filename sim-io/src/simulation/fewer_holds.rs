@@ -2,6 +2,10 @@
 //! them by their functions, so that the timeline survives edits of other code.
 //!
 //! Places come first. Without one hold the later hits have other numbers, but a place within a race stays one.
+//!
+//! The candidates are those of the search among all decisions, which also shrinks the switches of a tokio test. The holds of a fault
+//! have their own stages, because they take time: without one, the rest of the run moves, so each candidate needs several seeds. Their
+//! runs can take seconds too, so no run is repeated for its log.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -19,8 +23,6 @@ use crate::plan::{Action, Custom, FullPlan};
 
 /// The runs of one stage, for each of [`Settings::seeds`].
 const RUNS_PER_SEED: u64 = 24;
-/// Places and hits are divided into at most so many parts.
-const MOST_PARTS: usize = 16;
 
 #[derive(Copy, Clone, PartialEq, Eq)]
 enum Stage {
@@ -129,7 +131,10 @@ fn reductions(stage: Stage, timeline: &CoreTimeline, holds: &[Hold]) -> Vec<Core
     match stage {
         // Shorter holds would leave time for further ones.
         Stage::Length => shorter(&with_only(all), holds),
-        _ => subsets(&all).into_iter().map(with_only).collect(),
+        _ => {
+            let earliest_first = Vec::from_iter(all.into_iter().rev());
+            shrink::fewer_decisions(&earliest_first).into_iter().map(with_only).collect()
+        }
     }
 }
 
@@ -161,31 +166,13 @@ pub(super) fn distinct(holds: &[Hold], decision: fn(&Hold) -> Decision) -> Vec<D
     holds.iter().rev().map(decision).filter(|it| seen.insert(it.key)).collect()
 }
 
-/// As in delta debugging: each half, then each quarter and all but it, and so on.
-fn subsets(all: &[Decision]) -> Vec<Vec<Decision>> {
-    let mut subsets = Vec::new();
-    for parts in (1..=MOST_PARTS.ilog2()).map(|power| 1 << power) {
-        let chunks = all.chunks(all.len().div_ceil(parts).max(1));
-        let others = |chunk: &[Decision]| {
-            let removed = OrderedSet::from_iter(chunk);
-            all.iter().copied().filter(|it| !removed.contains(&it)).collect()
-        };
-        for subset in chunks.clone().map(Vec::from).chain(chunks.map(others)) {
-            if (1..all.len()).contains(&subset.len()) && !subsets.contains(&subset) {
-                subsets.push(subset);
-            }
-        }
-    }
-    subsets
-}
-
 /// Disables `condition`, except that it has the `kept` values under any seed.
 pub(super) fn pin(timeline: &mut CoreTimeline, condition: Condition, kept: &[Decision]) {
     let set =
         |key, set| Override { condition: condition.name().to_owned(), key, from_ns: 0, to_ns: u64::MAX, set };
     timeline.overrides.retain(|edit| edit.condition != condition.name());
     timeline.overrides.push(set(None, Set::Disabled));
-    timeline.overrides.extend(kept.iter().map(|it| set(Some(it.key), Set::Bits(it.bits))));
+    timeline.overrides.extend(kept.iter().map(|it| set(Some(it.key), Set::Bits(it.value))));
 }
 
 fn shorter(timeline: &CoreTimeline, holds: &[Hold]) -> Vec<CoreTimeline> {
@@ -208,7 +195,7 @@ mod tests {
 
     #[test]
     fn a_shorter_hold_admits_no_other() {
-        let only = Decision { key: 7, bits: 1 };
+        let only = Decision { key: 7, value: 1 };
         let lasts = Duration::from_millis(1);
         let hold = Hold { pattern: only, place: only, hit: only, lasts, site: None, focused_keys: None };
         let shorter = reductions(Stage::Length, &crate::Simulation::new("test").core.timeline(1), &[hold]);

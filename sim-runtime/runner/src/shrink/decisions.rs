@@ -44,6 +44,21 @@ enum Change {
     Instead(Decision),
 }
 
+impl Change {
+    fn applied_to(&self, all: &[Decision]) -> Vec<Decision> {
+        match self {
+            Self::Only(part) => all[part.clone()].to_vec(),
+            Self::Without(part) => [&all[..part.start], &all[part.end..]].concat(),
+            Self::Milder { at, value } => {
+                let mut milder = all.to_vec();
+                milder[*at].value = *value;
+                milder
+            }
+            Self::Instead(decision) => vec![*decision],
+        }
+    }
+}
+
 /// Timelines that pin a changed list of decisions.
 struct Changed<'a, C, P> {
     timeline: &'a Timeline<C, P>,
@@ -54,17 +69,7 @@ struct Changed<'a, C, P> {
 
 impl<C, P> Changed<'_, C, P> {
     fn kept(&self, change: &Change) -> Vec<Decision> {
-        let all = &self.decisions;
-        match change {
-            Change::Only(part) => all[part.clone()].to_vec(),
-            Change::Without(part) => [&all[..part.start], &all[part.end..]].concat(),
-            Change::Milder { at, value } => {
-                let mut milder = all.clone();
-                milder[*at].value = *value;
-                milder
-            }
-            Change::Instead(decision) => vec![*decision],
-        }
+        change.applied_to(&self.decisions)
     }
 }
 
@@ -94,6 +99,11 @@ fn fewer(count: usize) -> Vec<Change> {
         }
     }
     changes
+}
+
+/// The parts of a run's decisions that the search tries, in its order. `all` has the earliest first.
+pub fn fewer_decisions(all: &[Decision]) -> Vec<Vec<Decision>> {
+    fewer(all.len()).iter().map(|change| change.applied_to(all)).collect()
 }
 
 fn milder(log: &Decisions, kind: DecisionKind, decisions: &[Decision]) -> Vec<Change> {

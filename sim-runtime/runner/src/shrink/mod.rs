@@ -44,9 +44,9 @@ use sim_runtime::decision::DecisionKind;
 use sim_runtime::verdict::{Failure, RunReport};
 
 use crate::scenario::{Scenario, Timeline};
-#[doc(hidden)]
-pub use decisions::blame;
 pub(crate) use decisions::log_of;
+#[doc(hidden)]
+pub use decisions::{blame, fewer_decisions};
 pub use disable::{disable_conditions, disable_in_part};
 use large::Estimates;
 pub use large::{LargeReduction, Part};

@@ -26,7 +26,6 @@ use std::time::Duration;
 use sim_io::holds::{COUNTER, Decision, FunctionSite, HIT, Hold, Holds, PATTERN, PLACE};
 use sim_runtime::Handle;
 use sim_runtime::condition::Condition;
-use sim_runtime::decision;
 use sim_runtime::device::DeviceApi;
 use sim_runtime::rng::mix;
 use sim_runtime::time::sleep;
@@ -54,7 +53,7 @@ pub(super) enum Due {
 
 fn decide(condition: Condition, key: u64) -> Option<Decision> {
     let sample = Handle::current().sample_fixed(condition, key);
-    (!sample.is_disabled()).then(|| Decision { key, bits: sample.bits() })
+    (!sample.is_disabled()).then(|| Decision { key, value: sample.bits() })
 }
 
 fn window(machine: &Machine, thread: &Thread) -> Option<Window> {
@@ -77,7 +76,7 @@ pub(super) fn draw(machine: &Machine, thread: &Thread, call: Option<&SystemCall>
         call.filter(|_| has_delays()).inspect(|call| machine.holds.note_call(call));
         return None;
     };
-    let (space, pattern) = (thread.process.space(), Pattern(window.pattern.bits));
+    let (space, pattern) = (thread.process.space(), Pattern(window.pattern.value));
     let places = &mut *space.holds.places.borrow_mut();
     if places.window != Some(window) {
         planting::begin_window(thread, places, window);
@@ -158,7 +157,7 @@ pub(super) fn at_site(machine: &Machine, thread: &Thread, address: u64) -> Optio
             (1 << (thread.id().0.unsigned_abs() % u128::BITS), machine.thread_count() < 2);
         place.hits_of_turn += u64::from(place.threads & own_bit != 0);
         place.threads |= own_bit;
-        if is_alone || place.hits_of_turn >= hits_per_turn(decision.bits, machine.holds.is_costly()) {
+        if is_alone || place.hits_of_turn >= hits_per_turn(decision.value, machine.holds.is_costly()) {
             place.hits_of_turn = 0;
             places.resting.push(address);
             planting::clear(thread, address);
@@ -175,8 +174,8 @@ pub(super) fn at_site(machine: &Machine, thread: &Thread, address: u64) -> Optio
     let site = if focus::is_set() { Some(bytecodes::site_in_focus(thread, places)?) } else { None };
     let hold = Hold { site, ..note_hit(thread, places, window, position)? };
     if interpreter == Some(Interpreter::Java) {
-        bytecodes::prepare_java(thread, places, address, hold.hit.bits);
-    } else if !bytecodes::prepare_python(thread, places, hold.hit.bits) {
+        bytecodes::prepare_java(thread, places, address, hold.hit.value);
+    } else if !bytecodes::prepare_python(thread, places, hold.hit.value) {
         return None;
     }
     Some(Due::Hold(position, hold))
@@ -193,7 +192,7 @@ fn note_hit(thread: &Thread, places: &mut Places, window: Window, position: Posi
     };
     let counted = places.all.entry(position).or_insert(Place { key, ..Place::default() });
     counted.hits += 1;
-    let (pattern, place) = (Pattern(window.pattern.bits), decide(PLACE, counted.key)?);
+    let (pattern, place) = (Pattern(window.pattern.value), decide(PLACE, counted.key)?);
     let process = mix(window.pattern.key, thread.process.id.0 as u64);
     let key_of_hit = |place: u64| mix(mix(mix(window.fault, process), place), counted.hits);
     let hit = decide(HIT, key_of_hit(place.key))?;
@@ -201,12 +200,12 @@ fn note_hit(thread: &Thread, places: &mut Places, window: Window, position: Posi
     let probability = match counted.interpreter {
         Some(Interpreter::Python) if focus::is_set() => pattern.probability_in_python_function(),
         _ if pattern.is_aimed(thread) => pattern.probability_when_aimed(position),
-        _ => pattern.probability(position, counted, place.bits, is_parent),
+        _ => pattern.probability(position, counted, place.value, is_parent),
     };
-    happens(hit.bits, probability).then(|| {
-        let bits = [place.bits, hit.bits, thread.id().0 as u64];
+    happens(hit.value, probability).then(|| {
+        let bits = [place.value, hit.value, thread.id().0 as u64];
         let lasts = if pattern.is_aimed(thread) {
-            pattern.length_when_aimed(hit.bits)
+            pattern.length_when_aimed(hit.value)
         } else {
             pattern.length(position, counted.interpreter, bits, is_parent).min(window.longest)
         };
@@ -239,9 +238,7 @@ pub(super) async fn hold(machine: &Machine, thread: &Thread, due: Due) {
     world.count(counter(thread), 1);
     Holds::of(&world).all.borrow_mut().push(hold);
     if thread.process.launch.timing.switches != Switches::None {
-        let [place, hit] =
-            [hold.place, hold.hit].map(|it| decision::Decision { key: it.key, value: it.bits });
-        world.note_switch(place, hit);
+        world.note_switch(hold.place, hold.hit);
     }
     if position != Position::Start {
         focus::note_line(thread);

@@ -50,6 +50,8 @@ mod footprint;
 mod session_table;
 mod cluster_stats;
 mod state_signature;
+#[cfg(test)]
+mod defective_servers;
 
 use std::fmt;
 use std::str::FromStr;

@@ -127,6 +127,7 @@ fn each_wrong_decision_breaks_its_rule() {
         ("AppendEntries not true", &[sends(1, 0)]),
         ("AppendEntries not true", &[sends(0, 1 << 16)]),
         ("round answered but not received", &[reads_reply(1, 1, 2)]),
+        ("round answered but not received", &[at(1, RoundSent { round: 1, at_ns: 6 })]),
         ("commit without the acknowledgements of a quorum", &[reads_reply(0, 1, 0), commits(1)]),
         ("read index too low", &[reads_reply(1, 1, 1), read(0, 5)]),
         ("read without a confirmation of the leadership", &[reads_reply(1, 1, 1), read(1, 6)]),

@@ -24,15 +24,15 @@ pub(crate) mod deprecated;
 
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
-use raft_async::mutant::{Mutant, Part};
+use raft_async::mutant::{Mutant, Planted};
 use sim_cli::app::OwnCommand;
 use sim_cli::files::{Kind, Outputs, write_json};
 use sim_cli::out::{Out, print_error};
 use sim_cli::{Error, ResultFile, Status, Workers, say, signals};
 
-use crate::catalogue::{Entry, Measurement, Runner};
+use crate::catalogue::{CONTROL, Entry, Measurement, Runner};
 use crate::raft::features::{Feature, Without};
-use crate::raft::{Profile, Raft, mutant, mutant_names};
+use crate::raft::{Profile, Raft};
 use report::Report;
 use search::{Defect, Search};
 
@@ -63,8 +63,8 @@ pub struct MutantsArgs {
     /// Number of separate ranges of seeds for each defect.
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=1_000))]
     pub repeat: u64,
-    /// Names of defects and controls, or parts of the catalogue (a, b, c, e, f, g, h, controls) [default: all]
-    #[arg(long, value_delimiter = ',', value_parser = PossibleValuesParser::new(names()).try_map(|name| mutants(&name)))]
+    /// Names of defects and controls, or parts of the catalogue (a, b, c, e, f, g, h, async, controls) [default: all]
+    #[arg(long, value_delimiter = ',', value_parser = PossibleValuesParser::new(names()).map(|name| mutants(&name)))]
     pub only: Vec<Mutants>,
     /// Profile of the runs.
     #[arg(long, default_value_t)]
@@ -82,15 +82,16 @@ pub struct MutantsArgs {
 
 /// The defects that one name selects.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Mutants(Vec<Mutant>);
+pub struct Mutants(Vec<Planted>);
 
 impl MutantsArgs {
     /// The selected defects in the order of the catalogue, without duplicates.
     pub fn mutants(&self) -> Vec<Mutant> {
-        let is_meant = |mutant: &Mutant| {
-            self.only.is_empty() || self.only.iter().any(|Mutants(named)| named.contains(mutant))
-        };
-        Mutant::all().filter(is_meant).collect()
+        Mutant::all().filter(|mutant| self.selects(Planted::one(*mutant))).collect()
+    }
+
+    fn selects(&self, planted: Planted) -> bool {
+        self.only.is_empty() || self.only.iter().any(|Mutants(named)| named.contains(&planted))
     }
 
     fn measurement(&self, without: Without) -> Measurement {
@@ -115,7 +116,8 @@ impl MutantsArgs {
     }
 
     fn runners(&self, without: Without) -> Vec<(Entry, Runner)> {
-        raft::runners(Raft::of(self.profile).simulation_without(without), &self.mutants())
+        let selected = raft::catalogue().filter(|(_, planted)| self.selects(*planted));
+        raft::runners(Raft::of(self.profile).simulation_without(without), selected)
     }
 }
 
@@ -123,22 +125,15 @@ impl MutantsArgs {
 fn names() -> impl Iterator<Item = PossibleValue> {
     let parts = [("a", "A"), ("b", "B"), ("c", "C"), ("e", "E"), ("f", "F"), ("g", "G"), ("h", "H")]
         .map(|(name, alias)| PossibleValue::new(name).alias(alias));
-    parts.into_iter().chain(["controls"].into_iter().chain(mutant_names()).map(PossibleValue::new))
+    let defects = raft::catalogue().map(|(entry, _)| entry.name);
+    parts.into_iter().chain([raft::ASYNC, "controls"].into_iter().chain(defects).map(PossibleValue::new))
 }
 
-fn mutants(text: &str) -> Result<Mutants, String> {
-    let of = |part: Part| Mutants(Mutant::all().filter(|mutant| mutant.row().part == part).collect());
-    Ok(match text {
-        "a" | "A" => of(Part::A),
-        "b" | "B" => of(Part::B),
-        "c" | "C" => of(Part::C),
-        "e" | "E" => of(Part::E),
-        "f" | "F" => of(Part::F),
-        "g" | "G" => of(Part::G),
-        "h" | "H" => of(Part::H),
-        "controls" => of(Part::Control),
-        name => Mutants(vec![mutant(name)?]),
-    })
+/// The defects that `text` names, or those of that part.
+fn mutants(text: &str) -> Mutants {
+    let part = if text == "controls" { CONTROL } else { text };
+    let is_meant = |entry: &Entry| entry.name == text || entry.part.eq_ignore_ascii_case(part);
+    Mutants(raft::catalogue().filter(|(entry, _)| is_meant(entry)).map(|(_, planted)| planted).collect())
 }
 
 /// Searches for every defect that is asked for, and reports.

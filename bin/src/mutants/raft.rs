@@ -11,6 +11,8 @@ use crate::catalogue::{CONTROL, Entry, Runner};
 use crate::raft::Parameters;
 
 pub(super) const NAME: &str = "raft";
+/// The part of the defects that a retry hides.
+pub(super) const ASYNC: &str = "async";
 
 pub(super) fn properties() -> Vec<(&'static str, &'static str)> {
     Property::ALL.iter().map(|property| (property.abbreviation(), property.name())).collect()
@@ -31,16 +33,27 @@ pub(super) fn entry(mutant: Mutant) -> Entry {
     Entry { name: mutant.name(), part, expected: mutant.row().expected, properties }
 }
 
+/// The entries of all defects and controls.
+pub(super) fn catalogue() -> impl Iterator<Item = (Entry, Planted)> {
+    Planted::all().map(|(planted, name, _)| {
+        let of_async = Entry { name, part: ASYNC, expected: planted.expected(), properties };
+        (planted.mutant().map_or(of_async, entry), planted)
+    })
+}
+
 /// The defect is planted after the timeline is drawn, so a seed has the same timeline for all defects.
-pub(super) fn runners(raft: Simulation<Parameters>, mutants: &[Mutant]) -> Vec<(Entry, Runner)> {
+pub(super) fn runners(
+    raft: Simulation<Parameters>,
+    defects: impl Iterator<Item = (Entry, Planted)>,
+) -> Vec<(Entry, Runner)> {
     let raft = Arc::new(raft);
-    let runner = |mutant: Mutant| -> Runner {
+    let runner = |planted: Planted| -> Runner {
         let raft = raft.clone();
         Box::new(move |seed, context| {
             let mut timeline = raft.timeline(seed);
-            timeline.config.parameters.raft.planted = Planted::one(mutant);
+            timeline.config.parameters.raft.planted = planted;
             run_in(raft.core(), &erase_timeline(&timeline), context)
         })
     };
-    mutants.iter().map(|mutant| (entry(*mutant), runner(*mutant))).collect()
+    defects.map(|(entry, planted)| (entry, runner(planted))).collect()
 }

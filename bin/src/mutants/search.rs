@@ -227,9 +227,16 @@ mod tests {
     use crate::mutants::raft::{entry, runners};
     use crate::raft::{Profile, Raft};
 
+    fn listed(mutants: &[Mutant]) -> impl Iterator<Item = (Entry, Planted)> {
+        mutants.iter().map(|mutant| (entry(*mutant), Planted::one(*mutant)))
+    }
+
     fn search(mutants: &[Mutant], budget: u64, ranges: u64, jobs: usize) -> Vec<Defect> {
-        let search =
-            Arc::new(Search::new(runners(Raft::of(Profile::Swarm).simulation(), mutants), budget, ranges));
+        let search = Arc::new(Search::new(
+            runners(Raft::of(Profile::Swarm).simulation(), listed(mutants)),
+            budget,
+            ranges,
+        ));
         let (mut defects, interrupted) = search.run(&Settings { jobs, ..Settings::default() }, |_| {});
         assert!(!interrupted);
         defects.iter_mut().flat_map(|defect| &mut defect.ranges).for_each(|range| range.cpu_us = 0);
@@ -264,8 +271,9 @@ mod tests {
         let ranges = |expected_only| {
             let raft = Raft::of(Profile::Swarm);
             let (budget, ranges) = quick_or_full((300, 1), (300, 4));
-            let search = Search::new(runners(raft.simulation(), &[Mutant::UnpersistedVote]), budget, ranges)
-                .until_expected(expected_only);
+            let search =
+                Search::new(runners(raft.simulation(), listed(&[Mutant::UnpersistedVote])), budget, ranges)
+                    .until_expected(expected_only);
             Arc::new(search).run(&Settings::default(), |_| {}).0.remove(0).ranges
         };
         let seeds = |ranges: &[Range]| -> Vec<_> {

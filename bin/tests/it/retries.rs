@@ -85,6 +85,14 @@ fn patient_clients_count_their_requests() {
 }
 
 #[test]
+fn the_command_mutants_searches_for_them() {
+    let line = "mutants --only half_read_frame,log_write_timeout --expected --budget 10 --repeat 1";
+    let output = bin(&Vec::from_iter(line.split(' ')));
+    assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
+    assert_has(&stdout(&output), &["async", "half_read_frame", "log_write_timeout"]);
+}
+
+#[test]
 fn every_defect_has_its_name_in_a_file() {
     for (planted, name, _) in Planted::all() {
         let text = serde_json::to_string(&planted).expect("data");

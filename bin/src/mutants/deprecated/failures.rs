@@ -41,8 +41,12 @@ impl Failures {
 
 /// Parses a value of `--only`.
 pub(super) fn defects(text: &str) -> Result<Mutants, String> {
-    let named = mutants(text)?;
-    if named.0.iter().any(|mutant| mutant.row().part == Part::Control) {
+    let named = mutants(text);
+    let listed = Vec::from_iter(named.0.iter().filter_map(|planted| planted.mutant()));
+    if listed.is_empty() {
+        return Err("there is no such defect".to_owned());
+    }
+    if listed.iter().any(|mutant| mutant.row().part == Part::Control) {
         return Err("controls have no failures: expected a defect".to_owned());
     }
     Ok(named)
@@ -50,7 +54,8 @@ pub(super) fn defects(text: &str) -> Result<Mutants, String> {
 
 /// The selected defects in the order of the catalogue, each with the Raft that has it.
 pub(super) fn selected(only: &[Mutants], profile: Profile) -> impl Iterator<Item = (Mutant, Raft)> {
-    let mutants = Mutant::all().filter(|mutant| only.iter().any(|named| named.0.contains(mutant)));
+    let is_named = |mutant: &Mutant| only.iter().any(|named| named.0.contains(&Planted::one(*mutant)));
+    let mutants = Mutant::all().filter(is_named);
     mutants.map(move |mutant| (mutant, Raft { planted: Planted::one(mutant), ..Raft::of(profile) }))
 }
 

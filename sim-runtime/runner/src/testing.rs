@@ -360,7 +360,7 @@ where
         return expect_pass(test, &summary, scenario.known_failures());
     };
     let first = &run.first;
-    if began.elapsed() > PROGRESS {
+    if began.elapsed() > PROGRESS && first.category != Category::Hung {
         let what = format!("{}: {}", first.category, first.property);
         eprintln!(
             "{}: seed {} fails ({}), and is repeated for its report",

@@ -33,6 +33,8 @@ struct Running {
     floor: usize,
     /// The clone that it has made last in this poll, unless it has woken something since.
     latest_clone: Option<(Origin, u64)>,
+    /// The clone of its own that it has woken last in this poll, unless it has used another since.
+    latest_wake: Option<Origin>,
 }
 
 /// Equal for the clones of one waker that one `.await` makes in different polls.
@@ -45,6 +47,8 @@ struct Origin {
 
 thread_local! {
     static RUNNING: Cell<Option<Running>> = const { Cell::new(None) };
+    /// A wake that is left out if the running task replaces that clone next: see [`Tracked`].
+    static POSTPONED: Cell<Option<Arc<Tracked>>> = const { Cell::new(None) };
     /// The waker that the current task of our executor gets in place of its own, or null.
     static LENT: Cell<*const Waker> = const { Cell::new(std::ptr::null()) };
 }
@@ -123,6 +127,7 @@ fn poll_examined(task: TaskId, reply: Reply, waker: &Waker, step: &mut dyn FnMut
     impl Drop for Polled {
         fn drop(&mut self) {
             let Self { task, outer, has_ended } = *self;
+            deliver_postponed();
             RUNNING.set(None);
             if has_ended {
                 release_waker(task.address);
@@ -145,7 +150,8 @@ fn poll_examined(task: TaskId, reply: Reply, waker: &Waker, step: &mut dyn FnMut
         KEPT_WAKERS.fetch_add(former.is_none().into(), Ordering::Relaxed);
     }
 
-    RUNNING.set(Some(Running { task, floor: (&raw const polled).addr(), latest_clone: None }));
+    let floor = (&raw const polled).addr();
+    RUNNING.set(Some(Running { task, floor, latest_clone: None, latest_wake: None }));
     polled.has_ended = step(next);
 }
 
@@ -167,15 +173,40 @@ fn wakers() -> MutexGuard<'static, OrderedMap<usize, Waker>> {
 }
 
 /// A clone of a waker that reports its wake and its drop.
+///
+/// `will_wake` is false for it, so a future replaces it in each poll. Some futures, such as those of hyper's client, wake the clone that
+/// they replace. A plain run would have kept it, and this one would poll the task for ever. So that wake is left out:
+///
+/// | order | left out |
+/// |---|---|
+/// | the clone, then the wake | always |
+/// | the wake, then the clone | from the second time in a row, since a task that sends itself a message does the same once |
 struct Tracked {
     wait: WaitId,
+    task: TaskId,
     waker: Waker,
     origin: Origin,
+    /// The task has woken its previous clone of this origin just before it made this one.
+    follows_wake: bool,
+}
+
+impl Tracked {
+    fn deliver(&self) {
+        // What the inner waker does to reach its task is no wait.
+        let running = RUNNING.take();
+        Request::Woken { wait: self.wait, by: running.map(|running| running.task) }.send();
+        self.waker.wake_by_ref();
+        RUNNING.set(running.map(|running| Running { latest_clone: None, latest_wake: None, ..running }));
+    }
+}
+
+fn deliver_postponed() {
+    if let Some(postponed) = POSTPONED.take() {
+        postponed.deliver();
+    }
 }
 
 impl Wake for Tracked {
-    /// `will_wake` is false for a tracked clone, so a future replaces it in each poll. Some, such as those of hyper's client, then wake the
-    /// one that they have replaced. A plain run would have kept that, and this one would poll the task for ever.
     fn wake(self: Arc<Self>) {
         let latest_clone = RUNNING.get().and_then(|running| running.latest_clone);
         let is_replaced =
@@ -186,11 +217,20 @@ impl Wake for Tracked {
     }
 
     fn wake_by_ref(self: &Arc<Self>) {
-        // What the inner waker does to reach its task is no wait.
-        let running = RUNNING.take();
-        Request::Woken { wait: self.wait, by: running.map(|running| running.task) }.send();
-        self.waker.wake_by_ref();
-        RUNNING.set(running.map(|running| Running { latest_clone: None, ..running }));
+        let Some(running) = RUNNING.get() else { return self.deliver() };
+        deliver_postponed();
+
+        let is_own = running.task == self.task;
+        if is_own && self.follows_wake {
+            POSTPONED.set(Some(self.clone()));
+        } else {
+            self.deliver();
+        }
+        RUNNING.set(Some(Running {
+            latest_clone: None,
+            latest_wake: is_own.then_some(self.origin),
+            ..running
+        }));
     }
 }
 
@@ -205,12 +245,19 @@ impl Drop for Tracked {
 #[inline]
 pub fn track(clone: Waker, is_nested: bool) -> Waker {
     let Some(running) = RUNNING.get() else { return clone };
-    let Some(wait) = begin_wait(running, is_nested) else { return clone };
-
-    let depth = running.floor.wrapping_sub((&raw const wait).addr());
+    let depth = running.floor.wrapping_sub((&raw const running).addr());
     let origin = Origin { waker: clone.data().addr(), depth };
-    RUNNING.set(Some(Running { latest_clone: Some((origin, wait.number)), ..running }));
-    Arc::new(Tracked { wait, waker: clone, origin }).into()
+
+    let follows_wake = running.latest_wake == Some(origin);
+    if follows_wake {
+        POSTPONED.set(None);
+    } else {
+        deliver_postponed();
+    }
+
+    let Some(wait) = begin_wait(running, is_nested) else { return clone };
+    RUNNING.set(Some(Running { latest_clone: Some((origin, wait.number)), latest_wake: None, ..running }));
+    Arc::new(Tracked { wait, task: running.task, waker: clone, origin, follows_wake }).into()
 }
 
 fn begin_wait(Running { task, floor, .. }: Running, is_nested: bool) -> Option<WaitId> {
@@ -253,9 +300,8 @@ pub(crate) fn with_lent_waker<R>(cx: &Context<'_>, poll: impl FnOnce(&mut Contex
 
 /// Whether the current task of our executor has got `waker` in place of its own.
 pub(crate) fn is_lent(waker: &Waker) -> bool {
-    with_lent_waker(&Context::from_waker(Waker::noop()), |lent| {
-        !LENT.get().is_null() && lent.waker().data() == waker.data()
-    })
+    !LENT.get().is_null()
+        && with_lent_waker(&Context::from_waker(waker), |lent| lent.waker().data() == waker.data())
 }
 
 impl Handle {

@@ -25,7 +25,8 @@ const KEPT_POLLS: u64 = 4;
 const KEPT_DROPS: usize = 64;
 
 /// A task of a node process spins once it has ended so many of its own waits in a row, and the run then ends. A round of a spin takes
-/// nanoseconds in a plain run, and several system calls in an examined one, so to follow it to the end would take minutes.
+/// nanoseconds in a plain run, and several system calls in an examined one, so to follow it to the end would take minutes. So does any task
+/// after an experiment has begun, which can start a spin that the plain run does not have.
 const ROUNDS_OF_SPIN: u64 = 2_000;
 
 /// Names a task while it lives.
@@ -96,7 +97,7 @@ pub(crate) struct Recorder {
     threads: OrderedMap<usize, StackReader>,
     /// By the numbers of waits, also of old ones.
     sites: OrderedMap<u64, u64>,
-    /// By the index of a task in a node process: the waits that it has ended itself since it last woke another task, or was woken.
+    /// By the index of a task: the waits that it has ended itself since it last woke another task, or was woken.
     rounds: OrderedMap<usize, u64>,
     polls: u64,
     waits: u64,
@@ -237,7 +238,8 @@ impl Recorder {
 
     /// A task has woken itself, or has dropped a clone of its waker within the poll that made it.
     fn count_round(&mut self, index: usize) {
-        if self.log.tasks[index].process == 0 {
+        let is_in_experiment = self.course.as_ref().is_some_and(|course| !course.trials.is_empty());
+        if self.log.tasks[index].process == 0 && !is_in_experiment {
             return;
         }
         let rounds = self.rounds.entry(index).or_default();

@@ -160,6 +160,72 @@ fn a_future_that_wakes_the_waker_that_it_replaces_is_at_rest() {
     assert_report(|| spawned(program()), "2 tasks wait", &[("task 1", "the replacement")]);
 }
 
+/// Waits for ever. `change` gets the stored waker and the current one if they differ.
+async fn watch_waker(change: fn(&mut Option<Waker>, &Waker)) {
+    let mut stored = None::<Waker>;
+    poll_fn(|cx| {
+        if !stored.as_ref().is_some_and(|stored| stored.will_wake(cx.waker())) {
+            change(&mut stored, cx.waker()); // the change
+        }
+        Poll::<()>::Pending
+    })
+    .await;
+}
+
+fn wake_then_clone(stored: &mut Option<Waker>, new: &Waker) {
+    stored.take().into_iter().for_each(Waker::wake);
+    *stored = Some(new.clone());
+}
+
+#[sim_tokio::test]
+fn the_other_ways_to_wake_a_replaced_waker_get_their_line_and_no_cause() {
+    fn by_reference_then_clone(stored: &mut Option<Waker>, new: &Waker) {
+        stored.iter().for_each(Waker::wake_by_ref);
+        *stored = Some(new.clone());
+    }
+    fn clone_then_by_reference(stored: &mut Option<Waker>, new: &Waker) {
+        stored.replace(new.clone()).iter().for_each(Waker::wake_by_ref);
+    }
+
+    let programs: [Program; 3] = [
+        || spawned(watch_waker(wake_then_clone)),
+        || spawned(watch_waker(by_reference_then_clone)),
+        || spawned(watch_waker(clone_then_by_reference)),
+    ];
+    for program in programs {
+        let text = report(&in_task(program), 1);
+        assert!(text.starts_with("2 tasks wait\n") && text.contains(&line("the change")), "{text}");
+    }
+}
+
+#[sim_tokio::test]
+fn a_bystander_that_wakes_its_replaced_waker_does_not_hide_a_circle() {
+    async fn program() {
+        tokio::spawn(async { tokio::join!(watch_waker(wake_then_clone), sleep(MS)) });
+        transfers_in_a_ring(2).await;
+    }
+    for simulation in [in_task(|| program().boxed()), in_process(|| program().boxed())] {
+        let findings = simulation.run_seed(1).findings;
+        let text = &findings.first().expect("the run hangs").evidence;
+        assert!(text.contains("wait for each other"), "{text}");
+    }
+}
+
+#[sim_tokio::test]
+fn a_hang_that_needs_equal_wakers_says_why_it_has_no_view() {
+    async fn program() {
+        let mut stored = None::<Waker>;
+        let mut wants_another = poll_fn(|cx| match stored.replace(cx.waker().clone()) {
+            Some(before) if !before.will_wake(cx.waker()) => Poll::Ready(()),
+            _ => Poll::Pending,
+        });
+        _ = futures::poll!(&mut wants_another);
+        wants_another.await;
+    }
+    let text = report(&in_task(|| spawned(program())), 1);
+    assert!(text.starts_with("the waiting tasks are not known") && text.contains("will_wake"), "{text}");
+}
+
 /// Two idle tasks hold each other's senders, and the main future holds the sender of a second branch. Neither is the cause.
 #[sim_tokio::test]
 fn a_leaked_permit_gets_its_line_and_no_cause() {
@@ -227,6 +293,13 @@ fn a_lost_wake_is_shown_by_one_more_poll() {
 fn a_missing_waker_is_no_cause() {
     assert_report(|| pending().boxed(), "1 task waits", &[]);
     assert!(report(&in_task(|| pending().boxed()), 1).contains("has not cloned its waker"));
+
+    async fn after_a_sleep() {
+        sleep(MS).await; // the last clone
+        pending().await
+    }
+    let text = report(&in_task(|| after_a_sleep().boxed()), 1);
+    assert!(text.contains("it made the last one at ") && text.contains(&line("the last clone")), "{text}");
 }
 
 async fn futurelock(drops_first: bool) {
@@ -541,7 +614,7 @@ mod bodies {
     #[ignore = "it fails"]
     async fn fails_after_an_expected_timeout() {
         assert!(wait_for_an_idle_worker().await.is_err());
-        panic!("it is not about the worker");
+        panic!("it is not about the worker, but about the state Elapsed(3)");
     }
 
     #[sim_tokio::test(start_paused = true)]

@@ -43,12 +43,15 @@ const NOTHING_CAN_RUN: &str = "nothing can run again";
 const TIME_LIMIT: &str = "time limit";
 
 /// How the error of tokio's `timeout` is printed.
-const ELAPSED: [&str; 2] = ["Elapsed(", "deadline has elapsed"];
+const ELAPSED: [&str; 2] = ["Elapsed(())", "deadline has elapsed"];
 /// Only a paused clock ends a timer sooner.
 const TICK_OF_TOKIO_NS: u64 = 1_000_000;
 
 const DIFFERS: &str =
     "note: these waits are from a run of the same seed that has taken a slightly different course";
+
+const NOT_REPEATED: &str = "note: the run that looks for them does not hang. There `Waker::will_wake` is always false, so look at futures \
+    that compare their wakers";
 
 /// The waiting tasks of a run.
 #[derive(Clone, Debug)]
@@ -63,6 +66,11 @@ pub struct View {
 }
 
 impl View {
+    fn unknown() -> Self {
+        let headline = "the waiting tasks are not known".to_owned();
+        Self { headline, lines: vec![NOT_REPEATED.to_owned()], has_cause: false, is_early: false }
+    }
+
     /// The headline, and the other lines indented.
     pub fn text(&self) -> String {
         self.lines.iter().fold(self.headline.clone(), |text, line| format!("{text}\n  {line}"))
@@ -100,10 +108,15 @@ pub struct Examiner<'a> {
 }
 
 impl Examiner<'_> {
-    /// The view of a run that is stuck. `None` for any other, and if the run does not repeat.
+    /// The view of a run that is stuck. `None` for any other.
     pub fn of_stuck_run(&self) -> Option<View> {
         let failure = self.report.findings.first().filter(|first| is_stuck(first))?;
-        let tasks = self.tasks(Until::End)?;
+        let (census, _) = self.log(Plan::default())?;
+        let Some(tasks) = self.tasks_after(&census, Until::End) else {
+            // The executor's list names the tasks of `sim-io`, but none of tokio.
+            let has_tokio = !self.report.findings.hosts.runtimes.is_empty();
+            return has_tokio.then(View::unknown);
+        };
 
         // The limit of a run doubles, or is far beyond its work.
         let rests_since_ns = if failure.property == NOTHING_CAN_RUN { u64::MAX } else { tasks.0.now_ns / 2 };

@@ -119,8 +119,9 @@ pub(super) fn current_waits(history: &[Located], polls: u64) -> Vec<Located> {
 
     let mut waits = Vec::from_iter(history.iter().filter(|it| is_of_last_poll(it) || is_in_set(it)));
     if waits.is_empty() {
-        // A future may keep the waker of an earlier poll.
-        waits.extend(history.iter().rfind(|it| it.wait.end.is_none_or(|end| !end.is_wake)));
+        // A future may keep the waker of an earlier poll. A clone that the task has dropped itself is of a wait that it has left.
+        let is_kept = |it: &&Located| it.wait.end.is_none_or(|end| !end.is_wake && !end.is_within_poll);
+        waits.extend(history.iter().rfind(is_kept));
     }
 
     // The latest wait at each site stands for the others.

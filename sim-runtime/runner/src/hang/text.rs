@@ -254,10 +254,15 @@ impl Writer<'_> {
             return vec![format!("{subject} {} within a poll, {since}", verb("stand"))];
         }
         if task.waits.is_empty() {
-            return vec![format!(
-                "{subject} {} and has not cloned its waker, so its line is unknown, {since}",
-                verb("wait")
-            )];
+            let waits = format!("{subject} {}", verb("wait"));
+            let last = task.history.last().map(|wait| &wait.site.places).filter(|places| !places.is_empty());
+            return vec![match last {
+                Some(places) => format!(
+                    "{waits} without a clone of its waker, {since}; it made the last one{}",
+                    at(places)
+                ),
+                None => format!("{waits} and has not cloned its waker, so its line is unknown, {since}"),
+            }];
         }
 
         if let Some(turn) =

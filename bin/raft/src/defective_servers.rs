@@ -93,8 +93,13 @@ async fn server<const STEP: u64>(me: Node, defect: Defect) -> Result<(), Halt> {
 
 /// The shapes of the failures of a run without faults.
 fn shapes(defect: Defect, duration_ms: u64, configure: fn(&mut Parameters)) -> Vec<String> {
-    let (servers, clients, duration_ms) = (Some(3), Some(1), Some(duration_ms));
-    let raft = Raft { servers, clients, duration_ms, ..Raft::of(Profile::Reference) }.simulation();
+    let raft = Raft {
+        servers: Some(3),
+        clients: Some(1),
+        duration_ms: Some(duration_ms),
+        ..Raft::of(Profile::Reference)
+    };
+    let raft = raft.simulation();
     let raft = match defect {
         Defect::SkipsVersions => raft.processes(3, move |me| server::<2>(me, defect)),
         _ => raft.processes(3, move |me| server::<1>(me, defect)),

@@ -8,7 +8,7 @@
 //! the order in which tokio would run them, so a run without decisions has tokio's own order.
 //!
 //! Invariant: no step is overtaken without end.
-//! Not here: how tokio's tasks are held back (crate `sim-tokio`).
+//! Not here: how tokio's tasks are held back (crate `sim-tokio`, and `tokio_tasks` in crate `sim-process`).
 
 use std::cmp::Reverse;
 use std::sync::OnceLock;
@@ -22,7 +22,7 @@ use crate::freedom;
 use crate::handle::Handle;
 use crate::node::Owner;
 use crate::query::{self, Topic};
-use crate::rng::mix;
+use crate::rng::{hash_name, mix};
 use crate::schedule::{Contender, Ranking, Schedule, TaskInfo, bucket_start_ns};
 
 /// One seed in so many, from seed 1 on, keeps tokio's own order. Production has it most often, and chance hardly ever.
@@ -82,6 +82,23 @@ pub fn open_queue() -> Option<u64> {
     ask(Request::Open)
 }
 
+/// The queue of a scheduler that belongs to one test of a suite.
+#[derive(Copy, Clone)]
+pub struct TestQueue {
+    /// For [`Turn::queue`].
+    pub number: u64,
+    pub(crate) salt: u64,
+}
+
+/// Makes a queue for the scheduler that is number `ordinal` of its `test`. `None` if this run keeps tokio's order.
+///
+/// Its ranks and keys depend on neither the time nor other queues, so a test has the same order when it runs alone.
+pub fn open_test_queue(test: Option<&str>, ordinal: u64) -> Option<TestQueue> {
+    let salt = mix(hash_name(test.unwrap_or_default()), ordinal);
+    let number = Handle::current().open_tokio_queue(Some((salt, test)))?;
+    Some(TestQueue { number, salt })
+}
+
 /// Returns the task that runs next.
 pub fn choose(turn: Turn) -> u64 {
     ask(Request::Choose(turn)).expect("a queue is open, and has a step")
@@ -134,6 +151,8 @@ pub(crate) struct Queue {
     owner: Owner,
     /// Tells its steps from those of other queues.
     salt: u64,
+    /// See [`open_test_queue`].
+    is_of_test: bool,
     ranking: Ranking,
     pins: Option<Pins>,
     /// By the number of their arrival.
@@ -158,6 +177,7 @@ impl Queue {
     }
 
     fn draw_rank(&mut self, step: Step, now_ns: u64) -> u64 {
+        let now_ns = if self.is_of_test { 0 } else { now_ns };
         let start_ns = bucket_start_ns(now_ns);
         if std::mem::replace(&mut self.bucket_start_ns, start_ns) != start_ns {
             self.contenders = OrderedMap::new();
@@ -223,7 +243,7 @@ impl Queue {
 impl Handle {
     pub(crate) fn order_tokio_tasks(&self, request: Request) -> Option<u64> {
         let counter = match request {
-            Request::Open => return self.open_tokio_queue(),
+            Request::Open => return self.open_tokio_queue(None),
             Request::Choose(turn) => return self.choose_tokio_task(turn),
             Request::Note(Obstacle::NotFound) => NOT_FOUND,
             Request::Note(Obstacle::Foreign) => FOREIGN,
@@ -239,7 +259,8 @@ impl Handle {
         self.seed() % OWN_ORDER_EVERY == 1 || self.core.options.schedule == Schedule::Fifo
     }
 
-    fn open_tokio_queue(&self) -> Option<u64> {
+    /// `of_test` has the salt of a [`TestQueue`], and the name of its test.
+    fn open_tokio_queue(&self, of_test: Option<(u64, Option<&str>)>) -> Option<u64> {
         let pins = decision::pins(DecisionKind::TokioOrder, &self.core.options.overrides)
             .or_else(|| self.is_seed_with_own_order().then(Pins::new));
         // The keys of freedoms name steps, which only a runtime with a queue counts.
@@ -249,10 +270,12 @@ impl Handle {
 
         let owner = self.owner();
         let mut queues = self.core.tokio_queues.borrow_mut();
-        let earlier_of_owner = queues.iter().filter(|queue| queue.owner == owner).count();
+        let earlier_of_owner = || queues.iter().filter(|queue| queue.owner == owner).count() as u64;
+        let salt = mix(owner.bits(), of_test.map_or_else(earlier_of_owner, |(salt, _)| salt));
         queues.push(Queue {
             owner,
-            salt: mix(owner.bits(), earlier_of_owner as u64),
+            salt,
+            is_of_test: of_test.is_some(),
             ranking: Ranking::new(Schedule::Shuffled, self.seed()),
             pins,
             ready: OrderedMap::new(),
@@ -266,7 +289,9 @@ impl Handle {
             bucket_start_ns: 0,
         });
         if let Some(log) = &self.core.decisions {
-            log.borrow_mut().tokio_order.open(owner.node);
+            log.borrow_mut()
+                .tokio_order
+                .open(owner.node, of_test.and_then(|(salt, test)| Some((salt, test?.to_owned()))));
         }
         Some(queues.len() as u64 - 1)
     }

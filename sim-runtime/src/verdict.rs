@@ -142,6 +142,16 @@ pub const KILLED_FROM_OUTSIDE: &str = "a node process was killed from outside";
 #[doc(hidden)]
 pub const MEMORY_LIMIT: &str = "a node exceeds the memory limit";
 
+/// The property of a failed test of a command. Its shape is the name of that test.
+#[doc(hidden)]
+pub const FAILED_TEST: &str = "test";
+/// The same for a test that does not end.
+#[doc(hidden)]
+pub const ENDLESS_TEST: &str = "end of a test";
+/// The property of a command that does not end, if no test is known to be the reason.
+#[doc(hidden)]
+pub const ENDLESS_COMMAND: &str = "end";
+
 /// The property of a run on a machine that lacks or forbids something that node processes need.
 #[doc(hidden)]
 pub const UNFIT_MACHINE: &str = "node processes cannot start";

@@ -1,4 +1,4 @@
-//! Names the future of a task, from the debug information of this process.
+//! Names the future of a task, from the debug information of its executable.
 //!
 //! ```text
 //!   address ──► poll<Pin<Box<pool::refill::{async_fn_env#0}>>, S> ──► that type's variant `Unresumed` ──► src/pool.rs:40
@@ -6,7 +6,7 @@
 //!
 //! The type is taken from the function's name rather than from its parameter, which limited debug information lacks.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{LazyLock, Mutex, PoisonError};
 
 use crate::binary::elf::Elf;
@@ -14,7 +14,8 @@ use crate::binary::units::Units;
 use crate::bytes::u64_at;
 use crate::stack::text::shortened;
 
-/// Names the future `T` of the instance of tokio's `raw::poll::<T, S>` at `address` in the executable of this process.
+/// Names the future `T` of the instance of tokio's `raw::poll::<T, S>` at `address` in the executable of this process, or
+/// in one whose tasks a `TokioWatch` has reported.
 ///
 /// | debug information | examples |
 /// |---|---|
@@ -25,9 +26,20 @@ use crate::stack::text::shortened;
 #[doc(hidden)]
 pub fn future_polled_by(address: u64) -> Option<String> {
     static EXECUTABLE: LazyLock<Mutex<Option<Executable>>> = LazyLock::new(|| Mutex::new(Executable::own()));
+    static WATCHED: Mutex<Option<(PathBuf, Executable)>> = Mutex::new(None);
 
     sim_guard::unwatched(|| {
-        EXECUTABLE.lock().unwrap_or_else(PoisonError::into_inner).as_mut()?.future(address)
+        let Some((path, address)) = sim_process::tokio_tasks::executable_of(address) else {
+            return EXECUTABLE.lock().unwrap_or_else(PoisonError::into_inner).as_mut()?.future(address);
+        };
+
+        let mut latest = WATCHED.lock().unwrap_or_else(PoisonError::into_inner);
+        if latest.as_ref().is_none_or(|(known, _)| *known != path) {
+            let executable =
+                Executable { units: Units::new(Elf::open(&path)?)?, base: 0, futures: Vec::new() };
+            *latest = Some((path, executable));
+        }
+        latest.as_mut()?.1.future(address)
     })
 }
 

@@ -29,6 +29,7 @@
 //! | `vfs` | path lookup over the disk, `/dev`, `/proc` and readable real files |
 //! | `machine` | the machine of a node, its processes and threads |
 //! | `objects` | the targets of descriptors: files, sockets, pipes |
+//! | `tokio_tasks` | the order and the waits of tokio's tasks in an executable without our code |
 //! | `native` | real processes, and the limits on their access to the real machine; all unsafe code |
 //! | `abi` | the types of Linux's interface |
 //! | `elf` | the headers of executables |
@@ -39,6 +40,7 @@
 //! | `engine` | the name server and other parts of a container engine |
 //! | `tap` | a listener to files of reports |
 //! | `watchpoint`, `effect` | types for debuggers |
+//! | `tokio_report` | what `tokio_tasks` has seen |
 //! | `child_end` | the end of a descendant |
 //! | `signal_names` | the names of signals |
 //! | `explanation` | the parts of the error of a program |
@@ -76,6 +78,9 @@ mod machine;
 #[cfg(supported)]
 mod objects;
 #[cfg(supported)]
+#[doc(hidden)]
+pub mod tokio_tasks;
+#[cfg(supported)]
 mod native;
 #[cfg(supported)]
 mod abi;
@@ -95,6 +100,7 @@ mod faults;
 pub use faults::{hold_threads, kill_process};
 #[doc(hidden)]
 pub mod elf;
+mod tokio_report;
 mod watchpoint;
 mod effect;
 #[doc(hidden)]

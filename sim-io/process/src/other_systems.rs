@@ -73,6 +73,13 @@ impl Process {
         self
     }
 
+    /// Has no effect.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn watched_by(self, _watch: Option<tokio_tasks::TokioWatch>) -> Self {
+        self
+    }
+
     /// On Linux with glibc: lets the program read real files.
     #[must_use]
     pub fn reads(self, _path: impl Into<PathBuf>) -> Self {
@@ -396,6 +403,48 @@ impl Activity {
     /// Here it is none.
     pub fn of_run() -> Self {
         Self::default()
+    }
+}
+
+/// Here no program is watched.
+#[doc(hidden)]
+pub mod tokio_tasks {
+    use std::path::{Path, PathBuf};
+
+    pub use crate::tokio_report::{Report, Test, is_tool};
+
+    /// It sees nothing.
+    #[derive(Clone)]
+    pub struct TokioWatch(());
+
+    impl TokioWatch {
+        /// The arguments have no effect.
+        pub fn new(_varies_order: bool, _focus: Option<u64>) -> Self {
+            Self(())
+        }
+
+        /// It is empty.
+        pub fn report(&self) -> Report {
+            Report::default()
+        }
+
+        /// There is none.
+        pub fn work(&self) -> u64 {
+            0
+        }
+
+        /// Has no effect.
+        pub fn conclude_examination(&self) {}
+    }
+
+    /// No executable is read here.
+    pub fn has_tests(_path: &Path) -> bool {
+        false
+    }
+
+    /// No step is reported here.
+    pub fn executable_of(_code: u64) -> Option<(PathBuf, u64)> {
+        None
     }
 }
 

@@ -222,7 +222,9 @@ impl Core {
             (None, _) => case.has_only_tasks_to_blame(),
         };
         // A run that hangs takes long, and ends by real time.
-        let is_repeatable = !self.is_costly && report.findings.category() != Category::Hung;
+        let is_repeatable = report.findings.category() != Category::Hung;
+        let is_affordable =
+            |kind: &DecisionKind| !self.is_costly || kind.pinned_in(&timeline.overrides).is_some();
 
         let mut kinds = vec![
             DecisionKind::Cancellation,
@@ -230,7 +232,7 @@ impl Core {
             DecisionKind::Order,
             DecisionKind::TokioOrder,
         ];
-        kinds.retain(|kind| is_repeatable && is_suspect(kind));
+        kinds.retain(|kind| is_repeatable && is_affordable(kind) && is_suspect(kind));
         as_repeat(|| shrink::blame(self, timeline, &kinds, name))
     }
 
@@ -348,8 +350,11 @@ impl Told {
             let mut reruns = Reruns::default();
             let needs = explain_with(failing, &report, removable, &mut reruns, run);
             story.diagnosis = case.diagnose(&report.findings, &reruns, !needs.is_empty());
-            let race =
-                case.focus().and_then(|focus| core.find_race(&timeline, &report, focus, subject.is_shrunk));
+            // A test that was shrunk to an order of its tasks has no race of threads.
+            let has_task_order =
+                core.is_costly && DecisionKind::TokioOrder.pinned_in(&timeline.overrides).is_some();
+            let focus = case.focus().filter(|focus| !has_task_order || !focus.holds.is_empty());
+            let race = focus.and_then(|focus| core.find_race(&timeline, &report, focus, subject.is_shrunk));
             race.iter().for_each(|race| case.tell_race(race, &mut story.diagnosis));
 
             let blame = core.blame(&timeline, &report, &case, &|node| story.entries.name(node));

@@ -5,7 +5,7 @@ use std::time::Duration;
 use sim_ordered::OrderedMap;
 
 use super::Decision;
-use super::tokio_order::label_of_task;
+use super::tokio_order::{TokioOrderLog, label_of_task};
 use crate::cancel::Stack;
 use crate::freedom::{Freedom, POLL_FRAME, Subject};
 use crate::node::NodeId;
@@ -39,7 +39,12 @@ impl FreedomLog {
         self.taken.iter().filter(|taken| taken.at_ns <= end_ns).map(|taken| taken.decision).collect()
     }
 
-    pub(super) fn describe(&self, decision: Decision, name: &dyn Fn(NodeId) -> String) -> Vec<String> {
+    pub(super) fn describe(
+        &self,
+        decision: Decision,
+        queues: &TokioOrderLog,
+        name: &dyn Fn(NodeId) -> String,
+    ) -> Vec<String> {
         let taken = self.taken.iter().find(|taken| taken.decision.key == decision.key);
         let (Some(taken), Some((freedom, amount))) = (taken, Freedom::of(decision)) else {
             return Vec::new();
@@ -48,6 +53,9 @@ impl FreedomLog {
         let node = name(taken.node);
         let who = match taken.subject {
             Subject::Task(step) => label_of_task(step.task, step.code, &node),
+            Subject::OfTest(salt, step) => {
+                label_of_task(step.task, step.code, &queues.test_of(salt).unwrap_or(node))
+            }
             Subject::Marked(step, _) => {
                 format!("a marked future in {}", label_of_task(step.task, step.code, &node))
             }

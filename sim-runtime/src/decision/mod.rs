@@ -205,7 +205,7 @@ impl Decisions {
         match kind {
             DecisionKind::ScriptedFault | DecisionKind::SwitchPlace | DecisionKind::Switch => Vec::new(),
             DecisionKind::Cancellation => self.cancellations.describe(decision, name),
-            DecisionKind::Freedom => self.freedoms.describe(decision, name),
+            DecisionKind::Freedom => self.freedoms.describe(decision, &self.tokio_order, name),
             DecisionKind::Order => Vec::from_iter(self.order.describe(decision, name)),
             DecisionKind::TokioOrder => Vec::from_iter(self.tokio_order.describe(decision, name)),
         }

@@ -8,6 +8,8 @@ use crate::tokio_order::{NAME_OF_CODE, Step};
 
 struct QueueLog {
     node: NodeId,
+    /// The salt of a [`TestQueue`](crate::tokio_order::TestQueue), and the name of its test.
+    test: Option<(u64, String)>,
     order: OrderLog,
     /// The [`Step::code`] of each task.
     codes: OrderedMap<u64, u64>,
@@ -17,8 +19,14 @@ struct QueueLog {
 pub(crate) struct TokioOrderLog(Vec<QueueLog>);
 
 impl TokioOrderLog {
-    pub(crate) fn open(&mut self, node: NodeId) {
-        self.0.push(QueueLog { node, order: OrderLog::default(), codes: OrderedMap::new() });
+    pub(crate) fn open(&mut self, node: NodeId, test: Option<(u64, String)>) {
+        self.0.push(QueueLog { node, test, order: OrderLog::default(), codes: OrderedMap::new() });
+    }
+
+    /// The quoted name of the test whose queue has this `salt`.
+    pub(super) fn test_of(&self, salt: u64) -> Option<String> {
+        let (_, name) = self.0.iter().filter_map(|queue| queue.test.as_ref()).find(|(it, _)| *it == salt)?;
+        Some(format!("`{name}`"))
     }
 
     pub(crate) fn note_ready(&mut self, queue: usize, key: u64, step: Step, now_ns: u64) {
@@ -42,7 +50,9 @@ impl TokioOrderLog {
         self.0.iter().find_map(|queue| {
             let label = |task| {
                 let task = task as u64;
-                label_of_task(task, queue.codes.get(&task).copied().unwrap_or(0), &name(queue.node))
+                let test = queue.test.as_ref().and_then(|(salt, _)| self.test_of(*salt));
+                let owner = test.unwrap_or_else(|| name(queue.node));
+                label_of_task(task, queue.codes.get(&task).copied().unwrap_or(0), &owner)
             };
             let overtaking = queue.order.overtaking(decision, &label)?;
             Some(format!("{overtaking}, which tokio usually runs first."))

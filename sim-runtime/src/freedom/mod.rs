@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `offer.rs` | how often a seed takes each freedom |
 //! | `polls.rs` | the node's part: takes freedoms around the polls of tasks and of marked futures |
+//! | `remote.rs` | the same for a process that has none of our code |
 //! | `grants.rs` | the run's part: obeys a timeline, and logs what is taken |
 //!
 //! The node draws by itself, because a question of a process is a system call. Only under a timeline does it ask at each poll.
@@ -18,6 +19,7 @@
 
 mod offer;
 mod polls;
+mod remote;
 mod grants;
 
 use std::time::Duration;
@@ -28,6 +30,7 @@ pub use self::grants::is_taken_in;
 pub(crate) use self::grants::{Grants, Reply, Request};
 pub use self::polls::{Controls, Freedoms, StepOutcome, note_use_of_waker};
 pub(crate) use self::polls::{POLL_FRAME, poll_marked};
+pub use self::remote::{RemoteFreedoms, RemotePoll, WantedStacks};
 use crate::decision::Decision;
 use crate::tokio_order::Step;
 
@@ -80,6 +83,8 @@ impl Freedom {
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum Subject {
     Task(Step),
+    /// A step in the [`TestQueue`](crate::tokio_order::TestQueue) with this salt.
+    OfTest(u64, Step),
     /// A poll of a marked future within this step. They count from 1.
     Marked(Step, u64),
     /// The jobs of a node count from 1.

@@ -52,6 +52,15 @@ impl Offer {
         Self { owner, seed: None, rates: [WHOLE; Freedom::ALL.len()] }
     }
 
+    /// For a process in which fewer freedoms can be taken. More seeds gather then, which most orders of tasks that yield need.
+    pub(super) fn with_more_gathering(mut self) -> Self {
+        const RATES: [u64; 8] = [0, 0, 0, 8, 12, 16, 16, 16];
+        if let Some(seed) = self.seed {
+            self.rates[Freedom::Gather as usize] = RATES[(mix(seed, Freedom::Gather as u64) % 8) as usize];
+        }
+        self
+    }
+
     #[inline]
     pub(super) fn has(&self, freedom: Freedom) -> bool {
         self.rates[freedom as usize] > 0
@@ -61,6 +70,7 @@ impl Offer {
     pub(super) fn key(&self, freedom: Freedom, subject: Subject) -> u64 {
         let of_subject = match subject {
             Subject::Task(step) => mix(step.task, step.polls),
+            Subject::OfTest(salt, step) => mix(salt, mix(step.task, step.polls)),
             Subject::Marked(step, number) => mix(mix(step.task, step.polls), number),
             Subject::Job(number) => number,
             Subject::Process => 0,

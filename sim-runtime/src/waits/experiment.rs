@@ -15,6 +15,9 @@ pub struct Experiment {
     pub tasks: Vec<usize>,
     /// [`super::WaitLog::finished_polls`] of the earlier run.
     pub after_polls: Vec<u64>,
+    /// The waits of the earlier run, up to the last one of an awaited task. From outside a process, the end of a poll of its main
+    /// future cannot be seen in time, and this wait stands for it.
+    pub after_waits: u64,
     /// From this time on, a wake of an awaited task is no result of the experiment.
     pub deadline_ns: u64,
 }

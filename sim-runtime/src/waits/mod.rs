@@ -10,6 +10,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `polls.rs` | the task's part: reports its polls and the fate of its wakers, also from a node process |
+//! | `remote.rs` | the same for a thread that has none of our code, and whose polls the simulator sees |
 //! | `site.rs` | tells equal stacks apart without reading debug information |
 //! | `log.rs` | what an examined run is asked for, and what it finds |
 //! | `recorder.rs` | the run's part: writes that log |
@@ -20,6 +21,7 @@
 //! Not here: the report, and the choice of experiments (`hang` in crate `sim-runner`).
 
 mod polls;
+mod remote;
 mod site;
 mod log;
 mod recorder;
@@ -34,4 +36,5 @@ pub use self::polls::{
 };
 pub(crate) use self::polls::{is_lent, is_watched, with_lent_waker};
 pub(crate) use self::recorder::{Recorder, Reply, Request};
+pub use self::remote::{RemoteProcess, RemoteThread, RemoteWait};
 pub use self::transfers::{Io, Transfer, WaitMark};

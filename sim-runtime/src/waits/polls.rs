@@ -27,8 +27,8 @@ static WAKERS: Mutex<OrderedMap<usize, Waker>> = Mutex::new(OrderedMap::new());
 static KEPT_WAKERS: AtomicU32 = AtomicU32::new(0);
 
 #[derive(Copy, Clone)]
-struct Running {
-    task: TaskId,
+pub(super) struct Running {
+    pub(super) task: TaskId,
     /// The stack address of its [`POLL_FRAME`].
     floor: usize,
     /// The clone that it has made last in this poll, unless it has woken something since.
@@ -37,12 +37,33 @@ struct Running {
     latest_wake: Option<Origin>,
 }
 
+impl Running {
+    pub(super) fn new(task: TaskId, floor: usize) -> Self {
+        Self { task, floor, latest_clone: None, latest_wake: None }
+    }
+}
+
 /// Equal for the clones of one waker that one `.await` makes in different polls.
 #[derive(Copy, Clone, PartialEq, Eq)]
-struct Origin {
-    waker: usize,
+pub(super) struct Origin {
+    pub(super) waker: usize,
     /// The bytes of stack above the [`POLL_FRAME`].
-    depth: usize,
+    pub(super) depth: usize,
+}
+
+/// What a thread knows about its poll.
+#[derive(Default)]
+pub(super) struct PollState {
+    pub(super) running: Option<Running>,
+    postponed: Option<Arc<Tracked>>,
+}
+
+impl PollState {
+    /// Exchanges it with that of the calling thread.
+    pub(super) fn swap(&mut self) {
+        self.running = RUNNING.replace(self.running);
+        self.postponed = POSTPONED.replace(self.postponed.take());
+    }
 }
 
 thread_local! {
@@ -151,7 +172,7 @@ fn poll_examined(task: TaskId, reply: Reply, waker: &Waker, step: &mut dyn FnMut
     }
 
     let floor = (&raw const polled).addr();
-    RUNNING.set(Some(Running { task, floor, latest_clone: None, latest_wake: None }));
+    RUNNING.set(Some(Running::new(task, floor)));
     polled.has_ended = step(next);
 }
 
@@ -200,7 +221,7 @@ impl Tracked {
     }
 }
 
-fn deliver_postponed() {
+pub(super) fn deliver_postponed() {
     if let Some(postponed) = POSTPONED.take() {
         postponed.deliver();
     }
@@ -247,7 +268,16 @@ pub fn track(clone: Waker, is_nested: bool) -> Waker {
     let Some(running) = RUNNING.get() else { return clone };
     let depth = running.floor.wrapping_sub((&raw const running).addr());
     let origin = Origin { waker: clone.data().addr(), depth };
+    track_from(running, origin, clone, &|| begin_wait(running, is_nested))
+}
 
+/// `begin` reports the wait.
+pub(super) fn track_from(
+    running: Running,
+    origin: Origin,
+    clone: Waker,
+    begin: &dyn Fn() -> Option<WaitId>,
+) -> Waker {
     let follows_wake = running.latest_wake == Some(origin);
     if follows_wake {
         POSTPONED.set(None);
@@ -255,7 +285,7 @@ pub fn track(clone: Waker, is_nested: bool) -> Waker {
         deliver_postponed();
     }
 
-    let Some(wait) = begin_wait(running, is_nested) else { return clone };
+    let Some(wait) = begin() else { return clone };
     RUNNING.set(Some(Running { latest_clone: Some((origin, wait.number)), latest_wake: None, ..running }));
     Arc::new(Tracked { wait, task: running.task, waker: clone, origin, follows_wake }).into()
 }

@@ -392,6 +392,16 @@ impl Handle {
         }
     }
 
+    /// See [`super::RemoteThread::is_before_experiment`].
+    pub(super) fn is_before_experiment(&self, process: u32) -> bool {
+        let Some(recorder) = self.recorder(false).map(RefCell::borrow) else { return false };
+        let Some(experiment) = &recorder.examination.plan.experiment else { return false };
+
+        let polls = recorder.log.finished_polls.get(process as usize).map(|finished| finished + 1);
+        experiment.after_polls.get(process as usize).copied() == polls
+            && experiment.after_waits == recorder.waits
+    }
+
     /// The task of our executor in this slot is about to be polled. `None` if it is left out.
     pub(super) fn begin_own_poll(&self, slot: usize) -> Option<(TaskId, Reply)> {
         let node = self.owner().node;

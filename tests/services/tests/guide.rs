@@ -5,7 +5,7 @@ fn the_code_of_the_documents_is_tested() {
     let tested: Vec<&str> = include_str!("shop.rs").lines().collect();
     let documents = [include_str!("../../../README.md"), include_str!("../../../sim-io/docs/start/tokio.md")];
     for document in documents {
-        // The tutorial begins with tokio's attribute, and then swaps it.
+        // Both begin with tokio's attribute, and then swap it.
         let document = document.replace("#[tokio::test]", "#[sim_tokio::test]");
         let blocks = document.split("```rust").skip(1).filter_map(|rest| rest.split("```").next());
         let code: Vec<&str> = blocks.flat_map(|block| block.lines().skip(1)).collect();

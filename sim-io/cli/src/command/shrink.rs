@@ -123,7 +123,9 @@ impl ShrinkOptions {
         if let Some(story) = story {
             // The steps of threads say nothing about a time or a random value.
             if causes.is_empty()
-                || causes.iter().any(|cause| [Part::Threads, Part::Lateness].contains(&cause.part))
+                || causes
+                    .iter()
+                    .any(|cause| [Part::Threads, Part::Tasks, Part::Lateness].contains(&cause.part))
             {
                 tell_briefly(&story, out);
             }

@@ -12,9 +12,12 @@ use sim_runtime::verdict::Failure;
 
 use super::builds::{self, Products, Step, is_build_tool, may_compile, without_cached_results};
 use super::file_times;
+use super::harness::Harness;
 use super::recording::{Recording, find_program};
 use super::seeds::{Seeds, UNDISTURBED};
 use super::simulation::TestCommand;
+use super::suite::{Suite, Survey};
+use super::tokio_tasks::TaskOrder;
 use super::view::View;
 use crate::file::secrets_of;
 use crate::model::cluster::{Environment, Words};
@@ -23,6 +26,9 @@ use crate::model::cluster::{Environment, Words};
 static COMPILED: Mutex<BTreeMap<Key, Products>> = Mutex::new(BTreeMap::new());
 type Key = (PathBuf, Words, Duration, Option<Environment>);
 
+/// The latest suite that a run has listed, with the folder and the words of its command.
+static SURVEYED: Mutex<Option<((PathBuf, Words), Suite)>> = Mutex::new(None);
+
 /// `typed` is the command as the user has given it, and `reads` are the further paths that it may read.
 pub(super) fn prepare(
     typed: &Step,
@@ -30,6 +36,7 @@ pub(super) fn prepare(
     reads: &[PathBuf],
     has_holds: bool,
     max_delay: Option<Duration>,
+    order: TaskOrder,
 ) -> Result<TestCommand, String> {
     let will_run = !native::is_only_reading();
     let program = if will_run {
@@ -47,6 +54,10 @@ pub(super) fn prepare(
         focus: recording.focus,
         is_about_doc_test: recording.is_about_doc_test,
         programs: Arc::default(),
+        order,
+        harnesses: Vec::new(),
+        suite: Suite::default(),
+        survey: None,
     };
 
     // A timeline of an earlier release has no date, and runs as it did then.
@@ -88,7 +99,39 @@ pub(super) fn prepare(
         });
         view.add_files(products.0);
     }
-    Ok(command(steps, view, Seeds::Varied { date, has_holds, max_delay }))
+
+    let seeds = Seeds::Varied { date, has_holds, max_delay };
+    let harnesses =
+        Vec::from_iter(steps.iter().map(|step| Harness::of(step).filter(|_| order != TaskOrder::Unseen)));
+    let with_steps =
+        |steps| TestCommand { harnesses: harnesses.clone(), ..command(steps, view.clone(), seeds) };
+    let may_select = order == TaskOrder::Varied && harnesses.iter().any(Option::is_some);
+    let suite =
+        recording.suite.clone().or_else(|| may_select.then(|| suite_of(typed, with_steps(steps.clone()))));
+    Ok(TestCommand { suite: suite.unwrap_or_default(), ..with_steps(steps) })
+}
+
+/// Makes one run of the steps whose tests can be selected, unless this process has done so.
+fn suite_of(typed: &Step, command: TestCommand) -> Suite {
+    let mut latest = SURVEYED.lock().unwrap_or_else(PoisonError::into_inner);
+    let key = (typed.folder.clone(), typed.words.clone());
+    if let Some((_, suite)) = latest.as_ref().filter(|(known, _)| *known == key) {
+        return suite.clone();
+    }
+
+    let survey = Arc::<Mutex<Survey>>::default();
+    let simulation = TestCommand { survey: Some(survey.clone()), focus: None, ..command }.simulation();
+    let failures =
+        sim_cli::watch::renamed("listing the tests", || simulation.run_seed(UNDISTURBED)).findings.failures;
+
+    let survey = std::mem::take(&mut *survey.lock().unwrap_or_else(PoisonError::into_inner));
+    let suite = survey.into_suite(&|test| failures.iter().any(|failure| failure.shape == test));
+    latest.insert((key, suite)).1.clone()
+}
+
+/// The tests of the command that this process searches, if they can be selected.
+pub(super) fn latest_suite() -> Option<Suite> {
+    SURVEYED.lock().unwrap_or_else(PoisonError::into_inner).as_ref().map(|(_, suite)| suite.clone())
 }
 
 /// What one run has done.

@@ -12,10 +12,14 @@
 //! | `view` | the real files that the command sees |
 //! | `seeds` | what each seed contains |
 //! | `order` | how a runner can vary the order of its tests |
-//! | `tokio_tasks` | the warning that the order of tokio's tasks is not varied |
+//! | `harness` | how Rust's runners select tests |
+//! | `suite` | the tests with tokio, and those that a run has |
+//! | `tokio_tasks` | the words about tokio's tasks at the end of a search |
 //! | `roster` | the tests that the runs of a search have named, and the programs that they have started |
 //! | `verdict` | the failures that an exit and its output show |
+//! | `rust_tests` | tests of Rust that hang, and panics of their tasks |
 //! | `unjudged` | the failures of runs that have not ended |
+//! | `waiting` | when a process is taken not to end |
 //! | `simulation` | a run, and its verdict |
 //! | `command` | makes a command ready for its runs |
 //! | `subject` | the flags, and the subject of the command line |
@@ -33,10 +37,14 @@ mod alias;
 mod view;
 mod seeds;
 mod order;
+mod harness;
+mod suite;
 mod tokio_tasks;
 mod roster;
 mod verdict;
+mod rust_tests;
 mod unjudged;
+mod waiting;
 mod simulation;
 mod command;
 mod subject;

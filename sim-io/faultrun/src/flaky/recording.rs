@@ -16,6 +16,7 @@ use sim_runtime::rng::hash_bytes;
 use super::checkout::root_of;
 use super::file_times::FileTimes;
 use super::go::{self, GoBuild};
+use super::suite::Suite;
 use super::variables::{self, Variables};
 use crate::file::{Programs, is_program, secrets_of};
 use crate::model::cluster::{Environment, Words};
@@ -69,6 +70,12 @@ pub(super) struct Recording {
     /// Whether that is a documentation test of Rust, which other seeds than the first would leave out.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_about_doc_test: bool,
+    /// Without it, runs leave tokio alone.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) sees_tokio: bool,
+    /// The tests of the search that has found the failure. Without them, a run looks for them first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) suite: Option<Suite>,
 }
 
 impl Recording {
@@ -99,6 +106,8 @@ impl Recording {
             root: root_of(&folder).map(Path::to_owned),
             focus: None,
             is_about_doc_test: false,
+            sees_tokio: true,
+            suite: None,
             first_checkout: None,
             moved_from: None,
             folder,

@@ -10,7 +10,7 @@ use sim_io::test_results::NamedResult;
 use sim_runtime::secrets::Secrets;
 
 use super::order::TestOrder;
-use super::tokio_tasks;
+use super::tokio_tasks::TokioUse;
 use crate::load::tests::runners::named_results;
 
 /// Names with a random part would otherwise grow with each run.
@@ -26,6 +26,7 @@ struct Collected {
     tests: BTreeMap<String, NamedResult>,
     /// By their real paths.
     programs: BTreeSet<PathBuf>,
+    tokio: TokioUse,
 }
 
 fn collected() -> MutexGuard<'static, Option<Collected>> {
@@ -60,10 +61,24 @@ pub(super) fn add_programs(real_paths: impl Iterator<Item = PathBuf>) {
     }
 }
 
+pub(super) fn add_tokio(TokioUse { order, programs, division }: TokioUse) {
+    let Some(Collected { tokio, .. }) = &mut *collected() else { return };
+    tokio.order = order;
+    tokio.division = division;
+    for (program, is_known) in programs.into_iter().take(MOST_NAMES - tokio.programs.len()) {
+        *tokio.programs.entry(program).or_insert(true) &= is_known;
+    }
+}
+
 pub(super) fn finish(command: &[String]) -> Roster {
     let all = collected().take().unwrap_or_default();
-    if let Some(warning) = tokio_tasks::warning(&all.programs) {
+    if let Some(warning) = all.tokio.warning(&all.programs) {
         print_error(&warning);
     }
-    Roster { tests: all.tests.into_values().collect(), note: all.order.note(command) }
+
+    let notes = all.tokio.notes().into_iter().chain(all.order.note(command));
+    Roster {
+        tests: all.tests.into_values().collect(),
+        note: notes.reduce(|all, note| format!("{all}\nnote: {note}")),
+    }
 }

@@ -5,14 +5,18 @@
 //! | 1 | no | no | at the recorded date, by name, fixed |
 //! | 5, 9, 13 and so on | no | in all processes | drawn |
 //! | the others | yes | in processes with one thread | drawn |
+//!
+//! Not here: the seeds that keep the order of tokio's tasks, which are 1, 9, 17 and so on (`tokio_order` in crate `sim-runtime`).
 
 use std::time::Duration;
 
 use sim_io::NodeId;
-use sim_io::circumstances::{Circumstances, LONGEST_DELAY};
+use sim_io::circumstances::{Circumstances, LONGEST_DELAY, Selection};
 use sim_io::holds::{HOLD_THREADS, LONGEST_US};
 use sim_io::nemesis::{PlannedCustomFault, Target, When};
 use sim_io::simulation::SimulationTimeline;
+
+use super::suite::SEEDS_PER_WHOLE_RUN;
 
 /// The seed that is most like a run on an idle machine.
 pub(super) const UNDISTURBED: u64 = 1;
@@ -43,7 +47,13 @@ pub(super) enum Seeds {
 
 impl Seeds {
     /// Adds the faults and circumstances of its seed to `timeline`. Threads of `node` are held for at most the time `until`.
-    pub(super) fn draw(self, timeline: &mut SimulationTimeline<()>, node: NodeId, until: Duration) {
+    pub(super) fn draw(
+        self,
+        timeline: &mut SimulationTimeline<()>,
+        node: NodeId,
+        until: Duration,
+        has_selection: bool,
+    ) {
         let seed = timeline.seed;
         let (is_held, circumstances) = match self {
             Self::OnlyHolds { has_holds } => {
@@ -70,6 +80,8 @@ impl Seeds {
             );
             holds.with(LONGEST_US, LONGEST_DELAY.as_micros() as u64).add_to(timeline);
         }
-        circumstances.put_in(&mut timeline.overrides);
+        let selection =
+            (has_selection && seed % SEEDS_PER_WHOLE_RUN != UNDISTURBED).then_some(Selection::Concurrent);
+        Circumstances { selection, ..circumstances }.put_in(&mut timeline.overrides);
     }
 }

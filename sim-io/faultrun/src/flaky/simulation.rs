@@ -1,47 +1,38 @@
 //! A run of the command, and its verdict.
 
-use std::cell::Cell;
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::rc::Rc;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use sim_cli::app::Repetition;
 use sim_io::circumstances::Current;
 use sim_io::fs::DiskConfig;
-use sim_io::holds::Holds;
-use sim_io::time::{sleep, timeout};
-use sim_io::{Category, Findings, Invariant, Node, NodeId, Simulation, View};
+use sim_io::time::sleep;
+use sim_io::{Category, Findings, Invariant, Node, Simulation, View};
 use sim_process::copy_rules::CopyRules;
-use sim_process::{Activity, Process, ProcessError, SpinWatch, without_colours};
+use sim_process::tokio_tasks::{self, Test, TokioWatch};
+use sim_process::{Activity, Process};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
-use sim_runtime::details::Details;
 use sim_runtime::rng::hash_name;
 use sim_runtime::secrets::Secrets;
 
 use super::builds::Step;
+use super::harness::{self, Harness};
 use super::seeds::{Seeds, UNDISTURBED};
-use super::unjudged::{self, SharedTranscript};
-use super::verdict::{TEST, Verdict, of_error, of_test};
-use super::{roster, view};
+use super::suite::{Suite, Survey};
+use super::tokio_tasks::{TaskOrder, TokioUse};
+use super::verdict::{ENDLESS_TEST, TEST, Verdict, of_error, of_test};
+use super::waiting::{LONGEST_RUN, NODE, Output, Watched, wait_for};
+use super::{roster, rust_tests, unjudged, view};
 use crate::load::pipelines::Pipelines;
 use crate::load::tests::runners::{failed_tests, has_failed_summary, have_all_failed};
 use crate::load::tests::{CHECK, Success, results};
 use crate::model::prepared::TestTotals;
 use crate::services::devices::{usual_disk, usual_network};
-use crate::services::status;
-
-const NODE: NodeId = NodeId(1);
-
-/// Limits of virtual time; holds extend the first. `go test` gives up after ten minutes, and prints its goroutines.
-const LONGEST_SILENCE: Duration = Duration::from_secs(11 * 60);
-const LONGEST_RUN: Duration = Duration::from_secs(2 * 3_600);
-const CHECK_EVERY: Duration = Duration::from_secs(1);
-
-const KEPT_LINES: usize = 100_000;
-const KEPT_CHARS: usize = 400;
 
 /// A command with its surroundings.
 pub(super) struct TestCommand {
@@ -57,12 +48,45 @@ pub(super) struct TestCommand {
     pub(super) programs: Arc<OnceLock<Vec<PathBuf>>>,
     /// Whether faultrun has let a tool build the steps.
     pub(super) is_built: bool,
+    pub(super) order: TaskOrder,
+    /// By the index of a step. A step without an entry has none.
+    pub(super) harnesses: Vec<Option<Harness>>,
+    pub(super) suite: Suite,
+    /// In the run that lists the tests. That has only the steps with a harness.
+    pub(super) survey: Option<Arc<Mutex<Survey>>>,
+}
+
+/// What the steps of a run have shown so far, besides their verdicts.
+#[derive(Default)]
+struct Progress {
+    of_passed_steps: Vec<String>,
+    of_all_steps: Vec<String>,
+    has_passed_test: bool,
+    hung_tests: Vec<String>,
+    pipelines: Pipelines,
+    /// A debugger still finds the processes of a command that does not end.
+    endless: Option<Process>,
+}
+
+/// How a process has ended.
+enum Ending {
+    /// With whether its harness has run all tests.
+    Exit {
+        is_complete: bool,
+    },
+    /// Tests hang. These are they, and those that have passed.
+    HungTests {
+        settled: Vec<String>,
+    },
+    Stuck,
 }
 
 impl TestCommand {
     pub(super) fn simulation(self) -> Simulation {
         let seeds = self.seeds;
         let rules = self.view.rules();
+        // The seeds that check a fix have all tests, as any may have a part in the failure.
+        let has_selection = self.suite.division().is_some() && self.focus.is_none();
         let command = Arc::new(self);
         let mut network = usual_network().without_faults();
         (network.tcp.partial_read_per_million, network.tcp.partial_write_per_million) = (0, 0);
@@ -70,11 +94,11 @@ impl TestCommand {
             .workloads(1, move |me| command.clone().run(rules.clone(), me))
             .node_names(|_, _| "test".to_owned())
             .observe(|run, world| {
-                world.handle().check(CHECK).covers(&[TEST, Repetition::START, "exit", "end"]);
+                world.handle().check(CHECK).covers(&[TEST, ENDLESS_TEST, Repetition::START, "exit", "end"]);
                 world.attach(HangNotes(run.shared()));
             })
             .custom_fault(sim_process::hold_threads().weight(0))
-            .draw_any_faults(move |_, timeline| seeds.draw(timeline, NODE, LONGEST_RUN))
+            .draw_any_faults(move |_, timeline| seeds.draw(timeline, NODE, LONGEST_RUN, has_selection))
             .network(network)
             .disk(DiskConfig { journalled: true, ..usual_disk() })
             .configure(|config| (config.hold_per_million, config.long_hold_per_million) = (0, 0))
@@ -111,13 +135,14 @@ impl TestCommand {
         // The fault begins first.
         sleep(Duration::from_micros(1)).await;
 
-        let mut of_passed_steps = Vec::new();
-        let mut of_all_steps = Vec::new();
-        let mut has_passed_test = false;
-        let pipelines = Pipelines::default();
-        // A debugger still finds the processes of a command that does not end.
-        let mut _endless = None;
-        for step in &self.steps {
+        let mut progress = Progress::default();
+        let selection = Current::of(&world).given.borrow().selection;
+        for (index, step) in self.steps.iter().enumerate() {
+            let harness = self.harnesses.get(index).copied().flatten();
+            let is_left_out = self.survey.is_some() && harness.is_none();
+            let Some(step) = self.suite.selected(step, harness, selection).filter(|_| !is_left_out) else {
+                continue;
+            };
             if step.is_doc_tests && world.seed() != UNDISTURBED && !self.is_about_doc_test {
                 world.count(
                     Counter::Note("the documentation tests, which only seed 1 runs, were left out")
@@ -127,38 +152,21 @@ impl TestCommand {
                 continue;
             }
 
-            let kept = output.clone();
-            let mut process = pipelines.watch(self.process(step, &rules)).on_line(move |line| kept.add(line));
-            let ended = wait_for(&mut process, &output).await;
-            let mut transcript = output.transcript.lock();
-            let printed = std::mem::take(&mut transcript.lines);
-            // The totals must be the same for all seeds.
-            let is_in_every_run = !step.is_doc_tests || self.is_about_doc_test;
-            if is_in_every_run && results::is_wanted() {
-                of_all_steps.extend(printed.iter().cloned());
-            }
-
-            let lines = Vec::from_iter(printed.iter().map(String::as_str));
-            roster::read(&lines, &self.secrets);
-            match ended {
-                Ok(Ok(())) => {
-                    has_passed_test = true;
-                    of_passed_steps.extend(printed);
-                }
-                Ok(Err(error)) => {
-                    let tests = failed_tests(&lines);
-                    has_passed_test |= !tests.is_empty() && !have_all_failed(&lines, tests.len());
-                    transcript.verdicts.extend(of_error(&error, &lines, tests, self.earlier_focus()));
-                }
-                Err(stuck) => {
-                    transcript.verdicts.extend(self.of_stuck_step(stuck, &lines));
-                    _endless = Some(process);
-                    break;
-                }
+            if self.run_step(step, harness, &rules, &output, &mut progress).await.is_break() {
+                break;
             }
         }
 
+        let Progress {
+            of_passed_steps,
+            of_all_steps,
+            has_passed_test,
+            hung_tests,
+            pipelines,
+            endless: _endless,
+        } = progress;
         results::record(CHECK, &of_all_steps, None);
+        results::add_hung_tests(&hung_tests);
         let mut verdicts = output.transcript.lock().verdicts.clone();
         if verdicts.is_empty() {
             unjudged::forget(world.seed());
@@ -179,6 +187,124 @@ impl TestCommand {
         self.programs.get_or_init(|| programs);
         world.end_run();
         std::future::pending().await
+    }
+
+    /// Runs `step`. If tests hang, it runs again without them, since the harness reports the others only at its end.
+    async fn run_step(
+        &self,
+        mut step: Step,
+        harness: Option<Harness>,
+        rules: &Arc<CopyRules>,
+        output: &Rc<Output>,
+        progress: &mut Progress,
+    ) -> ControlFlow<()> {
+        let mut all = tokio_tasks::Report::default();
+        let mut work = 0;
+        let (flow, is_complete) = loop {
+            let watch = (self.order != TaskOrder::Unseen)
+                .then(|| TokioWatch::new(self.order == TaskOrder::Varied, self.focus));
+            let ending = self.run_process(&step, watch.as_ref(), rules, output, progress).await;
+            work += watch.as_ref().map_or(0, TokioWatch::work);
+            let report = watch.map(|watch| watch.report()).unwrap_or_default();
+            all.tests.extend(report.tests);
+            all.programs.extend(report.programs);
+            all.has_unnamed_test |= report.has_unnamed_test;
+
+            let has_time = Duration::from_nanos(Handle::current().now_ns()) < LONGEST_RUN / 2;
+            match (ending, harness) {
+                (Ending::Exit { is_complete }, _) => break (ControlFlow::Continue(()), is_complete),
+                (Ending::HungTests { settled }, Some(Harness::Libtest)) if has_time => {
+                    match harness::without(&step.words, &settled.iter().map(String::as_str).collect()) {
+                        Some(words) => step.words = words,
+                        None => break (ControlFlow::Continue(()), true),
+                    }
+                }
+                _ => break (ControlFlow::Break(()), false),
+            }
+        };
+
+        if let Some(survey) = &self.survey {
+            survey.lock().unwrap_or_else(PoisonError::into_inner).add(
+                all.tests,
+                work,
+                is_complete && !all.has_unnamed_test,
+            );
+        }
+        let programs =
+            all.programs.iter().map(|(program, is_known)| (self.view.real_path(program), *is_known));
+        roster::add_tokio(TokioUse {
+            order: self.order,
+            programs: programs.collect(),
+            division: self.suite.division(),
+        });
+        flow
+    }
+
+    /// Runs the process of `step` once, and adds its verdicts to the transcript.
+    async fn run_process(
+        &self,
+        step: &Step,
+        watch: Option<&TokioWatch>,
+        rules: &Arc<CopyRules>,
+        output: &Rc<Output>,
+        progress: &mut Progress,
+    ) -> Ending {
+        if progress.endless.take().is_some() {
+            output.end_silence();
+        }
+        let kept = output.clone();
+        let process = progress.pipelines.watch(self.process(step, rules)).watched_by(watch.cloned());
+        let mut process = process.on_line(move |line| kept.add(line));
+        let ended = wait_for(&mut process, output, &Watched { watch, suite: &self.suite }).await;
+
+        let mut transcript = output.transcript.lock();
+        let printed = std::mem::take(&mut transcript.lines);
+        // The totals must be the same for all seeds.
+        let is_in_every_run = !step.is_doc_tests || self.is_about_doc_test;
+        if is_in_every_run && results::is_wanted() {
+            progress.of_all_steps.extend(printed.iter().cloned());
+        }
+
+        let lines = Vec::from_iter(printed.iter().map(String::as_str));
+        roster::read(&lines, &self.secrets);
+        let watched = watch.map(|watch| watch.report().tests).unwrap_or_default();
+        let (verdicts, ending) = match ended {
+            Ok(Ok(())) => {
+                progress.has_passed_test = true;
+                progress.of_passed_steps.extend(printed);
+                return Ending::Exit { is_complete: true };
+            }
+            Ok(Err(error)) => {
+                let tests = failed_tests(&lines);
+                progress.has_passed_test |= !tests.is_empty() && !have_all_failed(&lines, tests.len());
+                // nextest stops at the first failure.
+                let is_complete = lines.iter().any(|line| line.starts_with("test result: FAILED"));
+                (of_error(&error, &lines, tests, self.earlier_focus()), Ending::Exit { is_complete })
+            }
+            Err(stuck) => {
+                watch.inspect(|watch| watch.conclude_examination());
+                progress.endless = Some(process);
+                match stuck.of_tests.filter(|_| watched.iter().any(|test| test.is_running)) {
+                    Some(why) => of_hung_tests(&watched, &why, &lines, progress),
+                    None => (self.of_stuck_step(stuck.verdict, &lines), Ending::Stuck),
+                }
+            }
+        };
+
+        // A test that has failed beside a hung one has run again, and has its message now.
+        let is_repeated = |earlier: &Verdict| {
+            let is_same =
+                |later: &Verdict| (later.property, &later.shape) == (earlier.property, &earlier.shape);
+            !progress.hung_tests.is_empty()
+                && !earlier.details.sentence.contains('\n')
+                && verdicts.iter().any(is_same)
+        };
+        transcript.verdicts.retain(|earlier| !is_repeated(earlier));
+        let with_panic = |verdict| {
+            if watched.is_empty() { verdict } else { rust_tests::with_first_panic(verdict, &lines) }
+        };
+        transcript.verdicts.extend(verdicts.into_iter().map(with_panic));
+        ending
     }
 
     /// The focus of a timeline from an earlier release. That could not read every runner, and then named the exit status.
@@ -221,76 +347,29 @@ impl TestCommand {
     }
 }
 
-/// The error is the verdict on a process that does not end.
-async fn wait_for(process: &mut Process, output: &Output) -> Result<Result<(), ProcessError>, Verdict> {
-    let mut spins = SpinWatch::begin(NODE);
-    loop {
-        if let Ok(ended) = timeout(CHECK_EVERY, &mut *process).await {
-            // Observers see its last lines when this step ends.
-            sim_runtime::yield_now().await;
-            return Ok(ended);
-        }
-        if let Some(verdict) = of_endless_run(output, &mut spins) {
-            return Err(verdict);
-        }
+/// The verdicts on a process in which some of the `watched` tests still run. `why` they are taken to hang is a clause.
+fn of_hung_tests(
+    watched: &[Test],
+    why: &str,
+    lines: &[&str],
+    progress: &mut Progress,
+) -> (Vec<Verdict>, Ending) {
+    let failed = failed_tests(lines);
+    let has_failed = |test: &&Test| failed.iter().any(|it| it.name == test.name);
+    let settled = watched.iter().filter(|test| !has_failed(test)).map(|test| test.name.clone()).collect();
+    progress.has_passed_test |= watched.iter().any(|test| !test.is_running && !has_failed(&test));
+
+    let hung = watched.iter().filter(|test| test.is_running);
+    // The waits of tasks say more than the stacks of their threads.
+    if hung.clone().any(|test| !test.has_tasks) {
+        sim_process::note_all_stacks(NODE);
     }
-}
-
-/// `None` while the command may still end.
-fn of_endless_run(output: &Output, spins: &mut SpinWatch) -> Option<Verdict> {
-    let world = Handle::current();
-    let now = Duration::from_nanos(world.now_ns());
-    let held: Duration = Holds::of(&world).all.borrow().iter().map(|hold| hold.lasts).sum();
-    let delayed: Duration = Current::of(&world).delays.borrow().iter().map(|delay| delay.lasts).sum();
-    let (shape, why) = if sim_process::is_deadlocked(NODE) {
-        ("deadlock", "it is in a deadlock, in which every thread waits without a timeout".to_owned())
-    } else if now - output.last_line_at.get() >= LONGEST_SILENCE + held + delayed {
-        (
-            "time limit",
-            format!("it has printed no line for {} minutes of virtual time", LONGEST_SILENCE.as_secs() / 60),
-        )
-    } else if now >= LONGEST_RUN {
-        ("time limit", format!("it still runs after {} hours of virtual time", LONGEST_RUN.as_secs() / 3_600))
-    } else {
-        return spins.look(held + delayed, output.last_line_at.get()).map(of_endless_spin);
-    };
-    let details = Details::new(format!("the command does not end: {why}"))
-        .notes(status::last_lines(&world, NODE))
-        .notes(status::refused_calls(&world));
-    Some(Verdict { category: Category::Stuck, property: "end", shape: shape.to_owned(), details })
-}
-
-/// The verdict is `hung`, since the user's limit for hangs decides when the run ends.
-fn of_endless_spin(length: Duration) -> Verdict {
-    let sentence = format!(
-        "the command does not end: a thread has spun for {} s of virtual time, and still waits",
-        length.as_secs()
-    );
-    let details = Details::new(sentence)
-        .notes(status::last_lines(&Handle::current(), NODE))
-        .advice(["if it only needs more time, raise `--hung-after-s`".to_owned()]);
-    Verdict { category: Category::Hung, property: "end", shape: "spin".to_owned(), details }
-}
-
-#[derive(Default)]
-struct Output {
-    transcript: SharedTranscript,
-    last_line_at: Cell<Duration>,
-}
-
-impl Output {
-    fn add(&self, line: &str) {
-        if let Some(world) = Handle::try_current() {
-            self.last_line_at.set(Duration::from_nanos(world.now_ns()));
-        }
-
-        let plain: String = without_colours(line).trim_end().chars().take(KEPT_CHARS).collect();
-        let lines = &mut self.transcript.lock().lines;
-        if lines.len() == KEPT_LINES {
-            lines.pop_front();
-        }
-        lines.extend((!plain.is_empty()).then_some(plain));
-    }
+    progress.hung_tests.extend(hung.clone().map(|test| test.name.clone()));
+    let of_hung = hung.map(|test| rust_tests::of_hung_test(&test.name, why, lines));
+    (
+        of_hung.chain(failed.into_iter().map(|test| of_test(test, None))).collect(),
+        Ending::HungTests { settled },
+    )
 }
 
 struct HangNotes(Rc<Output>);

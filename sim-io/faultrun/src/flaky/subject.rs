@@ -12,29 +12,35 @@ use sim_io::Simulation;
 use sim_io::circumstances::LONGEST_DELAY;
 use sim_io::holds::HOLD_THREADS;
 use sim_runtime::rng::hash_name;
+use sim_runtime::tokio_order::NAME_OF_CODE;
 use sim_runtime::verdict::Failure;
 
 use super::builds::Step;
 use super::file_times::FileTimes;
 use super::recording::{Recording, SAVED, is_of_go_test};
-use super::verdict::TEST;
+use super::tokio_tasks::TaskOrder;
+use super::verdict::{ENDLESS_TEST, TEST};
 use super::{checkout, command, roster, variables};
 use crate::file::{assignment, combine_flags, secrets_of};
 use crate::model::cluster::Words;
 use crate::setup::saved::opened_by;
 
-const ABOUT: &str = "Repeat a test command with other timing, times of day and random bytes, and save a timeline of each test that fails";
+const ABOUT: &str = "Repeat a test command with other orders of tasks, timing, times of day and random bytes, and save a timeline of each test that fails";
 
 const HOLDS: &str = HOLD_THREADS.as_str();
+const KEEP_TASK_ORDER: &str = "--keep-task-order";
 
 #[derive(Args, Clone, Debug)]
 struct Settings {
-    /// With `none`, no thread is held or delayed.
+    /// With `none`, no thread is held or delayed, and tokio's tasks keep their order.
     #[arg(long, value_name = "NAME", default_value = HOLDS, value_parser = [HOLDS, "none"])]
     faults: String,
     /// The largest delay that counts, from 1ms to 200ms: holds and delays that follow each other closely take no longer in all.
     #[arg(long, value_name = "DURATION", value_parser = max_delay)]
     max_delay: Option<Duration>,
+    /// Run tokio's tasks only in their usual order.
+    #[arg(long)]
+    keep_task_order: bool,
     /// Let the program read this real file or folder, too, at its absolute path.
     #[arg(long, value_name = "PATH")]
     reads: Vec<PathBuf>,
@@ -137,8 +143,17 @@ impl TestFlags {
         }
         let environment = recording.restore(&mut words, &set);
         let typed = Step { words, folder, environment, is_doc_tests: false };
-        let Settings { faults, max_delay, reads } = &self.settings;
-        Ok(command::prepare(&typed, &recording, reads, faults == HOLDS, *max_delay)?.simulation())
+        let Settings { faults, max_delay, keep_task_order, reads } = &self.settings;
+        let order = if !recording.sees_tokio {
+            TaskOrder::Unseen
+        } else if *keep_task_order || faults != HOLDS {
+            TaskOrder::Kept
+        } else {
+            TaskOrder::Varied
+        };
+
+        NAME_OF_CODE.get_or_init(|| sim_debug::future_polled_by);
+        Ok(command::prepare(&typed, &recording, reads, faults == HOLDS, *max_delay, order)?.simulation())
     }
 }
 
@@ -154,6 +169,7 @@ fn flags(words: &[String], settings: &Settings, recording: &Recording) -> Result
         .chain(max_delay)
         .chain(reads)
         .map(|(flag, value)| format!("--{flag}={value}"))
+        .chain(settings.keep_task_order.then(|| KEEP_TASK_ORDER.to_owned()))
         .collect())
 }
 
@@ -210,6 +226,7 @@ fn shown_arguments(matches: &ArgMatches) -> Words {
         Vec::from_iter((settings.faults != HOLDS).then(|| format!("--faults={}", settings.faults)));
     shown.extend(settings.reads.iter().map(|path| format!("--reads={}", path.display())));
     shown.extend(settings.max_delay.map(|delay| format!("--max-delay={}ms", delay.as_millis())));
+    shown.extend(settings.keep_task_order.then(|| KEEP_TASK_ORDER.to_owned()));
     shown.push("--".to_owned());
 
     let secrets = secrets_of(&variables::of_shell());
@@ -225,12 +242,17 @@ fn keep(matches: &ArgMatches, failure: &Failure) -> Result<Kept, String> {
     let given = TestFlags::from_arg_matches(matches).expect("they were parsed");
     let (words, mut recording) = given.recorded()?;
     recording.is_about_doc_test = failure.shape.contains(" (line ");
+    recording.suite = command::latest_suite().map(|suite| suite.for_timeline_of(&failure.shape));
     recording.file_times = FileTimes::seen(recording.checkout(), &recording.folder);
     recording.make_lasting(Path::new(&words[0])).map_err(|error| format!("cannot write {SAVED}: {error}"))?;
     // These two start a test in another folder than the user's.
     let is_runner = recording.go_build.is_some() || std::env::var_os("CARGO_MANIFEST_DIR").is_some();
     let folder = if is_runner { recording.folder.join(SAVED) } else { SAVED.into() };
-    let name = file_name(if failure.property == TEST { &failure.shape } else { &words[0] });
+    let name = file_name(if [TEST, ENDLESS_TEST].contains(&&*failure.property) {
+        &failure.shape
+    } else {
+        &words[0]
+    });
 
     let focus = Some(hash_name(&failure.shape));
     let both = |mut recording: Recording| {

@@ -1,15 +1,19 @@
-//! Warns that the order of tokio's tasks was not varied. A pass would otherwise seem to cover races between tasks.
+//! Says how far the order of tokio's tasks was varied. A pass would otherwise seem to cover all races between tasks.
 //!
 //! Only real files are read, so an executable that was built inside the simulation causes no warning.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::CStr;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use sim_cli::out::escaped;
 use sim_process::elf::{self, Header};
+use sim_process::tokio_tasks::is_tool;
 use sim_runtime::marks::HELP;
+use sim_runtime::words::counted;
+
+use super::suite::SEEDS_PER_WHOLE_RUN;
 
 /// Each `block_on` of tokio can panic with this message. Unlike tokio's symbols, the message is also in a stripped executable.
 const TOKIO_MESSAGE: &str = "Cannot start a runtime from within a runtime.";
@@ -17,22 +21,71 @@ const TOKIO_MESSAGE: &str = "Cannot start a runtime from within a runtime.";
 /// The crate's name in a symbol, in both of rustc's manglings.
 const SIM_TOKIO_SYMBOL: &str = "9sim_tokio";
 
-/// These tools can contain tokio, but only build or start the tests. `cargo`, `rustc` and `rustdoc` are often links to `rustup`.
-const TOOLS: [&str; 8] = ["cargo", "cargo-nextest", "rustc", "rustdoc", "rustup", "sccache", "uv", "uvx"];
+/// Whether a run sees tokio in its executables, and what it does with their tasks.
+#[derive(Copy, Clone, PartialEq, Eq, Default)]
+pub(super) enum TaskOrder {
+    /// A timeline of an earlier release runs as it did then.
+    #[default]
+    Unseen,
+    Kept,
+    Varied,
+}
 
-/// Names the first of `programs` that has a tokio runtime and does not use `sim-tokio`.
-pub(super) fn warning(programs: &BTreeSet<PathBuf>) -> Option<String> {
-    let is_tool = |program: &Path| TOOLS.iter().any(|tool| program.ends_with(tool));
-    // These paths mean another file outside the node. The list also has each program under its resolved path.
-    let is_indirect = |program: &Path| program.is_relative() || program.starts_with("/proc");
-    let mut candidates = programs.iter().filter(|program| !is_tool(program) && !is_indirect(program));
-    let program = candidates.find(|program| has_unordered_tasks(program))?;
+/// What the runs of a search have done with tokio.
+#[derive(Default)]
+pub(super) struct TokioUse {
+    pub(super) order: TaskOrder,
+    /// By their real paths: the programs whose symbols show a known tokio, and whether their tasks have had the known layout.
+    pub(super) programs: BTreeMap<PathBuf, bool>,
+    /// See `Suite::division`.
+    pub(super) division: Option<(usize, usize)>,
+}
 
-    let name = escaped(&program.file_name()?.to_string_lossy());
-    Some(format!(
-        "warning: not covered: all orders of tokio's tasks: `{name}` contains tokio, and faultrun varies only the order of threads\
-         {HELP}to vary the order of tasks, replace `#[tokio::test]` with `#[sim_tokio::test]`, and run `cargo test` without faultrun"
-    ))
+impl TokioUse {
+    /// Names the first of `programs` that has a tokio runtime whose tasks should have been ordered, and were not.
+    pub(super) fn warning(&self, programs: &BTreeSet<PathBuf>) -> Option<String> {
+        // These paths mean another file outside the node. The list also has each program under its resolved path.
+        let is_indirect = |program: &Path| program.is_relative() || program.starts_with("/proc");
+        let known = self.programs.iter().filter(|(_, is_known)| **is_known);
+        let known = BTreeSet::from_iter(known.filter_map(|(program, _)| program.canonicalize().ok()));
+        let is_ordered =
+            |program: &Path| program.canonicalize().is_ok_and(|program| known.contains(&program));
+
+        let mut candidates = programs.iter().filter(|it| !is_tool(it) && !is_indirect(it) && !is_ordered(it));
+        let program = candidates.find(|it| self.order == TaskOrder::Varied && has_unordered_tasks(it))?;
+
+        let (reason, help) = if !cfg!(target_arch = "x86_64") {
+            (
+                "contains tokio, whose tasks faultrun orders only on x86-64",
+                "use `#[sim_tokio::test]` in place of `#[tokio::test]`",
+            )
+        } else if read_section(program, c".symtab").is_none() {
+            ("contains tokio, and is stripped", "build the tests with `strip = \"none\"` in their profile")
+        } else {
+            (
+                "contains a tokio whose layout faultrun does not know",
+                "see \"The tasks of tokio\" in sim-io/docs/reference/test_commands.md for the known versions",
+            )
+        };
+        let name = escaped(&program.file_name()?.to_string_lossy());
+        Some(format!("warning: not covered: all orders of tokio's tasks: `{name}` {reason}{HELP}{help}"))
+    }
+
+    pub(super) fn notes(&self) -> Vec<String> {
+        let order = match self.order {
+            _ if !self.programs.values().any(|is_known| *is_known) => None,
+            TaskOrder::Varied => Some(
+                "tokio's tasks ran in other orders and with smaller budgets; only `#[sim_tokio::test]` also varies the budget of a main \
+                 future, replaces wakers and cancels marked futures",
+            ),
+            _ => Some("tokio's tasks ran only in their usual order"),
+        };
+        let division = self.division.map(|(concurrent, others)| {
+            let all = counted((concurrent + others) as u64, "test");
+            format!("{others} of {all} start no task, thread or process, and ran only in one seed of {SEEDS_PER_WHOLE_RUN}")
+        });
+        order.map(str::to_owned).into_iter().chain(division).collect()
+    }
 }
 
 fn has_unordered_tasks(program: &Path) -> bool {

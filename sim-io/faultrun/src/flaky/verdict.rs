@@ -10,7 +10,8 @@ use crate::load::tests::runners::{FailedTest, go_dump};
 use crate::services::launch::explained;
 
 /// The property of a failed test, whose shape is its name.
-pub(super) const TEST: &str = "test";
+pub(super) const TEST: &str = sim_runtime::verdict::FAILED_TEST;
+pub(super) use sim_runtime::verdict::ENDLESS_TEST;
 
 const GO_TIMEOUT: &str = "panic: test timed out";
 

@@ -15,6 +15,7 @@ use crate::child_end::ChildEnd;
 use crate::objects::clock::TimerQueues;
 use crate::output::Output;
 use crate::tap::Tap;
+use crate::tokio_tasks::TokioWatch;
 
 /// See [`crate::Process::on_child_crash`].
 pub(crate) type CrashListener = Box<dyn Fn(&str, &str)>;
@@ -54,6 +55,7 @@ pub(crate) struct Launch {
     pub(crate) effect_listener: Option<Box<dyn Fn(crate::effect::Effect)>>,
     /// See [`crate::Process::crash_is_failure`].
     pub(crate) crash_is_failure: bool,
+    pub(crate) tokio: Option<TokioWatch>,
     pub(crate) queue: RunQueue,
 }
 

@@ -151,6 +151,7 @@ impl Thread {
     }
 
     fn unregister(&self) {
+        self.process.launch.tokio.iter().for_each(|watch| watch.note_end(self.id()));
         self.process.threads.borrow_mut().remove(&self.id());
         self.process.machine().threads.borrow_mut().remove(&self.id());
     }

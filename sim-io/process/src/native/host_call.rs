@@ -25,10 +25,12 @@ pub(crate) enum HostCall {
     Reading,
     /// A question that does not count as a call of the thread.
     SilentQuestion,
+    /// The same from the stub in a program with tokio: see [`super::tokio`].
+    Tokio,
 }
 
 impl HostCall {
-    const ALL: [Self; 7] = [
+    const ALL: [Self; 8] = [
         Self::Exported,
         Self::Returned,
         Self::Busy,
@@ -36,6 +38,7 @@ impl HostCall {
         Self::Question,
         Self::Reading,
         Self::SilentQuestion,
+        Self::Tokio,
     ];
 
     /// Sends `bytes`.

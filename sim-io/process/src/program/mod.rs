@@ -48,6 +48,7 @@ use crate::output::{LineListener, Sink, Stream};
 use crate::run::{Running, Supervised, call_trace};
 use crate::tap::Tap;
 use crate::test_environment::TestEnvironment;
+use crate::tokio_tasks::TokioWatch;
 use crate::vfs::{self, FileSettings, Source};
 pub use activity::Activity;
 pub use container::Container;
@@ -142,6 +143,7 @@ pub(crate) struct Settings {
     end_listener: Option<Box<dyn Fn(ChildEnd)>>,
     effect_listener: Option<Box<dyn Fn(Effect)>>,
     crash_is_failure: bool,
+    tokio: Option<TokioWatch>,
     host_name: Option<String>,
     input_pipe: Option<PipeEnd>,
     pub(crate) input: Input,
@@ -405,6 +407,14 @@ impl Process {
         self
     }
 
+    /// Lets `watch` see the tasks of tokio in the executables that the program and its descendants start.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn watched_by(mut self, watch: Option<TokioWatch>) -> Self {
+        self.settings.tokio = watch;
+        self
+    }
+
     /// Prints the system calls, signals and exits of the program and its descendants to standard error, as `strace -f` does. The
     /// run does not change. Calls that the simulator does not see, such as `brk`, are missing.
     ///
@@ -550,6 +560,7 @@ fn start(main: Main, settings: Settings) -> Result<Running, ProcessError> {
         end_listener: settings.end_listener,
         effect_listener: settings.effect_listener,
         crash_is_failure: settings.crash_is_failure,
+        tokio: settings.tokio,
         ..Launch::default()
     };
     launch.output.borrow_mut().limit_bytes = settings.output_limit_bytes;

@@ -40,7 +40,10 @@ pub(super) async fn note_event(thread: &Thread, event: Option<&Event>) {
 
     match event {
         Some(Event::Call(call))
-            if matches!(HostCall::of(call), Some(HostCall::Exported | HostCall::SilentQuestion)) =>
+            if matches!(
+                HostCall::of(call),
+                Some(HostCall::Exported | HostCall::SilentQuestion | HostCall::Tokio)
+            ) =>
         {
             note_silence(thread, MESSAGE_TAKES).await;
         }

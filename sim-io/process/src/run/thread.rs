@@ -26,7 +26,7 @@ use crate::native::seccomp::Answer;
 use crate::native::tracee::Event;
 use crate::objects::refuse;
 use crate::syscalls::attempts::note_attempt;
-use crate::syscalls::{Context, delay, host, is_tapped_write, table};
+use crate::syscalls::{Context, delay, host, is_tapped_write, table, tokio};
 
 /// Never returns: the scheduler drops it when the thread has ended.
 pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<Parking>) {
@@ -53,6 +53,7 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
                 let (credentials, memory) = (thread.credentials(), process.memory);
                 let ctx = Context { machine, process: process.clone(), thread, credentials, memory, call };
                 guest::note_call(&ctx);
+                tokio::note_call(&ctx);
                 let is_logging = is_logging(&ctx);
                 let began_ns = Handle::current().now_ns();
                 let result = handle(&ctx, is_logging).await;
@@ -79,7 +80,10 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
 /// Logging must not change the schedule, and nor must the announcement of a reading.
 fn is_logging(ctx: &Context) -> bool {
     match HostCall::of(&ctx.call) {
-        Some(message) => matches!(message, HostCall::Exported | HostCall::Reading | HostCall::SilentQuestion),
+        Some(message) => matches!(
+            message,
+            HostCall::Exported | HostCall::Reading | HostCall::SilentQuestion | HostCall::Tokio
+        ),
         None => is_tapped_write(ctx, table::row(ctx.call.number)),
     }
 }

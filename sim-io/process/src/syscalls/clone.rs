@@ -167,6 +167,7 @@ async fn start(ctx: &Context, request: Request) -> Result<Tid> {
     let thread = Thread::new(&process, real, Some(&ctx.thread));
     let id = thread.id();
     thread.stack_bytes.set(request.stack_bytes);
+    super::tokio::note_clone(ctx, &thread, request.tls, request.stack);
     // Linux ignores bad addresses here.
     if request.has(libc::CLONE_PARENT_SETTID) {
         let _ = ctx.memory.put(request.parent_id, id.0);

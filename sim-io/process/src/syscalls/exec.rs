@@ -129,6 +129,8 @@ pub(super) async fn execveat(
     // Linux does the same when it cannot finish loading a program.
     if prepare_program(&ctx.thread.real, &start, &ctx.thread.credentials()).is_err() {
         ctx.thread.give_up(Signal(libc::SIGSEGV));
+    } else {
+        super::tokio::note_program(ctx, &program.path, &program.file);
     }
     Ok(Answer::NoReturn)
 }

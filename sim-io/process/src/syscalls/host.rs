@@ -40,6 +40,7 @@ pub(crate) fn receive(ctx: &Context, message: HostCall) -> Result<()> {
             }
             ctx.process.end(Ended::Returned(error));
         }
+        HostCall::Tokio => super::tokio::answer(ctx)?,
         HostCall::Busy | HostCall::Stack | HostCall::Reading => {}
     }
     Ok(())

@@ -14,6 +14,7 @@
 //! | `process`, `credentials`, `prctl` | their attributes |
 //! | `signal`, `futex`, `semaphores` | signals, futexes and System V semaphores |
 //! | `tap` | the files of reports that a test listens to |
+//! | `tokio` | tells a watch of tokio's tasks about programs and threads |
 //! | `attempts` | notes the calls that try to write a file or to reach a server |
 //!
 //! Invariant: each call, flag and option is modelled, listed as harmless to ignore, or refused.
@@ -41,6 +42,7 @@ mod semaphores;
 mod io;
 mod aio;
 mod tap;
+pub(crate) mod tokio;
 
 pub(crate) use context::Context;
 pub(crate) use tap::is_tapped_write;

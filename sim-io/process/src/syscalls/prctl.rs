@@ -33,7 +33,10 @@ pub(super) fn prctl(
         libc::PR_GET_CHILD_SUBREAPER => memory.put(value, c_int::from(process.is_subreaper.get()))?,
         libc::PR_SET_DUMPABLE => process.space().is_undumpable.set(!flag()?),
         libc::PR_GET_DUMPABLE => return Ok((!process.space().is_undumpable.get()).into()),
-        libc::PR_SET_NAME => thread.set_name(&memory.string(value, NAME_BYTES - 1)?),
+        libc::PR_SET_NAME => {
+            thread.set_name(&memory.string(value, NAME_BYTES - 1)?);
+            super::tokio::note_name(ctx);
+        }
         libc::PR_GET_NAME => {
             let mut name = thread.name.borrow().clone();
             name.resize(NAME_BYTES, 0);

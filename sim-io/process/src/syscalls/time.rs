@@ -29,7 +29,9 @@ pub(crate) fn delay(ctx: &Context, row: Option<&Row>) -> Option<Duration> {
         polling.count(probe, ctx.machine.lead()).inspect(|delay| ctx.machine.wait_totals.add_spin(*delay))
     };
     let delay = match (HostCall::of(&ctx.call), row.map(|row| row.number)) {
-        (Some(HostCall::Exported | HostCall::Reading | HostCall::SilentQuestion), _) => return None,
+        (Some(HostCall::Exported | HostCall::Reading | HostCall::SilentQuestion | HostCall::Tokio), _) => {
+            return None;
+        }
         (Some(HostCall::Busy), _) if !ctx.thread.switches_at_clocks() => count(Probe::FreeReadings),
         (Some(HostCall::Busy), _)
         | (_, Some(Sysno::clock_gettime | Sysno::gettimeofday | Sysno::getrusage | Sysno::times)) => {

@@ -5,6 +5,7 @@ use test_support::layers::{self, Source};
 /// From the bottom.
 const LAYERS: &[&str] = &[
     "child_end",
+    "tokio_report",
     "signal_names",
     "watchpoint",
     "effect",
@@ -22,6 +23,7 @@ const LAYERS: &[&str] = &[
     "copy_rules",
     "random",
     "native",
+    "tokio_tasks",
     "time_shares",
     "input",
     "output",

@@ -14,14 +14,14 @@ use sim_runner::shrink::{Settings, Trials, Watch};
 use super::holds::FEW_HOLDS;
 use super::order::NO_TIME;
 use super::runs::{Observed, RunBudget, RunCache};
-use super::{DRAWN, Inquiry, OTHER_VALUES, Part, changed, varied, without_holds};
+use super::{DRAWN, Inquiry, OTHER_VALUES, Part, changed, undisturbed, with_other, without_holds};
 use crate::circumstances::{Circumstances, Style};
 use crate::simulation::fewer_holds::with_longest;
 use crate::simulation::{Core, CoreTimeline};
 use crate::story::race::{HoldEffect, INTERPRETER_SWITCH, ORDER_ONLY};
 
 /// The accepted probability that runs agree with a wrong class.
-const COINCIDENCE: f64 = 0.01;
+pub(super) const COINCIDENCE: f64 = 0.01;
 
 /// What a test needs to fail.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
@@ -29,6 +29,8 @@ const COINCIDENCE: f64 = 0.01;
 pub enum FailureClass {
     /// An order of threads or processes.
     Race,
+    /// An order of tokio's tasks, or another of its freedoms.
+    TaskOrder,
     /// A thread that is late.
     Delay {
         /// The shortest delay with which the test was seen to fail.
@@ -51,6 +53,7 @@ impl fmt::Display for FailureClass {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
             Self::Race => f.write_str("race"),
+            Self::TaskOrder => f.write_str("order of tasks"),
             Self::Delay { us, is_least } => {
                 let tenths = us.div_ceil(100);
                 let bound = if is_least { "" } else { " or less" };
@@ -101,14 +104,6 @@ impl Classifier {
     }
 }
 
-fn undisturbed(timeline: &CoreTimeline) -> CoreTimeline {
-    changed(&without_holds(timeline), |it| it.lateness = None)
-}
-
-fn with_other(timeline: &CoreTimeline, parts: &[Part], number: u64) -> CoreTimeline {
-    parts.iter().fold(timeline.clone(), |timeline, part| varied(&timeline, *part, number))
-}
-
 impl Inquiry<'_> {
     fn class(&mut self, sighting: &Sighting) -> Option<FailureClass> {
         let plain = undisturbed(self.trials.best());
@@ -153,7 +148,11 @@ impl Inquiry<'_> {
         let best = self.trials.best();
         let with_values_of = |timeline: &CoreTimeline, other: &CoreTimeline| {
             changed(timeline, |it| {
-                *it = Circumstances { lateness: None, ..Circumstances::of(&other.overrides) }
+                *it = Circumstances {
+                    lateness: None,
+                    selection: it.selection,
+                    ..Circumstances::of(&other.overrides)
+                }
             })
         };
 

@@ -1,6 +1,8 @@
 //! Shrinks the failure of a test command, and names its cause.
 //!
 //! ```text
+//!   does it pass in tokio's usual order? ──yes──► that test alone, with the fewest decisions
+//!            │ no
 //!   does it fail without holds? ──no──► fewer holds ──► the line of the last ones
 //!            │ yes
 //!   does it fail without delays? ──no──► one short delay ──► its line, and whether a second ends during it
@@ -11,6 +13,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `runs` | makes each run once |
+//! | `tasks` | failures that need an order of tokio's tasks |
 //! | `order` | whether a failure needs an order of threads, or time |
 //! | `holds` | from thousands of holds to a few |
 //! | `delays` | from many delays to a short one |
@@ -20,6 +23,7 @@
 //! Invariant: a cause is named only if runs have shown it. After a stop, the causes are those that are known so far.
 
 mod runs;
+mod tasks;
 mod order;
 mod holds;
 mod delays;
@@ -35,6 +39,7 @@ use sim_runtime::verdict::Category;
 
 pub use self::classes::{Classifier, FailureClass, Sighting};
 use self::runs::{Observed, RunCache, Seen};
+pub use self::tasks::TestRun;
 use super::struck::is_hold;
 use super::{Core, CoreConfig, CoreTimeline};
 use crate::circumstances::Circumstances;
@@ -69,6 +74,8 @@ pub struct Cause {
 pub enum Part {
     /// Holds, or the order that the seed chose.
     Threads,
+    /// The order of tokio's tasks, and its other freedoms.
+    Tasks,
     /// Delays.
     Lateness,
     /// The start of the run.
@@ -107,6 +114,9 @@ impl Core {
         }
 
         let mut inquiry = Inquiry { observed: &observed, trials };
+        if let Some(cause) = inquiry.cause_in_tasks() {
+            return Some((inquiry.trials.result(), vec![cause]));
+        }
         if inquiry.needs_holds() {
             // The runs without holds may not have been made.
             if inquiry.trials.is_stopped() {
@@ -275,6 +285,14 @@ fn without_holds(timeline: &CoreTimeline) -> CoreTimeline {
     unheld
 }
 
+fn undisturbed(timeline: &CoreTimeline) -> CoreTimeline {
+    changed(&without_holds(timeline), |it| it.lateness = None)
+}
+
+fn with_other(timeline: &CoreTimeline, parts: &[Part], number: u64) -> CoreTimeline {
+    parts.iter().fold(timeline.clone(), |timeline, part| varied(&timeline, *part, number))
+}
+
 fn under_seed(timeline: &CoreTimeline, number: u64) -> CoreTimeline {
     CoreTimeline { seed: mix(timeline.seed, number + 1) >> 1, ..timeline.clone() }
 }
@@ -285,7 +303,7 @@ fn drawn_anew(timeline: &CoreTimeline, number: u64) -> CoreTimeline {
         // Consecutive seeds have different styles of delays.
         let drawn =
             Circumstances::draw(timeline.seed.wrapping_add(number + 1), it.start.unwrap_or_default(), false);
-        *it = Circumstances { max_delay: it.max_delay, ..drawn };
+        *it = Circumstances { max_delay: it.max_delay, selection: it.selection, ..drawn };
     })
 }
 
@@ -302,6 +320,6 @@ fn varied(timeline: &CoreTimeline, part: Part, number: u64) -> CoreTimeline {
             let later = (5 * DAY + share) * (number % OTHER_VALUES) as u32 + within;
             it.start = it.start.map(|start| end_of(start, DAY) + later);
         }),
-        Part::Threads | Part::Lateness | Part::Nothing => under_seed(timeline, number),
+        Part::Threads | Part::Tasks | Part::Lateness | Part::Nothing => under_seed(timeline, number),
     }
 }

@@ -39,6 +39,7 @@ impl Circumstances {
             start: Some(draw_start(&mut stream, date, style)),
             lateness: Some(Lateness { style, is_for_all_threads: !has_holds, pinned: None }),
             max_delay: None,
+            selection: None,
         }
     }
 

@@ -6,6 +6,7 @@
 //! | the order in which folders list their entries | by name |
 //! | random bytes, and so the seeds of hash tables | those of the seed |
 //! | [`Lateness`] | no wake-up is late, and no time passes between two readings of a clock |
+//! | a [`Selection`] of its tests | all tests run |
 //!
 //! Each part is an override of the timeline. Invariant: the first three do not depend on the seed or on each other, so a search for
 //! the cause of a failure can change one alone.
@@ -31,6 +32,7 @@ const RANDOM_BYTES: &str = "random bytes";
 const LATENESS: &str = "lateness";
 const MAX_DELAY: &str = "max delay";
 const DELAY: &str = "delay";
+const SELECTION: &str = "selected tests";
 
 /// Those of one timeline.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -45,6 +47,17 @@ pub struct Circumstances {
     pub lateness: Option<Lateness>,
     /// The user's limit on the sum of holds and delays that follow each other closely.
     pub max_delay: Option<Duration>,
+    /// A command that cannot select tests runs all of them.
+    pub selection: Option<Selection>,
+}
+
+/// Some of the tests of a command.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Selection {
+    /// Those that start tasks, threads or processes.
+    Concurrent,
+    /// The one whose name has this hash.
+    One(u64),
 }
 
 /// The delays of a run. Unlike a hold, a delay needs no second thread.
@@ -132,13 +145,17 @@ impl Circumstances {
             random_bytes: value(RANDOM_BYTES),
             lateness,
             max_delay: value(MAX_DELAY).map(|ns| Duration::from_nanos(ns).min(LONGEST_DELAY)),
+            selection: named(SELECTION)
+                .next_back()
+                .map(|edit| edit.key.map_or(Selection::Concurrent, Selection::One)),
         }
     }
 
     /// Replaces those that `overrides` have.
     pub fn put_in(&self, overrides: &mut Vec<Override>) {
         overrides.retain(|edit| {
-            ![START, FOLDER_ORDER, RANDOM_BYTES, MAX_DELAY, LATENESS, DELAY].contains(&&*edit.condition)
+            ![START, FOLDER_ORDER, RANDOM_BYTES, MAX_DELAY, LATENESS, DELAY, SELECTION]
+                .contains(&&*edit.condition)
         });
         let mut add = |name: &str, key, set| {
             overrides.push(Override { condition: name.to_owned(), key, from_ns: 0, to_ns: u64::MAX, set });
@@ -153,6 +170,12 @@ impl Circumstances {
             (MAX_DELAY, max_delay_ns),
         ] {
             bits.into_iter().for_each(|bits| add(name, None, Set::Bits(bits)));
+        }
+
+        match self.selection {
+            Some(Selection::Concurrent) => add(SELECTION, None, Set::Bits(1)),
+            Some(Selection::One(test)) => add(SELECTION, Some(test), Set::Bits(1)),
+            None => {}
         }
 
         let Some(Lateness { style, is_for_all_threads, pinned }) = &self.lateness else { return };
@@ -184,6 +207,8 @@ mod tests {
             if let Some(lateness) = drawn.lateness.as_mut().filter(|_| seed % 3 == 0) {
                 lateness.pinned = Some((0..seed % 2).map(|key| (key, Duration::from_millis(7))).collect());
             }
+            drawn.selection =
+                [None, Some(Selection::Concurrent), Some(Selection::One(seed))][seed as usize % 3];
 
             let mut overrides = Vec::new();
             Circumstances::draw(seed + 1, Duration::ZERO, true).put_in(&mut overrides);

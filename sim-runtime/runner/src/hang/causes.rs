@@ -98,7 +98,10 @@ impl Search<'_> {
 
     fn experiment(&self, step: Step, tasks: Vec<usize>) -> Option<WaitLog> {
         let deadline_ns = if self.has_deadline() { self.tasks.now_ns } else { u64::MAX };
-        (self.run)(Experiment { step, tasks, after_polls: self.tasks.finished_polls.clone(), deadline_ns })
+        let after_polls = self.tasks.finished_polls.clone();
+        let of_awaited = self.tasks.awaited().flat_map(|task| &task.log.waits);
+        let after_waits = of_awaited.map(|wait| wait.number + 1).max().unwrap_or(0);
+        (self.run)(Experiment { step, tasks, after_polls, after_waits, deadline_ns })
     }
 
     /// The waits of `task` without the deadline.

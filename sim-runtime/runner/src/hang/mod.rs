@@ -29,7 +29,7 @@ use sim_ordered::OrderedSet;
 use sim_runtime::NodeId;
 use sim_runtime::details::Details;
 use sim_runtime::observer::RunContext;
-use sim_runtime::verdict::{Category, Failure, RunReport};
+use sim_runtime::verdict::{Category, ENDLESS_COMMAND, ENDLESS_TEST, FAILED_TEST, Failure, RunReport};
 use sim_runtime::waits::{Examination, Plan, TaskLog, Until, WaitLog};
 
 use self::causes::{Deadline, Holders, Limit, Search};
@@ -126,7 +126,9 @@ impl Examiner<'_> {
     /// If the main future of a tokio node has failed after a timer ended its wait for something else: the view just before that timer.
     pub fn of_timeout(&self) -> Option<View> {
         let findings = &self.report.findings;
-        let failure = findings.first().filter(|first| first.category == Category::Crash)?;
+        let is_of_main =
+            |first: &&Failure| first.category == Category::Crash || first.property == FAILED_TEST;
+        let failure = findings.first().filter(is_of_main)?;
         if findings.hosts.runtimes.is_empty() {
             return None;
         }
@@ -141,7 +143,7 @@ impl Examiner<'_> {
         let main = log.tasks.iter().filter(|task| task.is_awaited).max_by_key(|task| task.latest_poll)?;
 
         // A test may clean up before it unwraps the result of its timeout.
-        let names_timeout = ELAPSED.iter().any(|words| failure.evidence.contains(words));
+        let names_timeout = names_timeout(failure);
         let mut polls =
             polls_after_wakes(main).into_iter().filter(|it| names_timeout || *it == main.latest_poll);
         let (tasks, limit) = polls.find_map(|poll| {
@@ -252,8 +254,15 @@ impl Examiner<'_> {
     }
 }
 
-fn is_stuck(failure: &Failure) -> bool {
-    failure.category == Category::Stuck && [NOTHING_CAN_RUN, TIME_LIMIT].contains(&failure.property.as_str())
+/// Whether its evidence has the error of tokio's `timeout`.
+pub fn names_timeout(failure: &Failure) -> bool {
+    ELAPSED.iter().any(|words| failure.evidence.contains(words))
+}
+
+/// Whether [`Examiner::of_stuck_run`] is about it.
+pub fn is_stuck(failure: &Failure) -> bool {
+    failure.category == Category::Stuck
+        && [NOTHING_CAN_RUN, TIME_LIMIT, ENDLESS_COMMAND, ENDLESS_TEST].contains(&failure.property.as_str())
 }
 
 /// The numbers of the polls that have followed the latest wakes of `task` from outside, as that of a timer is. The latest comes first.

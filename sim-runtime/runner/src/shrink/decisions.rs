@@ -31,7 +31,7 @@ const MOST_MILDER: usize = 8;
 /// The places at which one decision is tried in place of all.
 const MOST_MOVES: usize = 16;
 /// The runs that an explanation spends on one kind, and the decisions that it names.
-const RUNS_FOR_BLAME: usize = 400;
+pub(super) const RUNS_FOR_BLAME: usize = 400;
 const MOST_BLAMED: usize = 6;
 
 type Run<S> = Timeline<<S as Scenario>::Config, <S as Scenario>::Plan>;

@@ -3,7 +3,9 @@
 use std::sync::atomic::Ordering;
 
 use sim_ordered::OrderedSet;
+use sim_runtime::decision::DecisionKind;
 
+use super::decisions::{RUNS_FOR_BLAME, Search};
 use super::trial::{self, Failed, Runner, Seeded, Wanted};
 use super::{Settings, Shrunk, Watch};
 use crate::scenario::{Scenario, Timeline};
@@ -12,6 +14,7 @@ type Of<S> = Timeline<<S as Scenario>::Config, <S as Scenario>::Plan>;
 
 /// A failing timeline, and the means to try others. No candidate is run without its faults.
 pub struct Trials<'a, S: Scenario> {
+    scenario: &'a S,
     runner: Runner<'a, S>,
     settings: &'a Settings,
     watch: &'a Watch<S::Config, S::Plan>,
@@ -39,7 +42,7 @@ impl<'a, S: Scenario> Trials<'a, S> {
 
         let best = Shrunk { timeline: start, failure, tried: runner.runs(), steps: 0, interrupted: false };
         watch.show(&best, report);
-        Some(Self { runner, settings, watch, wanted, best })
+        Some(Self { scenario, runner, settings, watch, wanted, best })
     }
 
     /// The timeline that was kept last.
@@ -60,12 +63,28 @@ impl<'a, S: Scenario> Trials<'a, S> {
 
     /// Keeps the first of `candidates` that fails in the same way, and says whether there was one.
     pub fn keep_first(&mut self, candidates: &[Of<S>]) -> bool {
-        let Some((place, Failed { failure, report })) = self.first_alike(candidates) else { return false };
-        self.best.timeline = candidates[place].clone();
+        let Some((place, failed)) = self.first_alike(candidates) else { return false };
+        self.keep(candidates[place].clone(), failed);
+        true
+    }
+
+    /// Keeps the fewest decisions of `kind` with which the timeline fails in the same way.
+    #[doc(hidden)]
+    pub fn reduce_decisions(&mut self, kind: DecisionKind) {
+        let Self { scenario, runner, wanted, .. } = &*self;
+        let mut search =
+            Search { scenario: *scenario, runner, wanted, left: RUNS_FOR_BLAME, may_move: false };
+        if let Some((timeline, failed)) = search.reduce(&self.best.timeline, self.best.failure.time_ns, kind)
+        {
+            self.keep(timeline, failed);
+        }
+    }
+
+    fn keep(&mut self, timeline: Of<S>, Failed { failure, report }: Failed) {
+        self.best.timeline = timeline;
         self.best.failure = failure;
         self.best.steps += 1;
         self.watch.show(&self.best, report);
-        true
     }
 
     /// The timeline that was kept last, with the runs so far.

@@ -6,6 +6,8 @@
 
 mod saving;
 mod classes;
+mod explanations;
+mod urgency;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -17,9 +19,11 @@ use sim_io::simulation::causes::FailureClass;
 use sim_io::test_results::NamedResult;
 use sim_io::{circumstances, holds};
 use sim_runner::campaign::FailedRun;
+use sim_runtime::tokio_order;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
 use self::saving::Saver;
+use self::urgency::Urgency;
 use super::{Campaign, CampaignOptions};
 use crate::command::options::HungAfter;
 use crate::command::report_files::{JUNIT, ReportFiles};
@@ -218,6 +222,11 @@ fn report_kinds(
                 saver.save_or_warn(kind.example.seed, &kind.failure, !kind.example.is_unfinished)
             }))
         });
+    if kinds.iter().any(|kind| kind.has_tokio) {
+        progress::during("running the failed tests alone", watch::is_quiet(), || {
+            explanations::explain(campaign, outcome, saver, &mut kinds)
+        })?;
+    }
     let runs = progress::during("finding the classes of the failures", watch::is_quiet(), || {
         classes::classify(campaign, outcome, &mut kinds, budget.saturating_sub(saver.runs()))
     })?;
@@ -269,6 +278,8 @@ struct Tallied {
     /// The least ones, each with its form of the failure.
     examples: BTreeMap<Example, Failure>,
     class: FailureClass,
+    /// Whether a run with it has had an executable whose tasks can be seen.
+    has_tokio: bool,
 }
 
 #[derive(Default)]
@@ -285,16 +296,19 @@ impl Tally {
         self.hopeless_runs += report.coverage.get(Repetition::NOTHING_PASSED);
         let [holds, delays] = [holds::COUNTER, circumstances::COUNTER].map(|name| report.coverage.get(name));
         let example = Example { is_unfinished: false, holds, delays, seed: report.seed };
-        report.findings.failures.iter().for_each(|failure| self.count(failure, example));
+        for failure in &report.findings.failures {
+            self.count(failure, example).has_tokio |= !report.findings.hosts.runtimes.is_empty();
+        }
     }
 
-    fn count(&mut self, failure: &Failure, example: Example) {
+    fn count(&mut self, failure: &Failure, example: Example) -> &mut Tallied {
         let new = || Tallied {
             failure: failure.clone(),
             example,
             seeds: Default::default(),
             examples: BTreeMap::new(),
             class: FailureClass::Unknown,
+            has_tokio: false,
         };
         let kind = self.kinds.entry(failure.fingerprint()).or_insert_with(new);
         kind.seeds.insert(example.seed);
@@ -305,6 +319,7 @@ impl Tally {
         if example < kind.example {
             (kind.failure, kind.example) = (failure.clone(), example);
         }
+        kind
     }
 
     fn failed_start(&self) -> Option<&Failure> {
@@ -318,10 +333,14 @@ impl Tally {
             && self.kinds.values().all(|kind| kind.is_constant(self.runs))
     }
 
-    /// Flaky ones first, and the most frequent of them.
+    /// Flaky ones first. With tokio, the most urgent of them come first, and otherwise the most frequent.
     fn into_kinds(self, runs: u64) -> Vec<Tallied> {
         let mut kinds: Vec<_> = self.kinds.into_values().collect();
-        kinds.sort_by_key(|kind| (kind.is_constant(runs), std::cmp::Reverse(kind.seeds.len())));
+        let urgency =
+            |kind: &Tallied| if kind.has_tokio { Urgency::of(&kind.failure) } else { Urgency::Other };
+        kinds.sort_by_cached_key(|kind| {
+            (kind.is_constant(runs), urgency(kind), std::cmp::Reverse(kind.seeds.len()))
+        });
         kinds
     }
 }
@@ -399,6 +418,7 @@ fn print_totals(outcome: &Outcome, further_runs: u64, out: &mut Out) {
         say!(out, "note: the command never had a second thread or process, so no race was tested");
     }
     notes::event_lines(coverage, &outcome.first_seed_by_note).iter().for_each(|line| say!(out, "{line}"));
+    tokio_order::warning(coverage).iter().for_each(|warning| say!(out, "{warning}"));
     coverage.refused_calls_warning().iter().for_each(|warning| say!(out, "{}", escaped(warning)));
 }
 

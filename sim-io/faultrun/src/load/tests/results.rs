@@ -85,6 +85,18 @@ pub(crate) fn record(check: &'static str, lines: &[String], shape: Option<&str>)
     commands.push(TestResults { check, lines, counts, named, failed, unfinished, ..started });
 }
 
+/// Adds tests that do not end to the latest record. The shape of such a failure is the name of its test.
+pub(crate) fn add_hung_tests(names: &[String]) {
+    let log = TestLog::of(&Handle::current());
+    let mut commands = log.commands.borrow_mut();
+    let Some(results) = commands.last_mut() else { return };
+
+    for name in names.iter().map(|name| secrets::current().masked(name).into_owned()) {
+        results.failed.push((name.clone(), name.clone()));
+        results.named.push(NamedResult { name, is_partial: false, is_judged: false });
+    }
+}
+
 /// A runner names a file or a hook only if it fails, and the name of a documentation test has a line number that edits change.
 fn is_lasting_name(name: &str) -> bool {
     const SOURCES: [&str; 7] = ["py", "js", "mjs", "cjs", "jsx", "ts", "tsx"];

@@ -91,9 +91,14 @@ pub(crate) fn lead(memory: Memory) -> Result<Duration> {
 
 /// Maps the pages in a process that has just begun a program.
 pub(super) fn map(thread: &Tracee) -> Result<()> {
-    let arguments = [CODE, 2 * PAGE_BYTES as u64, PROTECTION as u64, MAP_FLAGS as u64, u64::MAX, 0];
-    thread.call(libc::SYS_mmap, arguments, None).map_err(|denial| denial.errno())?;
+    map_at(thread, CODE, 2 * PAGE_BYTES as u64)?;
     thread.memory().write(CODE, &IMAGE)
+}
+
+/// Maps empty pages for code and its data.
+pub(super) fn map_at(thread: &Tracee, address: u64, bytes: u64) -> Result<()> {
+    let arguments = [address, bytes, PROTECTION as u64, MAP_FLAGS as u64, u64::MAX, 0];
+    thread.call(libc::SYS_mmap, arguments, None).map(drop).map_err(|denial| denial.errno())
 }
 
 /// Maps the pages in this process, from which nodes inherit them. `vector` is their auxiliary vector.

@@ -48,6 +48,17 @@ fn budget_after(runs: u64, jobs: usize, wall_ms: u64, free_ms: u64) -> u64 {
     (in_a_row / SEARCH_RUNS_PER_RUN).max(on_any_machine).max(in_a_row * free_ms / wall_ms.max(1))
 }
 
+pub(super) fn may_have_class(kind: &Tallied, outcome: &Outcome) -> bool {
+    let repeats = matches!(kind.failure.category, Category::Invariant | Category::Crash | Category::Stuck);
+    let may_be_flaky = has_stopped_early(outcome) || !kind.is_constant(outcome.runs);
+    repeats && !kind.example.is_unfinished && may_be_flaky
+}
+
+/// By Laplace's rule, since a short search says little about a rate.
+pub(super) fn rate(kind: &Tallied, outcome: &Outcome) -> f64 {
+    (kind.seeds.len() + 1) as f64 / (outcome.runs + 2) as f64
+}
+
 /// Gives `kinds` their classes with at most `budget` runs, and returns the number of runs.
 pub(super) fn classify(
     campaign: &Campaign<'_>,
@@ -55,13 +66,8 @@ pub(super) fn classify(
     kinds: &mut [Tallied],
     budget: u64,
 ) -> Result<u64, Error> {
-    let may_have_class = |kind: &&mut Tallied| {
-        let repeats =
-            matches!(kind.failure.category, Category::Invariant | Category::Crash | Category::Stuck);
-        let may_be_flaky = has_stopped_early(outcome) || !kind.is_constant(outcome.runs);
-        repeats && !kind.example.is_unfinished && may_be_flaky
-    };
-    let flaky = Vec::from_iter(kinds.iter_mut().filter(may_have_class));
+    let is_open = |kind: &&mut Tallied| kind.class == FailureClass::Unknown && may_have_class(kind, outcome);
+    let flaky = Vec::from_iter(kinds.iter_mut().filter(is_open));
     let may_go_on = || !campaign.settings.stop.load(Ordering::Relaxed) && !is_overdue();
 
     let classifier = Arc::new(Classifier::default());
@@ -78,8 +84,7 @@ pub(super) fn classify(
             timeline: campaign.simulation.timeline(kind.example.seed),
             controls: controls.map(|seed| campaign.simulation.timeline(seed)).collect(),
             kind: kind.failure.fingerprint(),
-            // Laplace's rule, since a short search says little about a rate.
-            rate: (kind.seeds.len() + 1) as f64 / (outcome.runs + 2) as f64,
+            rate: rate(kind, outcome),
             is_concurrent: outcome.coverage.get(Repetition::CONCURRENT) > 0,
         };
 

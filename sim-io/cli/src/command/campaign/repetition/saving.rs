@@ -73,11 +73,19 @@ impl<'a> Saver<'a> {
         self.save(seed, failure, has_ended).inspect_err(warn).ok()
     }
 
-    fn save(&mut self, seed: u64, failure: &Failure, has_ended: bool) -> Result<PathBuf, Error> {
+    /// One whose runs report no other failure beside this one.
+    pub(super) fn simulation_of(&mut self, failure: &Failure) -> Result<Core, Error> {
+        self.simulation(&self.kept(failure)?.whole.of_failure)
+    }
+
+    fn kept(&self, failure: &Failure) -> Result<Kept, Error> {
         let Configured { definition, words, .. } = self.program;
         let matches = definition.clone().no_binary_name(true).try_get_matches_from(words);
-        let Kept { whole, lean, file } =
-            (self.keep)(&matches.expect("they were parsed"), failure).map_err(Error::Other)?;
+        (self.keep)(&matches.expect("they were parsed"), failure).map_err(Error::Other)
+    }
+
+    fn save(&mut self, seed: u64, failure: &Failure, has_ended: bool) -> Result<PathBuf, Error> {
+        let Kept { whole, lean, file } = self.kept(failure)?;
 
         // A run that hangs would take this process with it.
         let is_hang = failure.category == Category::Hung;

@@ -1,0 +1,109 @@
+//! Explains the failures of tests with tokio: whether they need an order of tasks, which decisions they need, and which tasks wait.
+//!
+//! All of that takes runs of one test alone, which are short.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use sim_io::simulation::causes::{FailureClass, TestRun};
+use sim_runner::interruption::is_overdue;
+use sim_runner::scenario::Scenario;
+use sim_runtime::verdict::Category;
+
+use super::saving::Saver;
+use super::{Campaign, SAVED_KINDS, Tallied, classes};
+use crate::background::unless_interrupted;
+use crate::files::outcome::Outcome;
+use crate::status::Error;
+
+/// Each of the three steps gets this time, or a quarter of that of the search if that is longer.
+const LEAST_TIME: Duration = Duration::from_secs(15);
+/// The decisions take dozens of runs. If a run of the test takes longer than this, they are left to `shrink`.
+const LONGEST_RUN_FOR_DECISIONS: Duration = Duration::from_millis(500);
+
+/// Sets the class of the `kinds` that need an order of tasks, and extends the evidence of those that a report shows whole.
+pub(super) fn explain(
+    campaign: &Campaign<'_>,
+    outcome: &Outcome,
+    saver: &mut Saver<'_>,
+    kinds: &mut [Tallied],
+) -> Result<(), Error> {
+    let allowed = LEAST_TIME.max(Duration::from_millis(outcome.wall_ms) / 4);
+    let has_time = |since: Instant| since.elapsed() < allowed && !is_overdue();
+
+    let began = Instant::now();
+    let mut cases = Vec::new();
+    for (place, kind) in kinds.iter_mut().enumerate().take_while(|_| has_time(began)) {
+        let is_shown = place < SAVED_KINDS;
+        let wants_class = classes::may_have_class(kind, outcome);
+        let wants_waits = is_shown && (wants_class || TestRun::is_of_waiting(&kind.failure));
+        let repeats = !kind.example.is_unfinished && kind.failure.category != Category::Hung;
+        if !(kind.has_tokio && repeats && (wants_class || wants_waits)) {
+            continue;
+        }
+
+        let Ok(simulation) = saver.simulation_of(&kind.failure) else { continue };
+        let (timeline, failure) = (campaign.simulation.timeline(kind.example.seed), kind.failure.clone());
+        let Some(run) = unless_interrupted(move || TestRun::of(simulation, &timeline, &failure))? else {
+            return Ok(());
+        };
+        cases.extend(run.map(|run| Case { kind, run: Arc::new(run), is_shown, wants_class, wants_waits }));
+    }
+
+    // One slow test must not take the time of all others.
+    cases.sort_by_key(|case| case.run.took());
+    for step in [Case::classify, Case::add_details] {
+        let began = Instant::now();
+        for case in cases.iter_mut().take_while(|_| has_time(began)) {
+            if step(case, outcome)?.is_none() {
+                return Ok(());
+            }
+        }
+    }
+    Ok(())
+}
+
+/// A kind of failure, with a run of its test. Its methods return `None` after a signal.
+struct Case<'a> {
+    kind: &'a mut Tallied,
+    run: Arc<TestRun>,
+    /// Whether the report has its whole evidence.
+    is_shown: bool,
+    wants_class: bool,
+    wants_waits: bool,
+}
+
+impl Case<'_> {
+    fn classify(&mut self, outcome: &Outcome) -> Result<Option<()>, Error> {
+        let (run, rate, wants_class) =
+            (self.run.clone(), classes::rate(self.kind, outcome), self.wants_class);
+        let needs_order = unless_interrupted(move || wants_class && run.needs_task_order(rate))?;
+        if needs_order == Some(true) {
+            self.kind.class = FailureClass::TaskOrder;
+        }
+        Ok(needs_order.map(drop))
+    }
+
+    fn add_details(&mut self, _: &Outcome) -> Result<Option<()>, Error> {
+        let (run, wants_waits) = (self.run.clone(), self.wants_waits);
+        let wants_decisions = self.is_shown
+            && self.kind.class == FailureClass::TaskOrder
+            && run.took() < LONGEST_RUN_FOR_DECISIONS;
+        if !wants_waits && !wants_decisions {
+            return Ok(Some(()));
+        }
+
+        let evidence = unless_interrupted(move || {
+            let waits = wants_waits.then(|| run.waits()).flatten();
+            let decisions = if wants_decisions { run.decisions() } else { Vec::new() };
+            let lines = waits.iter().chain(&decisions).flat_map(|text| text.lines());
+            let added: String = lines.flat_map(|line| ["\n  ", line]).collect();
+            (!added.is_empty()).then(|| run.evidence().to_owned() + &added)
+        })?;
+        let Some(evidence) = evidence else { return Ok(None) };
+        if let Some(evidence) = evidence {
+            self.kind.failure.evidence = evidence;
+        }
+        Ok(Some(()))
+    }
+}

@@ -1,0 +1,249 @@
+//! Unedited tests of tokio. The variables `TOKIO_VERSION` and `TOKIO_PROFILE` choose another tokio than ours, and its build.
+
+use serde_json::Value;
+
+use super::{assert_repeats, timeline};
+use crate::manual::{assert_prints, blocks, edit};
+use crate::project::{Ended, Project};
+
+const TUTORIAL: &str = include_str!("../../../../../docs/start/tokio.md");
+const README: &str = include_str!("../../../../../../README.md");
+const BROKEN: &str = include_str!("broken.rs.txt");
+const HANGS: &str = include_str!("hangs.rs.txt");
+
+/// All projects share the build of tokio.
+const TARGET: &str = concat!("export CARGO_TARGET_DIR='", env!("CARGO_TARGET_TMPDIR"), "/tokio';");
+
+fn shell(project: &Project, line: &str) -> Ended {
+    super::shell(project, &format!("{TARGET} {line}"))
+}
+
+/// Has `source` as the test target `name`. Cargo tells the projects in one folder of builds apart by their versions.
+fn project(name: &str, source: &str) -> Project {
+    let version = std::env::var("TOKIO_VERSION").ok();
+    let is_optimised = std::env::var("TOKIO_PROFILE").is_ok_and(|profile| profile == "release");
+    let profile =
+        if is_optimised { "opt-level = 3\ndebug-assertions = false\ncodegen-units = 16" } else { "" };
+    let manifest = format!(
+        "package = {{ name = 'unit', version = '0.1.0-{name}', edition = '2021' }}
+         lib = {{ test = false, doctest = false }}
+         test = [{{ name = '{name}', harness = {} }}]
+         dependencies.tokio = {{ version = '{}', features = ['macros', 'rt-multi-thread', 'sync', 'test-util', 'time'] }}
+         [profile.dev]\n{profile}",
+        source.contains("::test]"),
+        version.as_deref().unwrap_or("1"),
+    );
+
+    let project = Project::empty();
+    for folder in ["src", "tests"] {
+        std::fs::create_dir(project.path(folder)).unwrap();
+    }
+    let project = project.with("Cargo.toml", &manifest).with("src/lib.rs", include_str!("lib.rs.txt"));
+    let project = project.with(&format!("tests/{name}.rs"), source);
+    let offline = if version.is_some() { "" } else { "--offline" };
+    shell(&project, &format!("cargo test --no-run {offline}")).expect(0, &[]);
+    project
+}
+
+/// The place of the line of [`HANGS`] that ends with the comment `mark`.
+fn place(mark: &str) -> String {
+    let index = HANGS.lines().position(|line| line.ends_with(&format!("// {mark}"))).expect(mark);
+    format!("tests/hangs.rs:{}", index + 1)
+}
+
+/// The failed tests of a search, in the order of its report.
+fn failed_tests(project: &Project, arguments: &str) -> (Ended, Vec<Value>) {
+    let ended = shell(project, &format!("faultrun test --json result.json {arguments}")).expect(1, &[]);
+    let result: Value = serde_json::from_str(&project.read("result.json")).unwrap();
+    (ended, result["tests"].as_array().unwrap().clone())
+}
+
+fn named<'a>(tests: &'a [Value], name: &str) -> &'a Value {
+    tests.iter().find(|test| test["name"] == name).unwrap_or_else(|| panic!("no `{name}` in {tests:#?}"))
+}
+
+#[track_caller]
+fn assert_has(text: &str, parts: &[&str]) {
+    // A story wraps its lines.
+    let line = Vec::from_iter(text.split_whitespace()).join(" ");
+    assert!(parts.iter().all(|part| line.contains(part)), "not all of {parts:?} are in:\n{text}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn slow_most_orders_of_three_tasks_are_reached_unless_the_order_is_kept() {
+    let project = project("orders", include_str!("orders.rs.txt"));
+    let orders = |flags: &str, note: &str| {
+        shell(&project, &format!("faultrun test --junit all.xml {flags} -- cargo test --offline"))
+            .expect(0, &[note]);
+        project.read("all.xml").matches("order_").count()
+    };
+
+    let reached = orders("--seeds 300", "tasks ran in other orders");
+    println!("{reached} of 90 orders");
+    assert!((75..=90).contains(&reached), "{reached}");
+    assert_eq!(orders("--seeds 16 --keep-task-order", "only in their usual order"), 1);
+    assert_eq!(orders("--seeds 16 --faults none", "only in their usual order"), 1);
+}
+
+#[test]
+#[ignore = "slow"]
+fn slow_correct_tests_pass_and_repeat() {
+    let project = project("correct", include_str!("correct.rs.txt"));
+    let warning = "warning: not covered: all orders of tokio's tasks: in a runtime with several threads";
+    shell(&project, "faultrun test --seeds 16 -- cargo test --offline").expect(0, &["112 tests", warning]);
+    shell(&project, "faultrun check-determinism --seeds 2..4 --twice --command 'cargo test --offline'")
+        .expect(0, &[]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn slow_each_freedom_fails_its_test_and_a_panic_of_the_library_comes_first() {
+    let project = project("broken", BROKEN);
+    let (ended, tests) = failed_tests(&project, "--seeds 60 -- cargo test --offline");
+    assert_has(&ended.stdout, &["1 of 7 tests start no task, thread or process"]);
+
+    assert_eq!(tests.len(), 6, "{tests:#?}");
+    assert_eq!(tests[0]["name"], "the_library_panics");
+    assert_has(tests[0]["evidence"].as_str().unwrap(), &["src/lib.rs:", "an open door cannot be locked"]);
+    for test in &tests {
+        assert_repeats(&project, TARGET, test["timeline"].as_str().unwrap());
+    }
+
+    // A report explains as much as its time allows, and `shrink` always does.
+    for (name, decision) in [
+        (
+            "tasks_run_in_the_order_of_their_spawning",
+            &["(`broken::push` at tests/broken.rs:10) ran before"][..],
+        ),
+        ("main_comes_last", &["the main future of `main_comes_last` ran before"]),
+        (
+            "a_free_lock_never_yields",
+            &["had to yield", "`broken::a_free_lock_never_yields` (tests/broken.rs:5"],
+        ),
+    ] {
+        let file = named(&tests, name)["timeline"].as_str().unwrap();
+        let shrunk =
+            shell(&project, &format!("faultrun shrink {file}")).expect(1, &["order of its tokio tasks"]);
+        assert_has(&shrunk.stdout, decision);
+        assert!(!shrunk.stdout.contains("needs no hold"), "{}", shrunk.stdout);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn slow_a_timeline_of_an_earlier_release_keeps_the_order_of_tasks() {
+    let project = project("earlier", BROKEN);
+    let found = shell(&project, "faultrun test --fail-fast --jobs 1 -- cargo test --offline main_comes")
+        .expect(1, &[]);
+
+    let mut saved: Value = serde_json::from_str(&project.read(timeline(&found))).unwrap();
+    let arguments = saved["arguments"].as_array_mut().unwrap().iter_mut();
+    let text = arguments.skip_while(|argument| *argument != "--recording").nth(1).unwrap();
+    let mut recording: serde_json::Map<String, Value> = serde_json::from_str(text.as_str().unwrap()).unwrap();
+    assert!(recording.remove("sees_tokio").and(recording.remove("suite")).is_some());
+    *text = Value::from(recording).to_string().into();
+
+    let project = project.with("earlier.json", &saved.to_string());
+    assert_has(&shell(&project, "faultrun replay earlier.json").stdout, &["held: tests pass"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn slow_a_test_that_hangs_is_named_with_its_waits_and_hides_no_other() {
+    let project = project("hangs", HANGS);
+    // With one thread, the harness begins no test after one that hangs.
+    let (_, tests) = failed_tests(&project, "--seeds 12 -- cargo test --offline -- --test-threads 1");
+    let constant = tests.last().unwrap();
+    assert_eq!(
+        (&constant["name"], constant["seeds"].as_array().unwrap().len()),
+        (&"z_always_fails".into(), 12)
+    );
+    assert_has(constant["evidence"].as_str().unwrap(), &["arithmetic"]);
+
+    let [waiter, main, forward, backward] = ["waiter", "main", "forward", "backward"].map(place);
+    let waiter = format!("waits for a notification at {waiter}");
+    let main = format!("at {main}");
+    for (name, parts) in [
+        ("a_notification_is_lost", &["does not end: nothing can wake it", &waiter, &main][..]),
+        ("a_timeout_runs_out", &["the time ran out", &waiter]),
+        ("beside_a_ticker", &["does not end: it still runs after 20 times the work", &waiter]),
+        ("locks_form_a_circle", &["2 tasks wait for each other", &forward, &backward]),
+    ] {
+        let file = named(&tests, name)["timeline"].as_str().unwrap();
+        let story = shell(&project, &format!("faultrun shrink {file}")).expect(1, &[]);
+        assert_has(&story.stdout, parts);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn slow_only_a_fix_of_a_hang_passes_its_check() {
+    let project = project("fixes", HANGS);
+    let (_, tests) = failed_tests(&project, "--seeds 12 -- cargo test --offline a_notification");
+    assert_eq!(tests[0]["class"]["name"], "task_order");
+    assert_has(
+        tests[0]["evidence"].as_str().unwrap(),
+        &["waits for a notification", "ran before tokio task 1"],
+    );
+
+    let found = tests[0]["timeline"].as_str().unwrap();
+    shell(&project, &format!("faultrun shrink {found} --out shrunk.json")).expect(1, &[]);
+
+    // The first edit moves the pinned decision to other tasks.
+    let moved =
+        HANGS.replace("let own = gate.clone();", "let own = gate.clone(); spawn(async {}); spawn(async {});");
+    let fixed = HANGS.replace("notify_waiters", "notify_one");
+    let renamed = fixed.replace("a_notification_is_lost", "a_notification_has_another_name");
+    let mut project = project;
+    for (source, status) in [(moved, 1), (renamed, 3), (fixed, 0)] {
+        project = project.with("tests/fixes.rs", &source);
+        for file in [found, "shrunk.json"] {
+            shell(&project, &format!("faultrun replay {file} --nearby 20")).expect(status, &[]);
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn slow_the_tutorial_leads_from_the_command_to_a_checked_fix() {
+    let (part, _) = TUTORIAL.split_once("## Use the attribute").unwrap();
+    let source = blocks(part).find(|(language, _)| language.starts_with("rust")).unwrap().1;
+    let mut project = project("price", source);
+
+    let mut ran: Vec<Ended> = Vec::new();
+    let of_readme = blocks(README).filter(|(_, block)| block.starts_with("$ faultrun test"));
+    for (language, block) in of_readme.chain(blocks(part)) {
+        match language {
+            "diff" => project = edit(project, block),
+            "console" => {
+                let (line, shown) = block.strip_prefix("$ ").unwrap().split_once('\n').unwrap();
+                let line = match line.split_once(".faultrun/") {
+                    Some((command, _)) => format!("{command}{} --nearby", timeline(&ran[1])),
+                    None => line.to_owned(),
+                };
+                ran.push(shell(&project, &line));
+                assert_prints(ran.last().unwrap(), shown);
+            }
+            _ => {}
+        }
+    }
+    assert_eq!(ran.len(), 3);
+    ran.pop().unwrap().expect(0, &[]);
+}
+
+/// `.ci/long unedited_tokio` installs nextest, and runs this.
+#[test]
+#[ignore = "needs cargo-nextest"]
+fn nextest_has_the_same_failures() {
+    let project = project("nextest", &format!("{BROKEN}\nmod hangs {{\n{HANGS}\n}}"));
+    let (_, tests) = failed_tests(&project, "--seeds 12 -- cargo nextest run --offline --no-fail-fast");
+
+    assert_has(
+        named(&tests, "hangs::a_notification_is_lost")["evidence"].as_str().unwrap(),
+        &["does not end"],
+    );
+    let file = named(&tests, "tasks_run_in_the_order_of_their_spawning")["timeline"].as_str().unwrap();
+    shell(&project, &format!("faultrun shrink {file}"))
+        .expect(1, &["order of its tokio tasks", "ran before"]);
+}

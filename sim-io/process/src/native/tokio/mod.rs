@@ -1,0 +1,141 @@
+//! tokio in an executable that has none of our code: where its tables of functions are, and how they are redirected.
+//!
+//! ```text
+//!   file ──symbols, once──► tables ──at `execve`──► each entry leads to the stub ──HostCall::Tokio──► the calls to make instead
+//! ```
+//!
+//! | module | contents |
+//! |---|---|
+//! | `symbols` | the functions and thread-local variables of tokio and std |
+//! | `tables` | the tables of tasks and wakers, and the check of their layout |
+//! | `stub` | the code that is added to the process |
+//! | `task` | the header of a task, and the sentinel that imitates one |
+//! | `locals` | a thread's budget and its whole name |
+//!
+//! Invariant: files never change. Only x86-64 is supported.
+//! Not here: what is done at each call (`tokio_tasks`).
+#![expect(clippy::disallowed_methods, reason = "programs are real files")]
+
+mod symbols;
+mod tables;
+mod stub;
+mod task;
+mod locals;
+
+use std::fs::File;
+use std::ops::Range;
+use std::os::fd::AsRawFd;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+pub(crate) use self::locals::Budget;
+pub(crate) use self::stub::{Call, Hook, Question, Reach, RealWaker, Reply, Stub};
+use self::symbols::Symbols;
+use self::tables::Tables;
+pub(crate) use self::tables::WakerKind;
+pub(crate) use self::task::{Sentinel, Task, is_waker_of};
+use super::code::ByFile;
+use crate::elf::{Header, Section};
+
+/// The number of an executable stands above so many bits of an address in it.
+const ADDRESS_BITS: u32 = 48;
+
+/// Their real paths. Their numbers count from 1.
+static EXECUTABLES: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
+
+fn executables() -> MutexGuard<'static, Vec<PathBuf>> {
+    EXECUTABLES.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// An executable whose tokio is known. Addresses are those in its file.
+pub(crate) struct Program {
+    number: u64,
+    entry: u64,
+    text: Range<u64>,
+    tables: Tables,
+    locals: locals::Places,
+    /// Whether it has Rust's test harness.
+    pub(crate) has_libtest: bool,
+}
+
+impl Program {
+    /// `None` without tokio, without symbols, with an unknown layout, and with `sim-tokio`, which orders the tasks itself.
+    pub(crate) fn of(file: &File) -> Option<Arc<Self>> {
+        static KNOWN: ByFile<Option<Arc<Program>>> = ByFile::new();
+        KNOWN.get(file, || Self::read(file).map(Arc::new))
+    }
+
+    fn read(file: &File) -> Option<Self> {
+        /// Each poll of a task can panic with these words, whatever the functions are called.
+        const MESSAGE_OF_TASKS: &[u8] = b"unexpected stage";
+
+        let elf = Elf::of(file)?;
+        // The list of compilers has a few bytes. Testing it first spares other languages the search of their symbols.
+        elf.has(".comment", b"rustc").then_some(())?;
+        let symbols = Symbols::of(&elf)?;
+        let tables = Tables::of(&elf, &symbols)?;
+        if tables.tasks.is_empty() && elf.has(".rodata", MESSAGE_OF_TASKS) {
+            return None;
+        }
+
+        let text = elf.section(".text")?;
+        Some(Self {
+            number: number_of(file),
+            entry: elf.header.entry,
+            text: text.address..text.address.checked_add(text.len)?,
+            tables,
+            locals: locals::Places::of(&elf, &symbols),
+            has_libtest: symbols.has_libtest,
+        })
+    }
+}
+
+/// 0 for a file without a path.
+fn number_of(file: &File) -> u64 {
+    let path = std::fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd())).ok();
+    let mut all = executables();
+    let Some(path) = path.filter(|path| path.is_file() && all.len() < u16::MAX.into()) else { return 0 };
+    all.push(path);
+    all.len() as u64
+}
+
+/// The executable and the address in its file for the [`Task::code`] of a task.
+pub(crate) fn executable_of(code: u64) -> Option<(PathBuf, u64)> {
+    let index = (code >> ADDRESS_BITS).checked_sub(1)?;
+    Some((executables().get(index as usize)?.clone(), code % (1 << ADDRESS_BITS)))
+}
+
+struct Elf<'a> {
+    file: &'a File,
+    header: Header,
+    sections: Vec<Section>,
+    names: Vec<u8>,
+}
+
+impl<'a> Elf<'a> {
+    fn of(file: &'a File) -> Option<Self> {
+        let header = Header::of(file).filter(|header| header.is_native)?;
+        let sections = header.sections(file);
+        let names = sections.get(header.names_index)?;
+        let names = crate::elf::read(file, names.offset, names.len)?;
+        Some(Self { file, header, sections, names })
+    }
+
+    fn section(&self, name: &str) -> Option<&Section> {
+        self.sections.iter().find(|section| string_at(&self.names, section.name_offset) == name.as_bytes())
+    }
+
+    fn contents(&self, name: &str) -> Option<Vec<u8>> {
+        let section = self.section(name)?;
+        crate::elf::read(self.file, section.offset, section.len)
+    }
+
+    fn has(&self, section: &str, text: &[u8]) -> bool {
+        self.contents(section).is_some_and(|bytes| memchr::memmem::find(&bytes, text).is_some())
+    }
+}
+
+fn string_at(strings: &[u8], offset: u64) -> &[u8] {
+    let rest = strings.get(offset as usize..).unwrap_or_default();
+    &rest[..memchr::memchr(0, rest).unwrap_or(0)]
+}

@@ -1,0 +1,36 @@
+//! What a watch of tokio's tasks has seen. These types exist on all systems.
+
+use std::path::{Path, PathBuf};
+
+/// The programs and tests of one command.
+#[derive(Default)]
+pub struct Report {
+    /// In the order of their starts.
+    pub tests: Vec<Test>,
+    /// Whether the list lacks a test, because the whole name of its thread was not found.
+    pub has_unnamed_test: bool,
+    /// The executables whose symbols show a known tokio, and whether their tasks have had the expected layout.
+    pub programs: Vec<(PathBuf, bool)>,
+}
+
+/// A test of Rust's harness in such an executable.
+#[derive(Clone)]
+pub struct Test {
+    /// As the harness prints it.
+    pub name: String,
+    /// The path of its executable in the node.
+    pub program: PathBuf,
+    /// Whether it has started a task, a thread or a process.
+    pub is_concurrent: bool,
+    /// Whether tokio has offered one of its tasks. That is seen only while their order is varied.
+    pub has_tasks: bool,
+    /// Whether its thread has not ended yet.
+    pub is_running: bool,
+}
+
+/// Whether `program` only builds or starts tests, although it can contain tokio.
+pub fn is_tool(program: &Path) -> bool {
+    // `cargo`, `rustc` and `rustdoc` are often links to `rustup`.
+    const TOOLS: [&str; 8] = ["cargo", "cargo-nextest", "rustc", "rustdoc", "rustup", "sccache", "uv", "uvx"];
+    TOOLS.iter().any(|tool| program.ends_with(tool))
+}

@@ -1,0 +1,226 @@
+//! Orders the tasks of tokio in executables that have none of our code, names their tests, and reports their waits.
+//!
+//! ```text
+//!   tokio ──a poll, a wake, a shutdown──► stub ──question──► TokioWatch ──► the run's ranks, freedoms and log of waits
+//!     ▲                                                          │
+//!     └──────────────────the calls to make instead───────────────┘
+//! ```
+//!
+//! | module | contents |
+//! |---|---|
+//! | `threads` | the test to which a thread belongs |
+//! | `program` | answers the questions of one process |
+//! | `scheduler` | holds ready tasks back, and lets the run choose one |
+//! | `examined` | reports polls and wakers to a run that looks for the cause of a hang |
+//! | `stacks` | the frames of one poll |
+//!
+//! Invariant: a question takes no virtual time, and lets no other thread run.
+//! Not here: tokio's layout (`native::tokio`), and the choice (`tokio_order` in crate `sim-runtime`).
+
+mod stacks;
+mod examined;
+mod threads;
+mod scheduler;
+mod program;
+
+use std::cell::RefCell;
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use sim_ordered::OrderedMap;
+use sim_runtime::Handle;
+use sim_runtime::freedom::RemoteFreedoms;
+use sim_runtime::rng::hash_name;
+use sim_runtime::waits::{self, RemoteProcess};
+
+use self::program::Running;
+pub(crate) use self::stacks::{Frame, FrameReader};
+pub(crate) use self::threads::NewThread;
+use self::threads::{Tests, WatchedThread};
+use crate::abi::{Errno, Pid, Result, Tid};
+use crate::native::memory::Memory;
+use crate::native::seccomp::SystemCall;
+use crate::native::tokio::{self, Program, Reach, Stub};
+use crate::native::tracee::Tracee;
+pub use crate::tokio_report::{Report, Test, is_tool};
+
+/// So many polls take about as long as a system call, and as a reading of a clock does on average over all seeds.
+const POLLS_PER_CALL: u64 = 16;
+const POLLS_PER_READING: u64 = 4;
+
+/// Sees the programs of one [`crate::Process`].
+#[derive(Clone)]
+pub struct TokioWatch(Rc<RefCell<State>>);
+
+#[derive(Default)]
+struct State {
+    varies_order: bool,
+    focus: Option<u64>,
+    /// Only those with a known tokio, and their threads.
+    processes: OrderedMap<Pid, Running>,
+    threads: OrderedMap<Tid, WatchedThread>,
+    tests: Tests,
+    /// Whether each of those programs has had the known layout so far.
+    programs: OrderedMap<PathBuf, bool>,
+    /// In polls: see [`TokioWatch::work`].
+    work: u64,
+}
+
+/// Whether the real file at `path` has tests of Rust and a known tokio.
+#[expect(clippy::disallowed_methods, reason = "programs are real files")]
+pub fn has_tests(path: &Path) -> bool {
+    let file = path.is_file().then(|| File::open(path).ok()).flatten();
+    file.and_then(|file| Program::of(&file)).is_some_and(|program| program.has_libtest)
+}
+
+/// The real executable and the address in its file, for the `code` of a step that a watch has reported.
+pub fn executable_of(code: u64) -> Option<(PathBuf, u64)> {
+    tokio::executable_of(code)
+}
+
+impl TokioWatch {
+    /// In an examined run, it reports only the waits of the test whose name has the hash `focus`, if that is given.
+    pub fn new(varies_order: bool, focus: Option<u64>) -> Self {
+        Self(Rc::new(RefCell::new(State { varies_order, focus, ..State::default() })))
+    }
+
+    /// What it has seen so far.
+    pub fn report(&self) -> Report {
+        let state = self.0.borrow();
+        Report {
+            tests: state.tests.all.clone(),
+            has_unnamed_test: state.tests.has_unnamed,
+            programs: state.programs.iter().map(|(path, is_known)| (path.clone(), *is_known)).collect(),
+        }
+    }
+
+    /// The system calls of the programs with tokio. Their polls and readings of clocks count as parts of a call. What they do while a
+    /// thread is held or delayed does not count, since they may only wait for that.
+    pub fn work(&self) -> u64 {
+        self.0.borrow().work / POLLS_PER_CALL
+    }
+
+    /// `thread` has read clocks so often.
+    pub(crate) fn note_readings(&self, thread: Tid, readings: u32) {
+        let state = &mut *self.0.borrow_mut();
+        state.work +=
+            u64::from(state.threads.contains_key(&thread)) * u64::from(readings) * POLLS_PER_READING;
+    }
+
+    /// Ends the log of an examined run, if one of its threads is left. The processes hang, and may be killed next.
+    pub fn conclude_examination(&self) {
+        let State { processes, threads, .. } = &mut *self.0.borrow_mut();
+        let has_workers = threads.values().any(|thread| thread.examined.is_some() && thread.has_run_job);
+
+        let mut is_any_left = false;
+        for thread in threads.values_mut().filter(|thread| thread.examined.is_some()) {
+            is_any_left = true;
+            if let Some(process) = processes.get_mut(&thread.process) {
+                process.note_hang(thread, !has_workers);
+            }
+        }
+        if is_any_left {
+            RemoteProcess::conclude();
+        }
+    }
+
+    /// `real` is stopped at the first instruction of the program in `file`.
+    pub(crate) fn note_program(&self, real: &Tracee, thread: NewThread, path: &Path, file: &File) {
+        let state = &mut *self.0.borrow_mut();
+        let Some(program) = (!is_tool(path)).then(|| Program::of(file)).flatten() else { return };
+        waits::note_runtime();
+
+        let examination = RemoteProcess::open();
+        let reach = match (examination, state.varies_order) {
+            (Some(_), _) => Reach::AllWakers,
+            (None, true) if RemoteFreedoms::may_want_stacks() => Reach::ClonesOfTasks,
+            (None, true) => Reach::Order,
+            (None, false) => Reach::Nothing,
+        };
+        let stub = Stub::install(real, program, reach);
+        *state.programs.entry(path.to_owned()).or_insert(true) &= stub.is_ok();
+        let Ok(stub) = stub else { return };
+
+        let process = Running::new(stub, path, state.varies_order, examination);
+        let mut first = WatchedThread::new(thread);
+        if !process.stub.program.has_libtest {
+            process.examine(&mut first);
+        }
+        state.processes.insert(first.process, process);
+        state.threads.insert(first.id, first);
+    }
+
+    /// `creator` has started a thread or a process, which has `memory`.
+    pub(crate) fn note_clone(&self, creator: Tid, memory: Memory, child: &dyn Fn() -> NewThread) {
+        let State { processes, threads, tests, .. } = &mut *self.0.borrow_mut();
+        let Some(creator) = threads.get(&creator) else { return };
+        let Some(process) = processes.get(&creator.process) else { return };
+        tests.note_concurrency(creator);
+
+        let mut child = WatchedThread::new(child());
+        child.test = creator.test;
+        if child.process != creator.process {
+            let fork = process.fork(memory);
+            processes.insert(child.process, fork);
+        } else if creator.examined.is_some() {
+            process.examine(&mut child);
+        } else {
+            child.may_be_test = process.stub.program.has_libtest
+                && creator.id.0 == creator.process.0
+                && creator.test.is_none();
+        }
+        threads.insert(child.id, child);
+    }
+
+    /// `thread` has told Linux the `start` of its name.
+    pub(crate) fn note_name(&self, thread: Tid, start: &[u8]) {
+        let State { processes, threads, tests, focus, .. } = &mut *self.0.borrow_mut();
+        let Some(thread) = threads.get_mut(&thread) else { return };
+        let Some(process) = processes.get(&thread.process) else { return };
+
+        let name = tests.begin(thread, process, start);
+        if name.is_some_and(|name| focus.is_none_or(|focus| focus == hash_name(name))) {
+            process.examine(thread);
+        }
+    }
+
+    /// `thread` makes a system call.
+    pub(crate) fn note_call(&self, thread: Tid, is_during_hold: bool) {
+        let State { processes, threads, work, .. } = &mut *self.0.borrow_mut();
+        let Some(thread) = threads.get_mut(&thread) else { return };
+        *work += POLLS_PER_CALL * u64::from(!is_during_hold);
+
+        if let Some(process) = processes.get_mut(&thread.process).filter(|_| thread.examined.is_some()) {
+            process.note_call(thread);
+        }
+    }
+
+    /// `thread` has ended, or starts another program.
+    pub(crate) fn note_end(&self, thread: Tid) {
+        let State { processes, threads, tests, .. } = &mut *self.0.borrow_mut();
+        let Some(mut thread) = threads.remove(&thread) else { return };
+        tests.end(&thread);
+
+        if let Some(examined) = thread.examined.as_mut().filter(|_| Handle::try_current().is_some()) {
+            examined.end_main();
+        }
+        if threads.values().all(|other| other.process != thread.process) {
+            processes.remove(&thread.process);
+        }
+    }
+
+    /// `call` is a question of the stub.
+    pub(crate) fn answer(&self, thread: Tid, call: &SystemCall, is_during_hold: bool) -> Result<()> {
+        let State { processes, threads, tests, programs, work, .. } = &mut *self.0.borrow_mut();
+        let thread = threads.get_mut(&thread).ok_or(Errno(libc::EBADF))?;
+        let process = processes.get_mut(&thread.process).ok_or(Errno(libc::EBADF))?;
+
+        let result = process.answer(thread, tests, call);
+        *work += std::mem::take(&mut process.polls) * u64::from(!is_during_hold);
+        if !process.is_known {
+            programs.insert(process.path.clone(), false);
+        }
+        result
+    }
+}

@@ -1,0 +1,400 @@
+//! Answers the questions of the stub in one process.
+
+use std::path::{Path, PathBuf};
+
+use sim_ordered::OrderedMap;
+use sim_runtime::tokio_order::{self, Obstacle};
+use sim_runtime::waits::{RemoteProcess, TokioTask};
+
+use super::examined::{Examination, ExaminedThread, Place};
+use super::scheduler::{Chosen, ROUNDS_UNTIL_EVENTS, Scheduler};
+use super::threads::{Tests, WatchedThread};
+use crate::abi::{Errno, Result};
+use crate::native::memory::Memory;
+use crate::native::seccomp::SystemCall;
+use crate::native::tokio::{Budget, Hook, Question, RealWaker, Reply, Stub, Task, WakerKind, is_waker_of};
+
+/// A process with a known tokio.
+pub(super) struct Running {
+    pub(super) stub: Stub,
+    pub(super) path: PathBuf,
+    /// Whether all of its tasks have had the expected layout.
+    pub(super) is_known: bool,
+    /// Those that have been made or let pass since this was last reset.
+    pub(super) polls: u64,
+    varies_order: bool,
+    budget: Option<Budget>,
+    /// By the owners of their tasks.
+    schedulers: OrderedMap<u64, Scheduler>,
+    /// By the address of each sentinel: its owner.
+    busy: OrderedMap<u64, u64>,
+    examination: Option<Examination>,
+}
+
+impl Running {
+    pub(super) fn new(stub: Stub, path: &Path, varies_order: bool, examined: Option<RemoteProcess>) -> Self {
+        let is_known = examined.is_none() || stub.set_busy(true).is_ok();
+        Self {
+            stub,
+            path: path.to_owned(),
+            is_known,
+            polls: 0,
+            varies_order,
+            budget: None,
+            schedulers: OrderedMap::new(),
+            busy: OrderedMap::new(),
+            examination: examined.map(Examination::new),
+        }
+    }
+
+    /// The state of a child that has a copy of its memory. No runtime of tokio goes on there, but the child can build a new one.
+    pub(super) fn fork(&self, memory: Memory) -> Self {
+        let mut stub = self.stub.clone();
+        stub.memory = memory;
+        Self::new(stub, &self.path, self.varies_order, None)
+    }
+
+    /// From now on, `thread` reports its waits if the run is examined.
+    pub(super) fn examine(&self, thread: &mut WatchedThread) {
+        thread.examined = self
+            .examination
+            .as_ref()
+            .map(|it| it.of_thread(thread.id, thread.stack.clone(), thread.stack_end));
+    }
+
+    pub(super) fn note_call(&mut self, thread: &mut WatchedThread) {
+        if let Some(is_in_poll) = self.is_in_poll(thread)
+            && let (Some(examination), Some(examined)) = (&mut self.examination, &mut thread.examined)
+        {
+            examination.follow_main(examined, is_in_poll);
+        }
+    }
+
+    /// `thread` has come to rest. If it blocks a main future that has never waited, that `shares_thread` with its tasks or not.
+    pub(super) fn note_hang(&mut self, thread: &mut WatchedThread, shares_thread: bool) {
+        self.find_budget(thread);
+        self.note_call(thread);
+        if self.is_in_poll(thread) == Some(true) {
+            thread.examined.iter_mut().for_each(|examined| examined.begin_main(shares_thread));
+        }
+    }
+
+    fn find_budget(&mut self, thread: &WatchedThread) -> Option<Budget> {
+        self.budget = self.budget.or_else(|| self.stub.find_budget(thread.pointer));
+        self.budget
+    }
+
+    fn is_in_poll(&self, thread: &WatchedThread) -> Option<bool> {
+        Some(self.stub.has_budget(self.budget?, thread.pointer))
+    }
+
+    pub(super) fn answer(
+        &mut self,
+        thread: &mut WatchedThread,
+        tests: &mut Tests,
+        call: &SystemCall,
+    ) -> Result<()> {
+        let question = self.stub.question(call).ok_or(Errno(libc::EINVAL))?;
+        thread.pointer = question.thread_pointer;
+
+        let mut answer = Answer { process: self, thread, question: &question, reply: Reply::default() };
+        match question.hook {
+            Hook::Poll(table) => answer.offer(table, tests)?,
+            Hook::Turn => answer.turn()?,
+            Hook::Shutdown(table) => answer.shut_down(table)?,
+            Hook::Wake(table) | Hook::WakeByRef(table) => answer.wake_directly(table),
+            Hook::Clone(table) => answer.note_clone(table)?,
+            Hook::Polled => answer.note_end_of_poll()?,
+            Hook::CloneTracked | Hook::WakeTracked | Hook::WakeTrackedByRef | Hook::DropTracked => {
+                answer.use_tracked()
+            }
+        }
+        answer.deliver();
+
+        let reply = answer.reply;
+        reply.send(self.stub.memory, &question)
+    }
+
+    /// Holds the wake, if it is that of a main future whose scheduler has a sentinel.
+    fn holds_wake(&mut self, waker: &RealWaker) -> bool {
+        let is_its_own = |scheduler: &Scheduler| {
+            let sentinel =
+                scheduler.sentinel.filter(|it| !scheduler.is_closed && is_waker_of(waker.data, it.scheduler));
+            sentinel.is_some_and(|sentinel| !self.stub.is_dropped(&sentinel))
+        };
+        let owner = self
+            .busy
+            .values()
+            .find(|owner| waker.kind == WakerKind::Runtime && is_its_own(&self.schedulers[*owner]));
+        let Some(&owner) = owner else { return false };
+
+        self.scheduler(owner).hold_wake(waker.wake_by_ref);
+        true
+    }
+
+    fn scheduler(&mut self, owner: u64) -> &mut Scheduler {
+        self.schedulers.get_mut(&owner).expect("a task of that owner has been offered")
+    }
+
+    fn free_sentinel(&mut self, address: u64) -> Result<()> {
+        if let Some(owner) = self.busy.remove(&address) {
+            let scheduler = self.scheduler(owner);
+            scheduler.sentinel = None;
+            scheduler.is_releasing = false;
+        }
+        self.stub.set_busy(!self.busy.is_empty() || self.examination.is_some())
+    }
+
+    /// Forgets the schedulers that have ended with a sentinel in their queues.
+    fn forget_ended(&mut self) -> Result<()> {
+        let has_ended =
+            |scheduler: &Scheduler| scheduler.sentinel.is_some_and(|it| self.stub.is_dropped(&it));
+        let ended = self.busy.iter().filter(|(_, owner)| has_ended(&self.schedulers[*owner]));
+
+        for (address, owner) in Vec::from_iter(ended.map(|(address, owner)| (*address, *owner))) {
+            self.free_sentinel(address)?;
+            self.schedulers.remove(&owner);
+        }
+        Ok(())
+    }
+}
+
+/// The reply to one question, while it is put together.
+struct Answer<'a> {
+    process: &'a mut Running,
+    thread: &'a mut WatchedThread,
+    question: &'a Question,
+    reply: Reply,
+}
+
+impl Answer<'_> {
+    fn call_original(&mut self) {
+        self.reply.calls.extend(self.process.stub.original(self.question.hook, self.question.argument));
+    }
+
+    fn examined(&mut self) -> Option<(&mut Examination, &mut ExaminedThread, Place<'_>)> {
+        let place = Place { stub: &self.process.stub, question: self.question };
+        Some((self.process.examination.as_mut()?, self.thread.examined.as_mut()?, place))
+    }
+
+    /// tokio wants to poll a task.
+    fn offer(&mut self, table: usize, tests: &mut Tests) -> Result<()> {
+        let Some(task) = self.process.stub.offered_task(table, self.question.argument) else {
+            self.process.is_known = false;
+            self.call_original();
+            return Ok(());
+        };
+        tests.note_concurrency(self.thread);
+        if task.owner == 0 {
+            self.thread.has_run_job = true;
+            self.poll(&task, TokioTask::Job);
+            return Ok(());
+        }
+
+        tests.note_task(self.thread);
+        if !self.process.schedulers.contains_key(&task.owner) {
+            self.add_scheduler(task.owner, tests)?;
+        }
+        let scheduler = self.process.scheduler(task.owner);
+        if !scheduler.takes_offer() {
+            return self.pass(&task);
+        }
+        if scheduler.has_threads {
+            scheduler.next_step(&task);
+            return self.poll_with_freedoms(&task);
+        }
+        self.hold(task)
+    }
+
+    fn add_scheduler(&mut self, owner: u64, tests: &mut Tests) -> Result<()> {
+        let has_threads = self.thread.has_run_job;
+        if has_threads && self.process.varies_order {
+            tokio_order::note_obstacle(Obstacle::Threads);
+        }
+
+        let queue = self.process.varies_order.then(|| tests.open_queue(self.thread)).flatten();
+        self.process.schedulers.insert(owner, Scheduler::new(queue, has_threads));
+        self.process.forget_ended()
+    }
+
+    /// Polls `task` at once. The stub counts the next polls of the gap, unless those polls have to be reported.
+    fn pass(&mut self, task: &Task) -> Result<()> {
+        self.poll_spawned(task);
+        if self.thread.examined.is_some() {
+            return Ok(());
+        }
+        let passes = self.process.scheduler(task.owner).take_from_gap();
+        self.process.polls += passes;
+        self.process.stub.let_pass(task.owner, passes)
+    }
+
+    fn hold(&mut self, task: Task) -> Result<()> {
+        let process = &mut *self.process;
+        if process.scheduler(task.owner).sentinel.is_none() {
+            let Some(sentinel) = process.stub.new_sentinel(&task, &|it| process.busy.contains_key(&it))
+            else {
+                return self.pass(&task);
+            };
+            process.scheduler(task.owner).sentinel = Some(sentinel);
+            process.busy.insert(sentinel.address, task.owner);
+            process.stub.set_busy(true)?;
+            let rounds = process.scheduler(task.owner).rounds_after_main();
+            process.stub.set_rounds(&sentinel, rounds)?;
+            self.reply.calls.push(sentinel.schedule);
+        }
+        process.scheduler(task.owner).hold(task);
+        Ok(())
+    }
+
+    /// A sentinel has come round.
+    fn turn(&mut self) -> Result<()> {
+        let address = self.question.argument;
+        let Some(&owner) = self.process.busy.get(&address) else { return Ok(()) };
+        if self.process.scheduler(owner).is_releasing {
+            return self.release(owner);
+        }
+
+        let scheduler = self.process.scheduler(owner);
+        let sentinel = scheduler.sentinel.expect("a busy scheduler has one");
+        let (chosen, holds_tasks) = (scheduler.choose(), scheduler.holds_tasks());
+        match chosen {
+            Some(Chosen::Task(task)) => self.poll_with_freedoms(&task)?,
+            Some(Chosen::Main(wake)) if holds_tasks => {
+                self.reply.calls.push(wake);
+                let rounds = ROUNDS_UNTIL_EVENTS + self.process.scheduler(owner).rounds_after_main();
+                self.process.stub.set_rounds(&sentinel, rounds)?;
+            }
+            Some(Chosen::Main(wake)) => {
+                self.reply.calls.push(wake);
+                return self.process.free_sentinel(address);
+            }
+            None => return self.process.free_sentinel(address),
+        }
+        self.reply.calls.push(sentinel.schedule);
+        Ok(())
+    }
+
+    /// Gives the held tasks back to tokio, in the order that the run chooses.
+    fn release(&mut self, owner: u64) -> Result<()> {
+        while self.reply.room() > 0 {
+            match self.process.scheduler(owner).choose() {
+                Some(Chosen::Task(task)) => self.reply.calls.push(task.schedule),
+                Some(Chosen::Main(wake)) => self.reply.calls.push(wake),
+                None => return self.process.free_sentinel(self.question.argument),
+            }
+        }
+        self.reply.then = Some((Hook::Turn, self.question.argument));
+        Ok(())
+    }
+
+    fn poll_with_freedoms(&mut self, task: &Task) -> Result<()> {
+        let budget = self.process.find_budget(self.thread);
+        let scheduler = self.process.scheduler(task.owner);
+        let (freedoms, sentinel) = (scheduler.freedoms_of(task, budget.is_some()), scheduler.sentinel);
+
+        if let Some((place, operations)) = budget.zip(freedoms.budget) {
+            self.process.stub.set_budget(place, self.thread.pointer, operations.min(128) as u8)?;
+        }
+        if let Some(sentinel) = sentinel.filter(|_| freedoms.outcome.is_gather_due) {
+            self.process.stub.set_rounds(&sentinel, ROUNDS_UNTIL_EVENTS)?;
+        }
+        self.poll_spawned(task);
+        self.thread.wanted_stacks = Some((task.address, freedoms.wanted));
+        Ok(())
+    }
+
+    fn poll_spawned(&mut self, task: &Task) {
+        let shares_thread = !self.process.scheduler(task.owner).has_threads;
+        self.poll(task, TokioTask::Spawned { id: task.id, code: task.code, shares_thread });
+    }
+
+    fn poll(&mut self, task: &Task, kind: TokioTask) {
+        self.thread.wanted_stacks = None;
+        self.process.polls += 1;
+        let Some((examination, thread, place)) = self.examined() else {
+            return self.reply.calls.push(task.poll);
+        };
+
+        // The clone keeps the task allocated, so that its state can be read afterwards.
+        let calls = [
+            place.stub.waker_of_task(task.address).clone,
+            examination.begin_poll(thread, &place, task, kind),
+        ];
+        self.reply.calls.extend(calls);
+        self.reply.then = Some((Hook::Polled, task.address));
+    }
+
+    fn note_end_of_poll(&mut self) -> Result<()> {
+        self.examined().map_or(Ok(()), |(examination, thread, place)| examination.end_poll(thread, &place))
+    }
+
+    fn shut_down(&mut self, table: usize) -> Result<()> {
+        let is_in_poll = self.process.is_in_poll(self.thread);
+        if let Some((examination, thread, place)) = self.examined() {
+            examination.note_shutdown(thread, &place, is_in_poll);
+        }
+        self.call_original();
+
+        // To poll a task that has ended only drops the reference of its queue.
+        let (owner, id) = self.process.stub.identify_task(table, self.question.argument)?;
+        let held = self.process.schedulers.get_mut(&owner).and_then(|scheduler| scheduler.close(id));
+        self.reply.calls.extend(held.map(|task| task.poll));
+        Ok(())
+    }
+
+    /// A waker that is not tracked is woken.
+    fn wake_directly(&mut self, table: usize) {
+        let waker = self.process.stub.waker(table, self.question.argument);
+        self.process.note_call(self.thread);
+        if let Some((examination, thread, place)) = self.examined() {
+            examination.note_direct_wake(thread, &place, waker);
+        }
+        self.process.examination.iter_mut().for_each(|examination| examination.note_wake(&waker));
+
+        if !self.process.holds_wake(&waker) {
+            self.call_original();
+        } else if self.question.hook == Hook::Wake(table) {
+            self.reply.calls.push(waker.drop);
+        }
+    }
+
+    fn note_clone(&mut self, table: usize) -> Result<()> {
+        let waker = self.process.stub.waker(table, self.question.argument);
+        if let Some((_, wanted)) = self.thread.wanted_stacks.as_ref().filter(|(task, _)| *task == waker.data)
+        {
+            wanted.note_wait(&*self.thread.stack);
+        }
+
+        if self.thread.examined.is_some() {
+            self.process.find_budget(self.thread);
+            self.process.note_call(self.thread);
+        }
+        if let Some((examination, thread, place)) = self.examined() {
+            self.reply.result = examination.track(thread, &place, waker)?;
+        }
+        Ok(())
+    }
+
+    fn use_tracked(&mut self) {
+        self.process.note_call(self.thread);
+        if let Some(examination) = &mut self.process.examination {
+            self.reply.result = examination.use_tracked(self.thread.examined.as_mut(), self.question);
+        } else if self.question.hook == Hook::CloneTracked {
+            // In a fork, such a waker wakes nothing.
+            self.reply.result = Some(Stub::tracked_waker(self.question.argument, false));
+        }
+    }
+
+    /// Adds the calls for the real wakers behind the tracked ones. Those without room are left for the next reply.
+    fn deliver(&mut self) {
+        while self.reply.room() > 0
+            && let Some(delivery) = self.process.examination.as_mut().and_then(Examination::next_delivery)
+        {
+            if !delivery.is_wake {
+                self.reply.calls.push(delivery.waker.drop);
+            } else if !self.process.holds_wake(&delivery.waker) {
+                self.reply.calls.push(delivery.waker.wake_by_ref);
+            }
+        }
+    }
+}

@@ -1,0 +1,187 @@
+//! Failures that need an order of tokio's tasks, or another of its freedoms.
+//!
+//! The order within a test depends only on the seed and on the name of that test. So the test can run alone, and without holds.
+
+use std::time::{Duration, Instant};
+
+use sim_runner::hang::{Examiner, is_stuck, names_timeout};
+use sim_runner::isolation::as_repeat;
+use sim_runner::scenario::{Scenario, run_in};
+use sim_runner::shrink::{Settings, Trials, Watch, blame};
+use sim_runtime::decision::DecisionKind;
+use sim_runtime::rng::hash_name;
+use sim_runtime::tokio_order;
+use sim_runtime::verdict::{Failure, RunReport};
+
+use super::classes::COINCIDENCE;
+use super::runs::{Observed, RunCache};
+use super::{Cause, Inquiry, Part, changed, undisturbed, with_other};
+use crate::circumstances::Selection;
+use crate::simulation::{Core, CoreTimeline};
+
+/// Random bytes decide the choices of `select!`, and a test gets other ones when it runs alone. So many are tried.
+const VALUES_FOR_RUN: u64 = 8;
+const VALUES_FOR_CLASS: u64 = 16;
+const VALUES_FOR_CAUSE: u64 = 64;
+/// A failure that needs an order passes without it under so many other values.
+const CONTROLS: u64 = 4;
+
+const OTHER_PARTS: [Part; 2] = [Part::RandomBytes, Part::Time];
+
+fn alone(timeline: &CoreTimeline, failure: &Failure) -> CoreTimeline {
+    changed(timeline, |it| it.selection = Some(Selection::One(hash_name(&failure.shape))))
+}
+
+/// With a pinned order, a seed takes no freedom either.
+fn in_usual_order(timeline: &CoreTimeline) -> CoreTimeline {
+    let mut usual = timeline.clone();
+    usual.overrides.retain(|edit| !DecisionKind::Freedom.has(edit));
+    DecisionKind::TokioOrder.pin(&mut usual.overrides, []);
+    usual
+}
+
+impl Inquiry<'_> {
+    /// Whether the test fails under its order of tasks and passes under the usual one, more often than its `rate` explains.
+    fn tasks_decide(&self, rate: f64) -> bool {
+        let Some(failing) = self.failing_by_order(VALUES_FOR_CLASS) else { return false };
+
+        // The probability of so many such pairs among the tried values, if the order made no difference.
+        let mut chance = 1.0;
+        let mut pairs = 0_u32;
+        for tried in 1..=VALUES_FOR_CLASS as u32 {
+            let other = with_other(&failing, &OTHER_PARTS, VALUES_FOR_CLASS + u64::from(tried));
+            match self.trials.fails(&other) {
+                Some(true) if self.passes_in_usual_order(&other) => {
+                    pairs += 1;
+                    chance *= rate * (1.0 - rate) * f64::from(tried) / f64::from(pairs);
+                }
+                Some(false) => chance *= f64::from(tried) / f64::from(tried - pairs),
+                _ => return false,
+            }
+            if pairs > 1 && chance <= COINCIDENCE {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Keeps the fewest decisions about tasks, if the failure needs some.
+    pub(super) fn cause_in_tasks(&mut self) -> Option<Cause> {
+        let failing = self.failing_by_order(VALUES_FOR_CAUSE)?;
+        let control = |number| with_other(&failing, &OTHER_PARTS, VALUES_FOR_CAUSE + number);
+        let needs_order = (0..CONTROLS).all(|number| self.passes_in_usual_order(&control(number)));
+        if !needs_order || !self.trials.keep_first(&[failing]) {
+            return None;
+        }
+
+        // Under the seed's order, one freedom less moves all later tasks. Under a pinned one, more freedoms can be left out.
+        for kind in [DecisionKind::Freedom, DecisionKind::TokioOrder, DecisionKind::Freedom] {
+            self.trials.reduce_decisions(kind);
+        }
+        Some(Part::Tasks.cause("depends on the order of its tokio tasks, and passes in tokio's usual order"))
+    }
+
+    /// A timeline without holds and delays that fails, and passes in the usual order. It has only the failed test, if that is possible.
+    fn failing_by_order(&self, values: u64) -> Option<CoreTimeline> {
+        let whole = self.seen();
+        if !tokio_order::is_changed_in(&whole.report.coverage) {
+            return None;
+        }
+
+        let plain = undisturbed(self.trials.best());
+        let single = alone(&plain, &self.trials.result().failure);
+        let fails = |timeline: &CoreTimeline| self.trials.fails(timeline) == Some(true);
+        let otherwise = || {
+            let is_cheap = self.observed.seen(&single).is_some_and(|seen| 2 * seen.calls < whole.calls);
+            let others = (0..if is_cheap { values } else { values / 8 })
+                .map(|number| with_other(&single, &[Part::RandomBytes], number));
+            others.chain([plain.clone()]).find(fails)
+        };
+
+        let failing = if fails(&single) { single.clone() } else { otherwise()? };
+        self.passes_in_usual_order(&failing).then_some(failing)
+    }
+
+    fn passes_in_usual_order(&self, timeline: &CoreTimeline) -> bool {
+        let usual = in_usual_order(timeline);
+        self.trials.fails(&usual) == Some(false) && self.passes(&usual)
+    }
+}
+
+/// A run in which a test fails again, with as little beside it as possible.
+#[doc(hidden)]
+pub struct TestRun {
+    core: Core,
+    timeline: CoreTimeline,
+    report: RunReport,
+    took: Duration,
+}
+
+impl TestRun {
+    /// The runs of `core` report no other failure beside `failure`, which `timeline` has.
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "the time of a run decides only how much a report explains"
+    )]
+    pub fn of(core: Core, timeline: &CoreTimeline, failure: &Failure) -> Option<Self> {
+        let with_report = |timeline: CoreTimeline| {
+            let began = Instant::now();
+            let report = as_repeat(|| core.replay(&timeline));
+            (report.findings.first()?.fingerprint() == failure.fingerprint())
+                .then(|| (timeline, report, began.elapsed()))
+        };
+
+        let single = alone(timeline, failure);
+        let plain = undisturbed(&single);
+        let others = (0..VALUES_FOR_RUN).map(|number| with_other(&plain, &[Part::RandomBytes], number));
+        let mut candidates = [plain.clone(), single].into_iter().chain(others).chain([timeline.clone()]);
+
+        let (timeline, report, took) = candidates.find_map(with_report)?;
+        Some(Self { core, timeline, report, took })
+    }
+
+    /// In real time.
+    pub fn took(&self) -> Duration {
+        self.took
+    }
+
+    /// Whether `failure` is a hang, or names the error of tokio's `timeout`.
+    pub fn is_of_waiting(failure: &Failure) -> bool {
+        is_stuck(failure) || names_timeout(failure)
+    }
+
+    /// That of its failure.
+    pub fn evidence(&self) -> &str {
+        self.report.findings.first().map_or("", |failure| &failure.evidence)
+    }
+
+    /// Whether the failure needs an order of tasks. `rate` is the share of all runs that have it.
+    pub fn needs_task_order(&self, rate: f64) -> bool {
+        let settings = Settings { jobs: 1, ..Settings::default() };
+        let observed = Observed { core: &self.core, cache: &RunCache::default(), kind: None, budget: None };
+        let watch = Watch::default();
+        let decide = || {
+            let trials = Trials::new(&observed, self.timeline.clone(), &settings, &watch)?;
+            Some(Inquiry { observed: &observed, trials }.tasks_decide(rate))
+        };
+        tokio_order::is_changed_in(&self.report.coverage) && as_repeat(decide) == Some(true)
+    }
+
+    /// The tasks that wait in a test that does not end, or whose timeout has run out.
+    pub fn waits(&self) -> Option<String> {
+        let run = |context: &_| run_in(&self.core, &self.timeline, context);
+        let examiner = Examiner { run: &run, report: &self.report, node_name: &|_| "the test".to_owned() };
+        let of_timeout = || examiner.of_timeout().map(|view| view.text_of_timeout());
+        examiner.of_stuck_run().map(|view| view.text()).or_else(of_timeout)
+    }
+
+    /// The decisions about tasks that the failure needs, as sentences.
+    pub fn decisions(&self) -> Vec<String> {
+        let kinds = [DecisionKind::Freedom, DecisionKind::TokioOrder];
+        let sentences = as_repeat(|| blame(&self.core, &self.timeline, &kinds, &|_| "the test".to_owned()));
+
+        // Its report has named the test already.
+        let of_test = format!(" of `{}`", self.report.findings.first().map_or("", |failure| &failure.shape));
+        sentences.iter().map(|sentence| sentence.replace(&of_test, "")).collect()
+    }
+}

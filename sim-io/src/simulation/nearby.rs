@@ -75,11 +75,10 @@ fn unpin(timeline: &mut CoreTimeline) {
             continue;
         }
 
-        // With a pinned order of tokio's tasks, a seed takes no freedom.
-        let is_freedom = kind == DecisionKind::Freedom;
-        timeline
-            .overrides
-            .retain(|edit| !(kind.has(edit) || is_freedom && DecisionKind::TokioOrder.has(edit)));
+        // With a pinned order of tokio's tasks, a seed takes no freedom. And after a wrong fix, an order may need one.
+        let of_tokio = [DecisionKind::Freedom, DecisionKind::TokioOrder];
+        let kinds = if of_tokio.contains(&kind) { &of_tokio[..] } else { &[kind] };
+        timeline.overrides.retain(|edit| !kinds.iter().any(|kind| kind.has(edit)));
         if kind != DecisionKind::Cancellation {
             timeline.config.schedule = Schedule::Shuffled;
         }
@@ -89,9 +88,20 @@ fn unpin(timeline: &mut CoreTimeline) {
 #[cfg(test)]
 mod tests {
     use sim_runner::scenario::Scenario;
+    use sim_runtime::decision::Decision;
 
     use super::*;
     use crate::nemesis::{PlanConfig, PlannedFault};
+
+    #[test]
+    fn an_order_of_tokio_tasks_is_varied_together_with_their_freedoms() {
+        let simulation = Simulation::new("any").processes(1, |_| async {});
+        let mut shrunk = simulation.timeline(2);
+        DecisionKind::Freedom.pin(&mut shrunk.overrides, []);
+        DecisionKind::TokioOrder.pin(&mut shrunk.overrides, [Decision { key: 1, value: 2 }]);
+
+        assert_eq!(simulation.nearby(&shrunk, 0).overrides, simulation.timeline(2).overrides);
+    }
 
     #[test]
     fn nearby_timelines_have_the_same_faults_in_the_same_order() {

@@ -40,7 +40,11 @@ impl RemoteFreedoms {
     pub fn of_run(queue: TestQueue) -> Option<Self> {
         let Reply::Offer(offer) = Request::Offer.send() else { return None };
         let offer = offer.with_more_gathering();
-        OF_TASKS.into_iter().any(|freedom| offer.has(freedom)).then(|| Self { offer, queue, taken: [0; _] })
+        OF_TASKS.into_iter().any(|freedom| offer.has(freedom)).then_some(Self {
+            offer,
+            queue,
+            taken: [0; OF_TASKS.len()],
+        })
     }
 
     /// Whether this run may ask for [`WantedStacks`].

@@ -76,6 +76,14 @@ pub(super) fn without(words: &[String], names: &BTreeSet<&str>) -> Option<Words>
     Some(others.into_iter().chain(exact).chain(skips).chain(filters).collect())
 }
 
+/// For the output of a harness in which a test has failed. nextest may stop then, and counts as in "3/5 tests run".
+pub(super) fn has_run_all_tests(lines: &[&str]) -> bool {
+    let is_of_nextest = |line: &str| {
+        line.trim_start().starts_with("Summary [") && line.contains(" run: ") && !line.contains('/')
+    };
+    lines.iter().any(|line| line.starts_with("test result: FAILED") || is_of_nextest(line))
+}
+
 /// The name of the target of a test executable, which a new build keeps.
 pub(super) fn target_of(program: &Path) -> String {
     let name = program.file_name().unwrap_or_default().to_string_lossy();
@@ -161,7 +169,7 @@ mod tests {
 
         for _ in 0..2_000 {
             let mut given = words("pool");
-            given.extend((0..random.below(4)).flat_map(|_| words(random.pick(&parts))));
+            given.extend((0..random.below(4)).flat_map(|_| words(random.pick::<&str>(&parts))));
             let all = selected(&given);
             let some = BTreeSet::from_iter(all.iter().copied().filter(|_| random.below(2) == 0));
 
@@ -171,6 +179,15 @@ mod tests {
                 assert_eq!(selected(&Harness::Libtest.with_only(&given, &some, None)), some, "{given:?}");
             }
         }
+    }
+
+    #[test]
+    fn a_cancelled_run_of_nextest_is_incomplete() {
+        assert!(has_run_all_tests(&["     Summary [   0.012s] 5 tests run: 4 passed, 1 failed, 0 skipped"]));
+        assert!(!has_run_all_tests(&[
+            "    test result: FAILED. 0 passed; 1 failed",
+            "     Summary [   0.012s] 3/5 tests run: 2 passed, 1 failed, 0 skipped"
+        ]));
     }
 
     #[test]

@@ -277,8 +277,7 @@ impl TestCommand {
             Ok(Err(error)) => {
                 let tests = failed_tests(&lines);
                 progress.has_passed_test |= !tests.is_empty() && !have_all_failed(&lines, tests.len());
-                // nextest stops at the first failure.
-                let is_complete = lines.iter().any(|line| line.starts_with("test result: FAILED"));
+                let is_complete = harness::has_run_all_tests(&lines);
                 (of_error(&error, &lines, tests, self.earlier_focus()), Ending::Exit { is_complete })
             }
             Err(stuck) => {

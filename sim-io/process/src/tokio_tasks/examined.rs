@@ -88,6 +88,15 @@ impl ExaminedThread {
         }
     }
 
+    /// The log numbers the tasks that it has. So it gets also one that has never run, and has no wait to show.
+    pub(super) fn count_task(&mut self, task: &Task) {
+        self.remote.begin_poll(
+            task.address,
+            TokioTask::Spawned { id: task.id, code: task.code, shares_thread: true },
+        );
+        self.remote.end_poll(true);
+    }
+
     /// Its main future has returned.
     pub(super) fn end_main(&mut self) {
         if self.has_main {

@@ -72,6 +72,11 @@ impl Running {
 
     /// `thread` has come to rest. If it blocks a main future that has never waited, that `shares_thread` with its tasks or not.
     pub(super) fn note_hang(&mut self, thread: &mut WatchedThread, shares_thread: bool) {
+        let own = self.schedulers.values().filter(|scheduler| scheduler.thread == thread.id);
+        for task in own.flat_map(Scheduler::new_tasks) {
+            thread.examined.iter_mut().for_each(|examined| examined.count_task(task));
+        }
+
         self.find_budget(thread);
         self.note_call(thread);
         if self.is_in_poll(thread) == Some(true) {
@@ -213,7 +218,7 @@ impl Answer<'_> {
         }
 
         let queue = self.process.varies_order.then(|| tests.open_queue(self.thread)).flatten();
-        self.process.schedulers.insert(owner, Scheduler::new(queue, has_threads));
+        self.process.schedulers.insert(owner, Scheduler::new(queue, self.thread.id, has_threads));
         self.process.forget_ended()
     }
 

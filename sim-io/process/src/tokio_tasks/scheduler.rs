@@ -18,6 +18,7 @@ use sim_ordered::OrderedMap;
 use sim_runtime::freedom::{Freedom, RemoteFreedoms, RemotePoll, StepOutcome};
 use sim_runtime::tokio_order::{self, Step, TestQueue, Turn};
 
+use crate::abi::Tid;
 use crate::native::tokio::{Call, Sentinel, Task};
 
 const MAIN: u64 = 0;
@@ -49,6 +50,8 @@ pub(super) struct Scheduler {
     /// `None` if it keeps tokio's order.
     queue: Option<TestQueue>,
     freedoms: Option<RemoteFreedoms>,
+    /// The first that has run it.
+    pub(super) thread: Tid,
     /// Only the budget of its tasks varies then, since a held task could wait behind one that blocks its thread.
     pub(super) has_threads: bool,
     /// By tokio's ids: the latest step of each task.
@@ -75,10 +78,11 @@ pub(super) struct Scheduler {
 }
 
 impl Scheduler {
-    pub(super) fn new(queue: Option<TestQueue>, has_threads: bool) -> Self {
+    pub(super) fn new(queue: Option<TestQueue>, thread: Tid, has_threads: bool) -> Self {
         Self {
             queue,
             freedoms: queue.and_then(RemoteFreedoms::of_run),
+            thread,
             has_threads,
             steps: OrderedMap::new(),
             held: OrderedMap::new(),
@@ -146,6 +150,11 @@ impl Scheduler {
         self.is_closed = true;
         let (step, _) = self.steps.get(&id)?;
         self.held.remove(&step.task)
+    }
+
+    /// The held tasks that have never been polled.
+    pub(super) fn new_tasks(&self) -> impl Iterator<Item = &Task> {
+        self.held.values().filter(|task| self.steps.get(&task.id).is_some_and(|(step, _)| step.polls == 0))
     }
 
     pub(super) fn holds_tasks(&self) -> bool {

@@ -150,9 +150,14 @@ impl TestRun {
         is_stuck(failure) || names_timeout(failure)
     }
 
-    /// That of its failure.
-    pub fn evidence(&self) -> &str {
-        self.report.findings.first().map_or("", |failure| &failure.evidence)
+    /// Its inputs.
+    pub fn timeline(&self) -> &CoreTimeline {
+        &self.timeline
+    }
+
+    /// As this run has it.
+    pub fn failure(&self) -> &Failure {
+        self.report.findings.first().expect("the run has failed")
     }
 
     /// Whether the failure needs an order of tasks. `rate` is the share of all runs that have it.
@@ -181,7 +186,7 @@ impl TestRun {
         let sentences = as_repeat(|| blame(&self.core, &self.timeline, &kinds, &|_| "the test".to_owned()));
 
         // Its report has named the test already.
-        let of_test = format!(" of `{}`", self.report.findings.first().map_or("", |failure| &failure.shape));
+        let of_test = format!(" of `{}`", self.failure().shape);
         sentences.iter().map(|sentence| sentence.replace(&of_test, "")).collect()
     }
 }

@@ -11,18 +11,19 @@ mod urgency;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, FromArgMatches};
-use sim_io::simulation::causes::FailureClass;
+use sim_io::simulation::causes::{FailureClass, TestRun};
 use sim_io::test_results::NamedResult;
 use sim_io::{circumstances, holds};
 use sim_runner::campaign::FailedRun;
 use sim_runtime::tokio_order;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
-use self::saving::Saver;
+use self::saving::{Saver, Source};
 use self::urgency::Urgency;
 use super::{Campaign, CampaignOptions};
 use crate::command::options::HungAfter;
@@ -216,17 +217,21 @@ fn report_kinds(
     let budget = classes::budget(outcome, campaign.settings.jobs);
 
     share_seeds(&mut kinds[..count], outcome.runs);
-    let files =
-        progress::during("saving the timelines", watch::is_quiet(), || {
-            Vec::from_iter(kinds[..count].iter().map(|kind| {
-                saver.save_or_warn(kind.example.seed, &kind.failure, !kind.example.is_unfinished)
-            }))
-        });
     if kinds.iter().any(|kind| kind.has_tokio) {
         progress::during("running the failed tests alone", watch::is_quiet(), || {
             explanations::explain(campaign, outcome, saver, &mut kinds)
         })?;
     }
+    let files = progress::during("saving the timelines", watch::is_quiet(), || {
+        Vec::from_iter(kinds[..count].iter().map(|kind| match &kind.alone {
+            Some(run) => saver.save_or_warn(Source::Test(run), run.failure(), true),
+            None => saver.save_or_warn(
+                Source::Seed(kind.example.seed),
+                &kind.failure,
+                !kind.example.is_unfinished,
+            ),
+        }))
+    });
     let runs = progress::during("finding the classes of the failures", watch::is_quiet(), || {
         classes::classify(campaign, outcome, &mut kinds, budget.saturating_sub(saver.runs()))
     })?;
@@ -280,6 +285,8 @@ struct Tallied {
     class: FailureClass,
     /// Whether a run with it has had an executable whose tasks can be seen.
     has_tokio: bool,
+    /// If it needs an order of tasks: a run without other tests and holds, in which a fix can be checked by itself.
+    alone: Option<Arc<TestRun>>,
 }
 
 #[derive(Default)]
@@ -309,6 +316,7 @@ impl Tally {
             examples: BTreeMap::new(),
             class: FailureClass::Unknown,
             has_tokio: false,
+            alone: None,
         };
         let kind = self.kinds.entry(failure.fingerprint()).or_insert_with(new);
         kind.seeds.insert(example.seed);

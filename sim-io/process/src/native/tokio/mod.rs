@@ -14,7 +14,6 @@
 //!
 //! Invariant: files never change. Only x86-64 is supported.
 //! Not here: what is done at each call (`tokio_tasks`).
-#![expect(clippy::disallowed_methods, reason = "programs are real files")]
 
 mod symbols;
 mod tables;

@@ -434,7 +434,7 @@ fn thunk(number: u32, original: u64, entry: Entry) -> [u8; THUNK_BYTES as usize]
         &[0xe9],
         &distance.to_le_bytes(),
     ];
-    let mut bytes = [0; _];
+    let mut bytes = [0; THUNK_BYTES as usize];
     bytes[..INSTRUCTION_BYTES].copy_from_slice(&parts.concat());
     bytes
 }

@@ -1,6 +1,7 @@
 //! Explains the failures of tests with tokio: whether they need an order of tasks, which decisions they need, and which tasks wait.
 //!
 //! All of that takes runs of one test alone, which are short.
+#![expect(clippy::disallowed_methods, reason = "real time decides only how much a report explains")]
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -80,6 +81,7 @@ impl Case<'_> {
         let needs_order = unless_interrupted(move || wants_class && run.needs_task_order(rate))?;
         if needs_order == Some(true) {
             self.kind.class = FailureClass::TaskOrder;
+            self.kind.alone = Some(self.run.clone());
         }
         Ok(needs_order.map(drop))
     }
@@ -98,7 +100,7 @@ impl Case<'_> {
             let decisions = if wants_decisions { run.decisions() } else { Vec::new() };
             let lines = waits.iter().chain(&decisions).flat_map(|text| text.lines());
             let added: String = lines.flat_map(|line| ["\n  ", line]).collect();
-            (!added.is_empty()).then(|| run.evidence().to_owned() + &added)
+            (!added.is_empty()).then(|| run.failure().evidence.clone() + &added)
         })?;
         let Some(evidence) = evidence else { return Ok(None) };
         if let Some(evidence) = evidence {

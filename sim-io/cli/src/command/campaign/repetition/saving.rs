@@ -5,7 +5,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use sim_io::simulation::Core;
+use sim_io::simulation::causes::TestRun;
+use sim_io::simulation::{Core, CoreTimeline};
 use sim_runner::conclusion::Conclusion;
 use sim_runner::scenario::Scenario;
 use sim_runtime::check::{Check, State};
@@ -24,6 +25,31 @@ use crate::status::Error;
 /// The seed of a command that has no holds.
 const UNDISTURBED_SEED: u64 = 1;
 
+type RunKey = (Words, (u64, Option<u64>));
+
+/// The run whose timeline is saved.
+#[derive(Copy, Clone)]
+pub(super) enum Source<'a> {
+    Seed(u64),
+    Test(&'a TestRun),
+}
+
+impl Source<'_> {
+    fn timeline(self, simulation: &Core) -> CoreTimeline {
+        match self {
+            Self::Seed(seed) => simulation.timeline(seed),
+            Self::Test(run) => run.timeline().clone(),
+        }
+    }
+
+    fn key(self) -> (u64, Option<u64>) {
+        match self {
+            Self::Seed(seed) => (seed, None),
+            Self::Test(run) => (run.timeline().seed, Some(run.failure().fingerprint())),
+        }
+    }
+}
+
 /// Saves the timelines of one campaign.
 pub(super) struct Saver<'a> {
     keep: Keep,
@@ -33,8 +59,8 @@ pub(super) struct Saver<'a> {
     seen: BTreeSet<u64>,
     /// Whether the lean flags are still tried. `None` until the undisturbed seed has run with them.
     is_lean_enough: Option<bool>,
-    /// By flags and seed. `None` stands for a run without a result.
-    runs: BTreeMap<(Words, u64), Option<Rc<TracedRun>>>,
+    /// By flags and [`Source::key`]. `None` stands for a run without a result.
+    runs: BTreeMap<RunKey, Option<Rc<TracedRun>>>,
     simulations: BTreeMap<Words, Core>,
 }
 
@@ -58,19 +84,27 @@ impl<'a> Saver<'a> {
 
     /// The number of runs so far.
     pub(super) fn runs(&self) -> u64 {
-        self.runs.len() as u64
+        // A run of one test is short.
+        self.runs.keys().filter(|(_, (_, test))| test.is_none()).count() as u64
     }
 
     /// Returns the commands that repeat the saved runs, by seed.
     pub(super) fn save_suspicious(&mut self, conclusion: &Conclusion) -> BTreeMap<u64, String> {
-        let save = |(seed, failure)| Some((seed, reproduce_file(&self.save_or_warn(seed, &failure, true)?)));
+        let save = |(seed, failure)| {
+            Some((seed, reproduce_file(&self.save_or_warn(Source::Seed(seed), &failure, true)?)))
+        };
         suspicion::runs_to_save(conclusion).into_iter().filter_map(save).collect()
     }
 
-    /// Unless the run of `seed` `has_ended`, its timeline is saved without a result.
-    pub(super) fn save_or_warn(&mut self, seed: u64, failure: &Failure, has_ended: bool) -> Option<PathBuf> {
+    /// Unless the run `has_ended`, its timeline is saved without a result.
+    pub(super) fn save_or_warn(
+        &mut self,
+        source: Source<'_>,
+        failure: &Failure,
+        has_ended: bool,
+    ) -> Option<PathBuf> {
         let warn = |error: &Error| print_error(&escaped(&format!("warning: no timeline is saved: {error}")));
-        self.save(seed, failure, has_ended).inspect_err(warn).ok()
+        self.save(source, failure, has_ended).inspect_err(warn).ok()
     }
 
     /// One whose runs report no other failure beside this one.
@@ -84,18 +118,19 @@ impl<'a> Saver<'a> {
         (self.keep)(&matches.expect("they were parsed"), failure).map_err(Error::Other)
     }
 
-    fn save(&mut self, seed: u64, failure: &Failure, has_ended: bool) -> Result<PathBuf, Error> {
+    fn save(&mut self, source: Source<'_>, failure: &Failure, has_ended: bool) -> Result<PathBuf, Error> {
         let Kept { whole, lean, file } = self.kept(failure)?;
 
         // A run that hangs would take this process with it.
         let is_hang = failure.category == Category::Hung;
         let may_run = has_ended && !is_hang;
-        let flags = if may_run && self.fails_alike(&lean.of_all, seed, failure) { lean } else { whole };
-        let run = if may_run { self.run(&flags.of_all, seed)? } else { None };
+        let flags = if may_run && self.fails_alike(&lean.of_all, source, failure) { lean } else { whole };
+        let run = if may_run { self.run(&flags.of_all, source)? } else { None };
 
         let simulation = self.simulation(&flags.of_all)?;
         let origin = self.program.with_flags(&flags.of_failure).expect("`keep` returns valid flags").origin();
-        let timeline = simulation.timeline(seed);
+        let timeline = source.timeline(&simulation);
+        let seed = timeline.seed;
         let mut saved = origin.file(&simulation, timeline.clone());
         if let Some(run) = run {
             saved = saved.with_run(&simulation, run.with_only(failure));
@@ -117,15 +152,16 @@ impl<'a> Saver<'a> {
     }
 
     /// `None` if a signal leaves no time for the run, or if it panics outside its world.
-    fn run(&mut self, flags: &Words, seed: u64) -> Result<Option<Rc<TracedRun>>, Error> {
-        let key = (flags.clone(), seed);
+    fn run(&mut self, flags: &Words, source: Source<'_>) -> Result<Option<Rc<TracedRun>>, Error> {
+        let key = (flags.clone(), source.key());
         if let Some(run) = self.runs.get(&key) {
             return Ok(run.clone());
         }
 
         let simulation = self.simulation(flags)?;
         let watch = self.program.with_flags(flags).expect("`keep` returns valid flags").origin().watch;
-        let trace = move || TracedRun::of(&simulation, &simulation.timeline(seed), &watch);
+        let timeline = source.timeline(&simulation);
+        let trace = move || TracedRun::of(&simulation, &timeline, &watch);
         let run =
             unless_interrupted(move || catch_unwind(AssertUnwindSafe(trace)).ok())?.flatten().map(Rc::new);
 
@@ -133,12 +169,12 @@ impl<'a> Saver<'a> {
         Ok(run)
     }
 
-    fn fails_alike(&mut self, lean: &Words, seed: u64, failure: &Failure) -> bool {
+    fn fails_alike(&mut self, lean: &Words, source: Source<'_>, failure: &Failure) -> bool {
         if self.is_lean_enough == Some(false) {
             return false;
         }
 
-        let run = self.run(lean, seed).ok().flatten();
+        let run = self.run(lean, source).ok().flatten();
         if !run.is_some_and(|run| has_evidence(run.findings(), &failure.evidence)) {
             // The variables move the holds of this command, so other seeds would also be run twice.
             self.is_lean_enough = Some(false);
@@ -147,7 +183,7 @@ impl<'a> Saver<'a> {
 
         // After a fix, a test goes on, and may need further variables.
         if self.is_lean_enough.is_none() {
-            let run = self.run(lean, UNDISTURBED_SEED).ok().flatten();
+            let run = self.run(lean, Source::Seed(UNDISTURBED_SEED)).ok().flatten();
             let is_seen = |failure: &Failure| self.seen.contains(&failure.fingerprint());
             self.is_lean_enough = Some(run.is_some_and(|run| run.findings().failures.iter().all(is_seen)));
         }

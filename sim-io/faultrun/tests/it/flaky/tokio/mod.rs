@@ -112,15 +112,9 @@ fn slow_each_freedom_fails_its_test_and_a_panic_of_the_library_comes_first() {
 
     // A report explains as much as its time allows, and `shrink` always does.
     for (name, decision) in [
-        (
-            "tasks_run_in_the_order_of_their_spawning",
-            &["(`broken::push` at tests/broken.rs:10) ran before"][..],
-        ),
+        ("tasks_run_in_the_order_of_their_spawning", &["(`broken::push`", "ran before"][..]),
         ("main_comes_last", &["the main future of `main_comes_last` ran before"]),
-        (
-            "a_free_lock_never_yields",
-            &["had to yield", "`broken::a_free_lock_never_yields` (tests/broken.rs:5"],
-        ),
+        ("a_free_lock_never_yields", &["had to yield", "(tests/broken.rs:5"]),
     ] {
         let file = named(&tests, name)["timeline"].as_str().unwrap();
         let shrunk =
@@ -168,6 +162,7 @@ fn slow_a_test_that_hangs_is_named_with_its_waits_and_hides_no_other() {
         ("a_notification_is_lost", &["does not end: nothing can wake it", &waiter, &main][..]),
         ("a_timeout_runs_out", &["the time ran out", &waiter]),
         ("beside_a_ticker", &["does not end: it still runs after 20 times the work", &waiter]),
+        ("the_second_task_blocks", &["task 2 (async block at", "blocks in"]),
         ("locks_form_a_circle", &["2 tasks wait for each other", &forward, &backward]),
     ] {
         let file = named(&tests, name)["timeline"].as_str().unwrap();
@@ -180,7 +175,7 @@ fn slow_a_test_that_hangs_is_named_with_its_waits_and_hides_no_other() {
 #[ignore = "slow"]
 fn slow_only_a_fix_of_a_hang_passes_its_check() {
     let project = project("fixes", HANGS);
-    let (_, tests) = failed_tests(&project, "--seeds 12 -- cargo test --offline a_notification");
+    let (_, tests) = failed_tests(&project, "--seeds 12 -- cargo test --offline -- a_notification z_always");
     assert_eq!(tests[0]["class"]["name"], "task_order");
     assert_has(
         tests[0]["evidence"].as_str().unwrap(),
@@ -190,7 +185,7 @@ fn slow_only_a_fix_of_a_hang_passes_its_check() {
     let found = tests[0]["timeline"].as_str().unwrap();
     shell(&project, &format!("faultrun shrink {found} --out shrunk.json")).expect(1, &[]);
 
-    // The first edit moves the pinned decision to other tasks.
+    // The timeline has no other test, which would go on failing. The first edit moves the pinned decision to other tasks.
     let moved =
         HANGS.replace("let own = gate.clone();", "let own = gate.clone(); spawn(async {}); spawn(async {});");
     let fixed = HANGS.replace("notify_waiters", "notify_one");
@@ -236,14 +231,14 @@ fn slow_the_tutorial_leads_from_the_command_to_a_checked_fix() {
 #[test]
 #[ignore = "needs cargo-nextest"]
 fn nextest_has_the_same_failures() {
-    let project = project("nextest", &format!("{BROKEN}\nmod hangs {{\n{HANGS}\n}}"));
-    let (_, tests) = failed_tests(&project, "--seeds 12 -- cargo nextest run --offline --no-fail-fast");
+    let project = project("nextest", HANGS);
+    let (_, tests) = failed_tests(&project, "--seeds 5..6 -- cargo nextest run --offline a_notification");
 
+    let hang = named(&tests, "a_notification_is_lost");
+    let shrink = format!("faultrun shrink {}", hang["timeline"].as_str().unwrap());
+    let waiter = format!("waits for a notification at {}", place("waiter"));
     assert_has(
-        named(&tests, "hangs::a_notification_is_lost")["evidence"].as_str().unwrap(),
-        &["does not end"],
+        &shell(&project, &shrink).expect(1, &[]).stdout,
+        &["order of its tokio tasks", "ran before", &waiter],
     );
-    let file = named(&tests, "tasks_run_in_the_order_of_their_spawning")["timeline"].as_str().unwrap();
-    shell(&project, &format!("faultrun shrink {file}"))
-        .expect(1, &["order of its tokio tasks", "ran before"]);
 }

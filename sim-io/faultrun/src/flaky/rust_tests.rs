@@ -19,6 +19,15 @@ pub(super) fn with_first_panic(verdict: Verdict, lines: &[&str]) -> Verdict {
     Verdict { details: verdict.details.notes(earlier.map(note)), ..verdict }
 }
 
+/// Without capturing, the harness does not say which test has returned an error. So this is only for a test that has run alone.
+pub(super) fn with_returned_error(mut verdict: Verdict, lines: &[&str]) -> Verdict {
+    let lacks_message = verdict.property == TEST && !verdict.details.sentence.contains('\n');
+    if let Some(error) = lines.iter().rfind(|line| line.starts_with("Error: ")).filter(|_| lacks_message) {
+        verdict.details.sentence += &format!("\n  {error}");
+    }
+    verdict
+}
+
 fn note((place, message): (&str, &str)) -> String {
     format!("before that, the test or one of its tasks has {place}: {message}")
 }

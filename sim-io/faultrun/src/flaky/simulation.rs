@@ -299,10 +299,12 @@ impl TestCommand {
                 && verdicts.iter().any(is_same)
         };
         transcript.verdicts.retain(|earlier| !is_repeated(earlier));
-        let with_panic = |verdict| {
-            if watched.is_empty() { verdict } else { rust_tests::with_first_panic(verdict, &lines) }
+        let with_details = |verdict| match watched.len() {
+            0 => verdict,
+            1 => rust_tests::with_first_panic(rust_tests::with_returned_error(verdict, &lines), &lines),
+            _ => rust_tests::with_first_panic(verdict, &lines),
         };
-        transcript.verdicts.extend(verdicts.into_iter().map(with_panic));
+        transcript.verdicts.extend(verdicts.into_iter().map(with_details));
         ending
     }
 

@@ -113,7 +113,10 @@ fn slow_each_freedom_fails_its_test_and_a_panic_of_the_library_comes_first() {
     // A report explains as much as its time allows, and `shrink` always does.
     for (name, decision) in [
         ("tasks_run_in_the_order_of_their_spawning", &["(`broken::push`", "ran before"][..]),
-        ("main_comes_last", &["the main future of `main_comes_last` ran before"]),
+        (
+            "main_comes_last",
+            &["the main future of `main_comes_last` ran before", "fails Error: \"main was first"],
+        ),
         ("a_free_lock_never_yields", &["had to yield", "(tests/broken.rs:5"]),
     ] {
         let file = named(&tests, name)["timeline"].as_str().unwrap();

@@ -234,7 +234,7 @@ fn slow_the_tutorial_leads_from_the_command_to_a_checked_fix() {
 #[test]
 #[ignore = "needs cargo-nextest"]
 fn nextest_has_the_same_failures() {
-    let project = project("nextest", HANGS);
+    let project = project("hangs", HANGS);
     let (_, tests) = failed_tests(&project, "--seeds 5..6 -- cargo nextest run --offline a_notification");
 
     let hang = named(&tests, "a_notification_is_lost");

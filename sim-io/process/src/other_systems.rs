@@ -428,6 +428,9 @@ pub mod tokio_tasks {
             Report::default()
         }
 
+        /// Has no effect.
+        pub fn skip_time(&self, _is_wanted: bool) {}
+
         /// There is none.
         pub fn work(&self) -> u64 {
             0

@@ -9,6 +9,8 @@ pub struct Report {
     pub tests: Vec<Test>,
     /// Whether the list lacks a test, because the whole name of its thread was not found.
     pub has_unnamed_test: bool,
+    /// Whether tokio has offered any task. That is seen only while their order is varied.
+    pub has_tasks: bool,
     /// The executables whose symbols show a known tokio, and whether their tasks have had the expected layout.
     pub programs: Vec<(PathBuf, bool)>,
 }

@@ -61,9 +61,10 @@ pub(super) fn add_programs(real_paths: impl Iterator<Item = PathBuf>) {
     }
 }
 
-pub(super) fn add_tokio(TokioUse { order, programs, division }: TokioUse) {
+pub(super) fn add_tokio(TokioUse { order, programs, has_tasks, division }: TokioUse) {
     let Some(Collected { tokio, .. }) = &mut *collected() else { return };
     tokio.order = order;
+    tokio.has_tasks |= has_tasks;
     tokio.division = division;
     for (program, is_known) in programs.into_iter().take(MOST_NAMES - tokio.programs.len()) {
         *tokio.programs.entry(program).or_insert(true) &= is_known;

@@ -209,6 +209,7 @@ impl TestCommand {
             all.tests.extend(report.tests);
             all.programs.extend(report.programs);
             all.has_unnamed_test |= report.has_unnamed_test;
+            all.has_tasks |= report.has_tasks;
 
             let has_time = Duration::from_nanos(Handle::current().now_ns()) < LONGEST_RUN / 2;
             match (ending, harness) {
@@ -235,6 +236,7 @@ impl TestCommand {
         roster::add_tokio(TokioUse {
             order: self.order,
             programs: programs.collect(),
+            has_tasks: all.has_tasks,
             division: self.suite.division(),
         });
         flow

@@ -37,6 +37,8 @@ pub(super) struct TokioUse {
     pub(super) order: TaskOrder,
     /// By their real paths: the programs whose symbols show a known tokio, and whether their tasks have had the known layout.
     pub(super) programs: BTreeMap<PathBuf, bool>,
+    /// Whether tokio has offered any task to be ordered.
+    pub(super) has_tasks: bool,
     /// See `Suite::division`.
     pub(super) division: Option<(usize, usize)>,
 }
@@ -74,6 +76,9 @@ impl TokioUse {
     pub(super) fn notes(&self) -> Vec<String> {
         let order = match self.order {
             _ if !self.programs.values().any(|is_known| *is_known) => None,
+            TaskOrder::Varied if !self.has_tasks => {
+                Some("no test has run a task of tokio, so there was no order to vary")
+            }
             TaskOrder::Varied => Some(
                 "tokio's tasks ran in other orders and with smaller budgets; only `#[sim_tokio::test]` also varies the budget of a main \
                  future, replaces wakers and cancels marked futures",

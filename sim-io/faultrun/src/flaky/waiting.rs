@@ -26,10 +26,13 @@ pub(super) const LONGEST_RUN: Duration = Duration::from_secs(2 * 3_600);
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 
 /// Minutes of virtual time take as long in real time if a task keeps yielding, or wakes up each millisecond. So tests with tokio also
-/// have a limit of work, which is lower once Rust's harness would call them slow.
+/// have a limit of work, which is lower once Rust's harness would call them slow. Beyond it, time is skipped, since they may be waiting
+/// for a timer.
 const TIMES_USUAL_WORK: u64 = 20;
 const FURTHER_WORK: u64 = 50_000;
 const FURTHER_WORK_IF_SLOW: u64 = 5_000;
+/// The work beyond that limit that ends a loop which makes no calls, and so skips no time.
+const LAST_WORK: u64 = 50_000;
 const SLOW_AFTER: Duration = Duration::from_secs(60);
 
 const KEPT_LINES: usize = 100_000;
@@ -58,16 +61,20 @@ impl Watched<'_> {
         self.running().map(|test| self.suite.usual_work(&test)).min()?
     }
 
-    /// Why the tests that still run are taken not to end. The latest line that was no reminder came at `news`.
+    /// Why the tests that still run are taken not to end. The latest line that was no reminder came at `news`. Skips time if
+    /// they are too busy to wait for.
     fn why_endless(&self, news: Moment, now: Moment) -> Option<String> {
         let silence = (now.time - news.time).saturating_sub(now.paused - news.paused);
         let further = if silence >= SLOW_AFTER { FURTHER_WORK_IF_SLOW } else { FURTHER_WORK };
         let work = now.work - news.work;
-        let is_too_much = |usual: u64| work - further >= usual.saturating_mul(TIMES_USUAL_WORK);
+        let excess = work.checked_sub(further).and_then(|beyond_reserve| {
+            beyond_reserve.checked_sub(self.usual_work()?.saturating_mul(TIMES_USUAL_WORK))
+        });
+        self.watch?.skip_time(excess.is_some());
 
         let why = if silence >= LONGEST_SILENCE {
             format!("it still runs after {} minutes of virtual time", LONGEST_SILENCE.as_secs() / 60)
-        } else if work >= further && self.usual_work().is_some_and(is_too_much) {
+        } else if excess.is_some_and(|excess| excess >= LAST_WORK) {
             format!("it still runs after {TIMES_USUAL_WORK} times the work that all tests usually do")
         } else {
             return None;

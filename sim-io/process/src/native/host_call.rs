@@ -30,6 +30,7 @@ pub(crate) enum HostCall {
 }
 
 impl HostCall {
+    /// In the order of their numbers.
     const ALL: [Self; 8] = [
         Self::Exported,
         Self::Returned,
@@ -55,7 +56,7 @@ impl HostCall {
 
     /// The message that `call` is, if it is one.
     pub(crate) fn of(call: &SystemCall) -> Option<Self> {
-        let is_sent = |message: &Self| *message as c_int == call.arguments[0] as c_int;
-        Self::ALL.into_iter().find(is_sent).filter(|_| call.number == libc::SYS_write)
+        let index = (call.arguments[0] as c_int).wrapping_sub(Self::Exported as c_int);
+        Self::ALL.get(index as usize).copied().filter(|_| call.number == libc::SYS_write)
     }
 }

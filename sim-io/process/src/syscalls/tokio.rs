@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::path::Path;
 use std::rc::Rc;
+use std::time::Duration;
 
 use super::Context;
 use crate::abi::{Errno, Result};
@@ -32,7 +33,7 @@ pub(super) fn note_name(ctx: &Context) {
 }
 
 pub(crate) fn note_call(ctx: &Context) {
-    let Some(watch) = &ctx.process.launch.tokio else { return };
+    let Some(watch) = ctx.process.launch.tokio.as_ref().filter(|watch| watch.has_threads()) else { return };
     match HostCall::of(&ctx.call) {
         None => watch.note_call(ctx.thread.id(), is_during_hold(ctx)),
         Some(HostCall::Busy) if !is_during_hold(ctx) => {
@@ -41,6 +42,10 @@ pub(crate) fn note_call(ctx: &Context) {
         }
         Some(_) => {}
     }
+}
+
+pub(super) fn delay(ctx: &Context) -> Option<Duration> {
+    ctx.process.launch.tokio.as_ref()?.delay(ctx.thread.id())
 }
 
 pub(super) fn answer(ctx: &Context) -> Result<()> {

@@ -27,6 +27,7 @@ use std::cell::RefCell;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::time::Duration;
 
 use sim_ordered::OrderedMap;
 use sim_runtime::Handle;
@@ -65,6 +66,8 @@ struct State {
     programs: OrderedMap<PathBuf, bool>,
     /// In polls: see [`TokioWatch::work`].
     work: u64,
+    /// While time is skipped: the sum of the delays of each thread.
+    skipped: Option<OrderedMap<Tid, Duration>>,
 }
 
 /// Whether the real file at `path` has tests of Rust and a known tokio.
@@ -91,6 +94,7 @@ impl TokioWatch {
         Report {
             tests: state.tests.all.clone(),
             has_unnamed_test: state.tests.has_unnamed,
+            has_tasks: state.tests.has_tasks,
             programs: state.programs.iter().map(|(path, is_known)| (path.clone(), *is_known)).collect(),
         }
     }
@@ -99,6 +103,30 @@ impl TokioWatch {
     /// thread is held or delayed does not count, since they may only wait for that.
     pub fn work(&self) -> u64 {
         self.0.borrow().work / POLLS_PER_CALL
+    }
+
+    /// Lets the calls of busy threads take ever longer, or ends that. A loop that waits for a timer then reaches it after few calls.
+    pub fn skip_time(&self, is_wanted: bool) {
+        let skipped = &mut self.0.borrow_mut().skipped;
+        *skipped = is_wanted.then(|| skipped.take().unwrap_or_default());
+    }
+
+    /// The time that a call of `thread` takes while time is skipped. Each delay is below 2 % of that thread's earlier ones, so a
+    /// thread with few calls is hardly affected, and a busy one passes ten minutes in a thousand calls.
+    pub(crate) fn delay(&self, thread: Tid) -> Option<Duration> {
+        const SHORTEST: Duration = Duration::from_micros(10);
+        const LONGEST: Duration = Duration::from_secs(10);
+
+        let State { skipped, threads, .. } = &mut *self.0.borrow_mut();
+        let sum = skipped.as_mut().filter(|_| threads.contains_key(&thread))?.entry(thread).or_default();
+        let delay = (*sum / 64).clamp(SHORTEST, LONGEST);
+        *sum += delay;
+        Some(delay)
+    }
+
+    /// Whether any program with a known tokio runs.
+    pub(crate) fn has_threads(&self) -> bool {
+        !self.0.borrow().threads.is_empty()
     }
 
     /// `thread` has read clocks so often.

@@ -66,6 +66,8 @@ impl WatchedThread {
 pub(super) struct Tests {
     pub(super) all: Vec<Test>,
     pub(super) has_unnamed: bool,
+    /// Whether tokio has offered any task, also outside a test.
+    pub(super) has_tasks: bool,
     /// By the index of a test: the schedulers that it has had.
     schedulers: OrderedMap<Option<usize>, u64>,
 }
@@ -117,6 +119,7 @@ impl Tests {
     }
 
     pub(super) fn note_task(&mut self, thread: &WatchedThread) {
+        self.has_tasks = true;
         if let Some(test) = thread.test {
             self.all[test].has_tasks = true;
         }

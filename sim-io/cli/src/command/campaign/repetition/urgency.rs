@@ -88,7 +88,7 @@ mod tests {
             ("src/missing.rs:1:1", false),
             ("tests/pool.rs:1:1", false),
             ("src/pool_tests.rs:1:1", false),
-            ("/home/test/.cargo/registry/src/index/bytes-1.0.0/src/lib.rs:9:1", true),
+            ("/user/.cargo/registry/src/index/bytes-1.0.0/src/lib.rs:9:1", true),
             ("/rustc/0123/library/core/src/ops/function.rs:250:5", false),
         ] {
             let evidence = format!("the test `gets` fails\n  panicked at {place}");

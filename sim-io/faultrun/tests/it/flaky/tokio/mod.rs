@@ -98,6 +98,17 @@ fn slow_correct_tests_pass_and_repeat() {
 
 #[test]
 #[ignore = "slow"]
+fn slow_a_busy_wait_for_a_timer_is_no_hang() {
+    let project = project("busy", include_str!("busy.rs.txt"));
+    let (ended, _) = failed_tests(&project, "--seeds 8 --fail-fast -- cargo test --offline may_wait");
+    assert_has(&ended.stdout, &["the long wait has ended"]);
+
+    shell(&project, "faultrun test --seeds 2 -- cargo test --offline no_task")
+        .expect(0, &["there was no order to vary"]);
+}
+
+#[test]
+#[ignore = "slow"]
 fn slow_each_freedom_fails_its_test_and_a_panic_of_the_library_comes_first() {
     let project = project("broken", BROKEN);
     let (ended, tests) = failed_tests(&project, "--seeds 60 -- cargo test --offline");
@@ -164,7 +175,7 @@ fn slow_a_test_that_hangs_is_named_with_its_waits_and_hides_no_other() {
     for (name, parts) in [
         ("a_notification_is_lost", &["does not end: nothing can wake it", &waiter, &main][..]),
         ("a_timeout_runs_out", &["the time ran out", &waiter]),
-        ("beside_a_ticker", &["does not end: it still runs after 20 times the work", &waiter]),
+        ("beside_a_ticker", &["does not end: it still runs after 11 minutes", &waiter]),
         ("the_second_task_blocks", &["task 2 (async block at", "blocks in"]),
         ("locks_form_a_circle", &["2 tasks wait for each other", &forward, &backward]),
     ] {

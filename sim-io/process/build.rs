@@ -1,13 +1,12 @@
-//! Sets `cfg(supported)` where node processes can run, and otherwise `NEEDS`, which says what is missing. The build
-//! scripts of dependent crates get that as `DEP_SIM_PROCESS_NEEDS`. Where task nodes can run too, it sets `cfg(task_nodes)`
-//! and `DEP_SIM_PROCESS_TASK_NODES`.
+//! Sets `cfg(supported)` where nodes can run, and otherwise `NEEDS`, which says what is missing. The build
+//! scripts of dependent crates get that as `DEP_SIM_PROCESS_NEEDS`.
 #![allow(clippy::disallowed_methods, reason = "cargo tells build scripts by variables")]
 
 use std::env;
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
-    println!("cargo::rustc-check-cfg=cfg(supported, task_nodes)");
+    println!("cargo::rustc-check-cfg=cfg(supported)");
     let is = |name: &str, value: &str| env::var(name).is_ok_and(|found| found == value);
     let has_glibc = is("CARGO_CFG_TARGET_OS", "linux") && is("CARGO_CFG_TARGET_ENV", "gnu");
     let is_static = env::var("CARGO_CFG_TARGET_FEATURE").is_ok_and(|found| found.contains("crt-static"));
@@ -23,10 +22,6 @@ fn main() {
         "a build without sanitizers, which replace the same functions of libc"
     } else {
         println!("cargo::rustc-cfg=supported");
-        if is("CARGO_CFG_TARGET_ARCH", "x86_64") {
-            println!("cargo::rustc-cfg=task_nodes");
-            println!("cargo::metadata=task_nodes=1");
-        }
         return;
     };
     println!("cargo::rustc-env=NEEDS={needs}");

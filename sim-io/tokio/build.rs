@@ -1,9 +1,14 @@
-//! Sets `cfg(task_nodes)` where `sim-process` has them.
+//! Sets `cfg(nodes)` where `sim-process` can run nodes. Elsewhere, `NEEDS` says what is missing.
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
-    println!("cargo::rustc-check-cfg=cfg(task_nodes)");
-    if std::env::var_os("DEP_SIM_PROCESS_TASK_NODES").is_some() {
-        println!("cargo::rustc-cfg=task_nodes");
+    println!("cargo::rustc-check-cfg=cfg(nodes)");
+    match std::env::var_os("DEP_SIM_PROCESS_NEEDS") {
+        None => println!("cargo::rustc-cfg=nodes"),
+        Some(needs) => {
+            // Advice follows the first sentence.
+            let needs = needs.to_string_lossy();
+            println!("cargo::rustc-env=NEEDS={}", needs.split(". ").next().unwrap_or_default());
+        }
     }
 }

@@ -71,6 +71,7 @@
 // | `backend` | the choice between the simulated main loop and that of `real` |
 // | `yielding` | `yield_now`: lets other tasks run |
 // | `tokio_order` | the order of the ready tasks of a tokio runtime |
+// | `switches` | the warning of a processor that cannot switch threads between instructions |
 // | `freedom` | its other freedoms: budgets, new wakers, late jobs |
 // | `reporting_waker` | shows where a future waits |
 // | `cancel` | `cancellable`: futures that the seed may drop |
@@ -129,6 +130,8 @@ mod yielding;
 pub mod schedule;
 #[doc(hidden)]
 pub mod tokio_order;
+#[doc(hidden)]
+pub mod switches;
 #[doc(hidden)]
 pub mod freedom;
 mod reporting_waker;

@@ -56,7 +56,7 @@ use sim_runtime::probe::Moment;
 
 #[cfg(supported)]
 mod program;
-#[cfg(task_nodes)]
+#[cfg(supported)]
 #[doc(hidden)]
 pub mod task;
 #[doc(hidden)]

@@ -7,7 +7,7 @@
 //! This client relies on the order of two tasks. Seed 1 has tokio's own order, and later seeds have others:
 //!
 //! ```
-//! # if cfg!(not(all(target_os = "linux", target_arch = "x86_64"))) { return; }
+//! # if cfg!(not(all(target_os = "linux", target_env = "gnu"))) { return; }
 //! use std::sync::{Arc, OnceLock};
 //!
 //! use sim_tokio::{Scenario, Simulation, on_tokio_task};
@@ -46,11 +46,11 @@
 // |---|---|
 // | `attribute` | chooses the kind of node for the body of a test, and runs its seeds |
 // | `native` | task nodes, and the order of tokio's tasks; all unsafe code |
-// | `other_systems` | the same interface where there are no task nodes |
+// | `other_systems` | the same interface where nodes cannot run |
 
 #[doc(hidden)]
 pub mod attribute;
-#[cfg_attr(not(task_nodes), path = "other_systems.rs")]
+#[cfg_attr(not(nodes), path = "other_systems.rs")]
 mod native;
 
 use std::cell::Cell;
@@ -70,6 +70,9 @@ pub use sim_io::*;
 ///
 /// It accepts tokio's arguments `flavor`, `worker_threads`, `start_paused` and `crate`, and `start_date = "2026-06-01"`. The body
 /// runs as with [`on_tokio_task`], with a copy of its workspace. If it turns out to need a process, the test says so, and starts again as with [`on_tokio`].
+///
+/// Where nodes cannot run, as on macOS and Windows, the body runs once as under `#[tokio::test]`, and says so. A test that means nothing
+/// without a simulation is ignored there. `SIM_TOKIO=native` asks for that single run on Linux too.
 pub use sim_macros::sim_tokio_test as test;
 pub use sim_process::{
     Container, Image, ImageError, Process, ProcessError, exec, hold_threads, kill_process, process,

@@ -1,16 +1,15 @@
-//! The interface of `native` for systems without task nodes.
+//! The interface of `native` for systems on which nodes cannot run.
 
 use std::future::pending;
 use std::sync::Arc;
 
 use futures::future::LocalBoxFuture;
-use sim_io::runtime::external::needs_process;
-use sim_io::runtime::tokio_order::{Obstacle, note_obstacle};
+use sim_io::runtime::external::end_run_undecided;
+use sim_io::runtime::verdict::UNFIT_MACHINE;
 use sim_process::test_environment::TestEnvironment;
 use tokio::runtime::Builder;
 
 pub(crate) fn run_in_process(builder: fn() -> Builder, main: LocalBoxFuture<'_, ()>) {
-    note_obstacle(Obstacle::NotFound);
     builder().enable_all().build().expect("the simulation has all that a runtime needs").block_on(main);
 }
 
@@ -19,7 +18,7 @@ pub(crate) async fn run_in_task(
     _: Option<Arc<TestEnvironment>>,
     _: LocalBoxFuture<'static, ()>,
 ) {
-    needs_process("cannot start, because task nodes need Linux with glibc on x86-64");
+    end_run_undecided(UNFIT_MACHINE, concat!("task nodes need ", env!("NEEDS")).to_owned());
     pending().await
 }
 

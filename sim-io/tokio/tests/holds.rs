@@ -4,7 +4,7 @@
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use std::time::Duration;
 
-use sim_tokio::{Scenario, Simulation, hold_threads, on_tokio};
+use sim_tokio::{Simulation, hold_threads, on_tokio};
 
 /// Two blocking tasks take an id, again and again.
 async fn take_ids(is_atomic: bool) {
@@ -27,6 +27,8 @@ async fn take_ids(is_atomic: bool) {
 #[cfg(target_arch = "x86_64")]
 #[sim_tokio::test]
 fn holds_find_a_race_and_repeat() {
+    use sim_tokio::Scenario;
+
     let with_fault: fn(bool) -> Simulation = |is_atomic| {
         let simulation = Simulation::new("ids").processes(1, move |_| on_tokio(take_ids(is_atomic)));
         simulation.duration(Duration::from_secs(2)).custom_fault(hold_threads())
@@ -43,6 +45,20 @@ fn holds_find_a_race_and_repeat() {
         };
         assert!((1..=100).any(is_found));
     }
+}
+
+#[test]
+fn a_pass_says_whether_instructions_were_covered() {
+    let mut test = std::process::Command::new(std::env::current_exe().unwrap());
+    let output = test.args(["atomic_ids_are_unique", "--exact"]).output().unwrap();
+    let text = String::from_utf8_lossy(&output.stderr);
+    let has_warning = text.contains("not covered: switches of threads between two instructions");
+    assert!(output.status.success() && has_warning != cfg!(target_arch = "x86_64"), "{text}");
+}
+
+#[sim_tokio::test(seeds = 3)]
+fn atomic_ids_are_unique() -> Simulation {
+    Simulation::new("ids").workloads(1, |_| on_tokio(take_ids(true)).switches_at_atomics())
 }
 
 #[sim_tokio::test(seeds = 2)]

@@ -46,12 +46,13 @@ impl Flavor {
         self.is_given
     }
 
-    /// The last argument of `sim_tokio::attribute::run`.
-    pub(crate) fn settings(&self) -> Result<String, String> {
+    /// The last argument of `sim_tokio::attribute::run`. `simulated` is what the test has that needs a simulation.
+    pub(crate) fn settings(&self, simulated: Option<&str>) -> Result<String, String> {
         Ok(format!(
             "::sim_tokio::attribute::Settings {{
                 flavor: {},
                 start_date: ::core::option::Option::{:?},
+                simulated: ::core::option::Option::{simulated:?},
                 package_folder: ::core::env!(\"CARGO_MANIFEST_DIR\"),
                 build_folders: [::core::option_env!(\"CARGO_TARGET_TMPDIR\"), ::core::option_env!(\"OUT_DIR\")],
             }}",

@@ -45,13 +45,18 @@ pub fn sim_tokio_test(arguments: TokenStream, item: TokenStream) -> TokenStream 
         return reordered;
     }
 
-    let ignored = "#[cfg_attr(target_feature = \"crt-static\", ignore = \"needs glibc as a shared library: build without \
-                   `crt-static`\")]
-                   #[cfg_attr(not(all(target_os = \"linux\", target_env = \"gnu\")), ignore = \"needs Linux with \
-                   glibc. To run it in a container: \
-                   docker run --rm -v $PWD:/work -w /work rust cargo test\")]";
-    let ignored: TokenStream = ignored.parse().expect("it is Rust");
-    ignored.into_iter().chain(expand_or_complain(TOKIO_RUNNER, arguments, item)).collect()
+    expand_or_complain(TOKIO_RUNNER, arguments, item)
+}
+
+/// The attributes that ignore a test where nodes cannot run. `what` it has needs them.
+fn ignored_without_nodes(what: &str) -> String {
+    const SYSTEMS: &str = "all(target_os = \"linux\", target_env = \"gnu\", any(target_arch = \"x86_64\", target_arch = \"aarch64\"))";
+    format!(
+        "#[cfg_attr(not({SYSTEMS}), ignore = \"{what} needs Linux with glibc, on x86-64 or AArch64. To run it in a container: \
+         docker run --rm -v $PWD:/work -w /work rust cargo test\")]
+         #[cfg_attr(all({SYSTEMS}, target_feature = \"crt-static\"), ignore = \"{what} needs glibc as a shared library: build without \
+         `crt-static`\")]"
+    )
 }
 
 /// Marks an attribute that has moved below the others. It moves only once, since they may all be built into the compiler.
@@ -103,6 +108,8 @@ struct Arguments {
     /// Literals that name known causes.
     accept: Vec<String>,
     flavor: Flavor,
+    /// The first that has no meaning without a simulation.
+    simulated: Option<&'static str>,
 }
 
 /// Seeds that are checked when nothing says how many.
@@ -110,7 +117,7 @@ const CHECKED: u64 = 3;
 
 fn read(arguments: TokenStream, is_for_tokio: bool) -> Result<Arguments, String> {
     let mut read =
-        Arguments { seeds: 100, check_determinism: 0, accept: Vec::new(), flavor: Flavor::default() };
+        Arguments { seeds: 100, check_determinism: 0, accept: Vec::new(), flavor: Flavor::default(), simulated: None };
     let tokens: Vec<TokenTree> = arguments.into_iter().collect();
     let is_comma = |token: &TokenTree| matches!(token, TokenTree::Punct(comma) if comma.as_char() == ',');
     for argument in tokens.split(is_comma).filter(|argument| !argument.is_empty()) {
@@ -119,6 +126,8 @@ fn read(arguments: TokenStream, is_for_tokio: bool) -> Result<Arguments, String>
             let number = value.replace('_', "").parse::<u64>().ok().filter(|number| *number > 0);
             number.ok_or_else(|| format!("invalid argument `{}`: expected a number above 0", text.join(" ")))
         };
+        let simulated = ["`seeds`", "`check_determinism`", "`start_date`"];
+        read.simulated = read.simulated.or(simulated.into_iter().find(|name| name.trim_matches('`') == text[0]));
         match text.iter().map(String::as_str).collect::<Vec<_>>()[..] {
             ["seeds", "=", value] => read.seeds = number(value)?,
             ["check_determinism", "=", value] => read.check_determinism = number(value)?,
@@ -148,7 +157,7 @@ fn expand(runner: &str, arguments: TokenStream, item: TokenStream) -> Result<Tok
         .into_iter()
         .any(|token| matches!(&token, TokenTree::Ident(_)) && !is_word(&token, HAS_MOVED));
     let is_for_tokio = runner == TOKIO_RUNNER;
-    let Arguments { seeds, check_determinism, accept, flavor } = read(arguments, is_for_tokio)?;
+    let Arguments { seeds, check_determinism, accept, flavor, simulated } = read(arguments, is_for_tokio)?;
     let accept = accept.join(", ");
     let tokens: Vec<TokenTree> = item.into_iter().collect();
     let function = tokens.iter().position(|token| is_word(token, "fn")).ok_or("expected a function")?;
@@ -175,21 +184,27 @@ fn expand(runner: &str, arguments: TokenStream, item: TokenStream) -> Result<Tok
         (false, true) => format!("{runner}::testing::run_scenario"),
         (false, false) => format!("{runner}::testing::run_once"),
     };
-    let flavor = if is_async && is_for_tokio { flavor.settings()? } else { String::new() };
+    let (before, inner) = tokens.split_at(attributes);
+    let expected_panic = before.iter().find_map(expected_panic);
+    let simulated = (!is_async).then_some("a cluster").or(simulated);
+    let simulated = simulated.or(expected_panic.as_ref().map(|_| "`should_panic`")).filter(|_| is_for_tokio);
+    let flavor = if is_async && is_for_tokio { flavor.settings(simulated)? } else { String::new() };
     let call = format!(
         "{run}(&{runner}::testing::Test {{ \
              name: {name:?}, module: ::core::module_path!(), package: ::core::env!(\"CARGO_PKG_NAME\"), \
              file: ::core::file!(), is_integration_test: ::core::option_env!(\"CARGO_TARGET_TMPDIR\").is_some(), \
              seeds: {seeds}, check_determinism: {check_determinism}, accept: &[{accept}] }}, {name}, {flavor});"
     );
-    let (before, inner) = tokens.split_at(attributes);
-    let call = match before.iter().find_map(expected_panic) {
+    let call = match expected_panic {
         Some(expected) => format!("{runner}::should_panic::run({expected}, || {{ {call} }});"),
         None => call,
     };
     let call: TokenStream = call.parse().map_err(|error| format!("{error:?}"))?;
     let body: TokenStream = inner.iter().cloned().chain(call).collect();
-    let outer = format!("#[::core::prelude::v1::test] fn {name}()");
+    // A second `#[ignore]` would cause a warning.
+    let is_ignored = before.iter().any(|token| is_attribute(token, "ignore"));
+    let ignored = simulated.filter(|_| !is_ignored).map(ignored_without_nodes).unwrap_or_default();
+    let outer = format!("{ignored} #[::core::prelude::v1::test] fn {name}()");
     let outer: TokenStream = outer.parse().map_err(|error| format!("{error:?}"))?;
     let body = TokenTree::Group(Group::new(Delimiter::Brace, body));
     Ok(before.iter().cloned().chain(outer).chain([body]).collect())
@@ -202,6 +217,11 @@ fn attributes_of(tokens: &[TokenTree]) -> usize {
             if hash.as_char() == '#' && group.delimiter() == Delimiter::Bracket)
     };
     2 * tokens.chunks(2).take_while(|pair| is_attribute(pair)).count()
+}
+
+fn is_attribute(token: &TokenTree, name: &str) -> bool {
+    let TokenTree::Group(brackets) = token else { return false };
+    brackets.stream().into_iter().next().is_some_and(|first| is_word(&first, name))
 }
 
 /// If `token` is the brackets of `#[should_panic]`: the literal that it expects, or an empty one.

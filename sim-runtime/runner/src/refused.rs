@@ -7,8 +7,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use sim_runtime::check::{CheckTable, Need};
 use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
-use sim_runtime::tokio_order;
 use sim_runtime::words::printable;
+use sim_runtime::{switches, tokio_order};
 
 use crate::conclusion::why_open;
 use crate::isolation::is_repeat;
@@ -46,7 +46,7 @@ pub(crate) fn collect(coverage: &Coverage) {
 
 pub(crate) fn warn(test: &str, coverage: &Coverage, traffic: &Traffic) {
     let warnings =
-        [coverage.refused_calls_warning(), probes_warning(coverage), tokio_order::warning(coverage)];
+        [coverage.refused_calls_warning(), probes_warning(coverage), tokio_order::warning(coverage), switches::warning(coverage)];
     for warning in warnings.into_iter().flatten().chain(traffic.storms()) {
         print_uncaptured(&format!("{test}: {warning}\n"));
     }

@@ -15,7 +15,7 @@
 //! | `SIM_MEMORY_LIMIT=8g` | let the processes of each node use this much real memory |
 //! | `SIM_STRACE=n1,n3` | print the system calls of these node processes, or of `all` |
 //! | `SIM_DEBUG="--host n1 --gdb"` | with `SIM_SEED`: a shell, stacks, a core file or gdb, with the options of `faultrun debug` |
-//! | `SIM_TOKIO=process` | run the body of each `async fn` with `#[sim_tokio::test]` in a process, or with `task` in a task node |
+//! | `SIM_TOKIO=process` | run the body of each `async fn` with `#[sim_tokio::test]` in a process, with `task` in a task node, or with `native` as under `#[tokio::test]` |
 //! | `SIM_HUNG_AFTER=60` | the seconds of real time after which a task that never yields is reported (20) |
 
 use std::fmt::Debug;

@@ -74,6 +74,15 @@ impl TokioNode {
     }
 }
 
+/// The value of `SIM_TOKIO` that asks for no node.
+const NATIVE: &str = "native";
+
+/// Whether the body of a tokio test is to run as under `#[tokio::test]`.
+#[doc(hidden)]
+pub fn wants_native_tokio() -> bool {
+    std::env::var_os("SIM_TOKIO").is_some_and(|value| value == NATIVE)
+}
+
 /// Reads `SIM_TOKIO`.
 ///
 /// # Errors
@@ -81,7 +90,10 @@ impl TokioNode {
 #[doc(hidden)]
 pub fn tokio_node() -> Result<Option<TokioNode>, String> {
     let kinds = [TokioNode::Task, TokioNode::Process];
-    read("SIM_TOKIO", "`task` or `process`", |text| kinds.into_iter().find(|kind| kind.variable().1 == text))
+    if wants_native_tokio() {
+        return Ok(None);
+    }
+    read("SIM_TOKIO", "`task`, `process` or `native`", |text| kinds.into_iter().find(|kind| kind.variable().1 == text))
 }
 
 pub(crate) fn shrink() -> Result<Option<u64>, String> {

@@ -47,6 +47,7 @@ pub(crate) fn print(what: &SeedOrFile, report: &RunReport, out: &mut Out) {
     for line in notes::acknowledged(&report.coverage).into_iter().chain(notes).chain(checks) {
         say!(out, "  {line}");
     }
+    sim_runtime::switches::warning(&report.coverage).iter().for_each(|warning| say!(out, "  {warning}"));
     if let Some(warning) = report.coverage.refused_calls_warning() {
         say!(out, "  {}", escaped(&warning));
     }

@@ -56,12 +56,7 @@ impl TokioUse {
         let mut candidates = programs.iter().filter(|it| !is_tool(it) && !is_indirect(it) && !is_ordered(it));
         let program = candidates.find(|it| self.order == TaskOrder::Varied && has_unordered_tasks(it))?;
 
-        let (reason, help) = if !cfg!(target_arch = "x86_64") {
-            (
-                "contains tokio, whose tasks faultrun orders only on x86-64",
-                "use `#[sim_tokio::test]` in place of `#[tokio::test]`",
-            )
-        } else if read_section(program, c".symtab").is_none() {
+        let (reason, help) = if read_section(program, c".symtab").is_none() {
             ("contains tokio, and is stripped", "build the tests with `strip = \"none\"` in their profile")
         } else {
             (

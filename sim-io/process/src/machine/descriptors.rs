@@ -41,7 +41,6 @@ impl Descriptors {
     }
 
     /// Makes an empty table use only these numbers.
-    #[cfg(task_nodes)]
     pub(crate) fn confine_to(&self, numbers: std::ops::Range<c_int>) {
         self.first_free.set(Fd(numbers.start));
         self.end.set(Some(numbers.end as u64));

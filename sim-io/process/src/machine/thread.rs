@@ -69,7 +69,6 @@ impl Thread {
         thread
     }
 
-    #[cfg(task_nodes)]
     pub(crate) fn of_task_node(process: &Rc<Process>) -> Rc<Self> {
         Self::unlisted(process, Tid(process.id.0), RealThread(None), None)
     }

@@ -42,10 +42,7 @@ type Handler = extern "C" fn(c_int, *mut libc::siginfo_t, *mut c_void);
 
 #[inline(never)]
 extern "C" fn on_signal(signal: c_int, info: *mut libc::siginfo_t, context: *mut c_void) {
-    #[cfg(task_nodes)]
     super::fiber::with_real_thread_locals(&|| note_signal(signal, info, context));
-    #[cfg(not(task_nodes))]
-    note_signal(signal, info, context);
 }
 
 fn note_signal(signal: c_int, info: *mut libc::siginfo_t, context: *mut c_void) {

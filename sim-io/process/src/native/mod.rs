@@ -82,5 +82,4 @@ pub(crate) mod policy;
 pub(crate) mod grants;
 pub(crate) mod interpreter;
 pub(crate) mod landlock;
-#[cfg(task_nodes)]
 pub(crate) mod fiber;

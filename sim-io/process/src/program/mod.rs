@@ -519,7 +519,6 @@ impl Future for Process {
         let running = match &mut *self.state {
             State::Running(running) => running,
             State::New(main) => {
-                #[cfg(task_nodes)]
                 crate::task::refuse_in_task("starts a node process");
                 // An error of the future would be taken for a failure of the program.
                 if let Err(obstacle) = check_machine() {

@@ -49,10 +49,10 @@ pub(crate) fn delay(ctx: &Context, row: Option<&Row>) -> Option<Duration> {
             let start = if number == Some(Sysno::execve) { start_delay() } else { None };
             let poll = if is_poll(row) { polling.count_poll() } else { None };
             let lead = sets_timer(number).then(|| ctx.machine.lead()).filter(|lead| !lead.is_zero());
-            let usual = launch.pace.count().or(changes_files.then_some(CHANGE_TAKES)).or(start);
-            usual.max(poll).max(lead).max(super::tokio::delay(ctx))
+            launch.pace.count().or(changes_files.then_some(CHANGE_TAKES)).or(start).max(poll).max(lead)
         }
     };
+    let delay = delay.max(super::tokio::delay(ctx));
     ctx.thread.use_cpu(delay.unwrap_or(CALL_CPU_TIME));
     delay
 }

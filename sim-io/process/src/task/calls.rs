@@ -12,7 +12,7 @@ use sim_runtime::time::sleep;
 
 use super::escaped;
 use super::node::{FIRST_DESCRIPTOR, TaskNode};
-use super::support::{self, Support};
+use super::support::{self, EPOLL_WAIT, Support};
 use super::thread::{Killed, TaskThread, Wait};
 use crate::abi::{Errno, Fd, Result};
 use crate::native::fiber::{map_file, write_to_terminal};
@@ -91,7 +91,7 @@ impl TaskThread {
 
     fn answer_alive(&self, number: c_long, arguments: [u64; 6]) -> std::result::Result<i64, Killed> {
         let node = &*self.node;
-        let is_event_loop = number == libc::SYS_epoll_wait && arguments[0] as c_int == node.descriptors.start;
+        let is_event_loop = number == EPOLL_WAIT && arguments[0] as c_int == node.descriptors.start;
         let shortcut = match (number, node.epoll.get()) {
             (libc::SYS_sendto | libc::SYS_recvfrom, _) => self.transfer_at_once(number, arguments),
             (_, Some(epoll)) if is_event_loop => Some(self.wait_for_events(epoll, arguments)?),
@@ -189,7 +189,7 @@ impl TaskThread {
         let is_writable =
             |descriptor| context.file(Fd(descriptor as c_int)).is_ok_and(|file| file.is_writable());
         match number {
-            libc::SYS_poll | libc::SYS_ppoll => {
+            _ if support::has_list_of_descriptors(number) => {
                 let descriptor =
                     |index| context.memory.get::<c_int>(first + index * size_of::<libc::pollfd>() as u64);
                 if (0..second)
@@ -290,7 +290,7 @@ impl TaskThread {
         self.pace.failed_calls.update(|calls| calls + 1);
         match number {
             _ if self.pace.failed_calls.get() > MOST_FAILED_CALLS => self.abandon(),
-            libc::SYS_epoll_wait => {
+            EPOLL_WAIT => {
                 self.node.event_loop.get().inspect(|waker| waker.wake_by_ref());
                 0
             }

@@ -48,10 +48,13 @@ pub(super) fn note_success(number: c_long, arguments: [u64; 6]) {
     let [first, second, third, fourth, ..] = arguments;
     let (folder, path) = match number {
         libc::SYS_openat if third as c_int & libc::O_CREAT != 0 => (first, second),
+        #[cfg(target_arch = "x86_64")]
         libc::SYS_mkdir => (HERE, first),
         libc::SYS_mkdirat => (first, second),
+        #[cfg(target_arch = "x86_64")]
         libc::SYS_rename | libc::SYS_link | libc::SYS_symlink => (HERE, second),
-        libc::SYS_renameat | libc::SYS_renameat2 | libc::SYS_linkat => (third, fourth),
+        RENAMEAT | libc::SYS_renameat2 | libc::SYS_linkat => (third, fourth),
+        libc::SYS_symlinkat => (second, third),
         _ => return,
     };
 
@@ -65,11 +68,15 @@ pub(super) fn note_success(number: c_long, arguments: [u64; 6]) {
     }
 }
 
+/// The crate `libc` lacks it on AArch64.
+const RENAMEAT: c_long = syscalls::Sysno::renameat as c_long;
+#[cfg(target_arch = "x86_64")]
 const HERE: u64 = libc::AT_FDCWD as u64;
 
 /// Answers a call of code outside all nodes in place of Linux, or returns `None`. An error is its negated number.
 pub(super) fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> {
     let removed = match number {
+        #[cfg(target_arch = "x86_64")]
         libc::SYS_unlink | libc::SYS_rmdir => Some((HERE, arguments[0])),
         libc::SYS_unlinkat => Some((arguments[0], arguments[1])),
         _ => None,

@@ -166,8 +166,7 @@ impl TaskThread {
 
     /// Lets a thread of a killed node go on. Returns whether there is nothing more to do for it.
     pub(super) fn run_to_end(&self) -> bool {
-        self.fiber.resume();
-        self.fiber.has_ended() || self.is_abandoned.get()
+        self.fiber.resume().is_err() || self.fiber.has_ended() || self.is_abandoned.get()
     }
 }
 
@@ -217,7 +216,9 @@ impl Future for ThreadFuture {
         }
 
         thread.waker.borrow_mut().clone_from(cx.waker());
-        thread.fiber.resume();
+        if let Err(error) = thread.fiber.resume() {
+            needs_process(&format!("cannot go on, because {error}"));
+        }
         thread.node.all.waiters.wake_changed();
 
         if let Some(wait) = thread.wait.get() {
@@ -239,7 +240,7 @@ impl Drop for ThreadFuture {
         node.release();
         if thread.wait.get().is_some() {
             // A killed process would say nothing more, so the events of its destructors must not reach a check.
-            node.world.unobserved(|| guest::as_host(|| thread.fiber.resume()));
+            node.world.unobserved(|| guest::as_host(|| _ = thread.fiber.resume()));
             node.all.waiters.wake_changed();
         }
         if !thread.fiber.has_ended() {

@@ -111,15 +111,15 @@ impl TokioWatch {
         *skipped = is_wanted.then(|| skipped.take().unwrap_or_default());
     }
 
-    /// The time that a call of `thread` takes while time is skipped. Each delay is below 2 % of that thread's earlier ones, so a
-    /// thread with few calls is hardly affected, and a busy one passes ten minutes in a thousand calls.
+    /// The time that a call of `thread` takes while time is skipped. Each delay is a sixteenth of that thread's earlier ones,
+    /// so a thread with few calls is hardly affected, and a busy one passes ten minutes in 300 calls.
     pub(crate) fn delay(&self, thread: Tid) -> Option<Duration> {
         const SHORTEST: Duration = Duration::from_micros(10);
         const LONGEST: Duration = Duration::from_secs(10);
 
         let State { skipped, threads, .. } = &mut *self.0.borrow_mut();
         let sum = skipped.as_mut().filter(|_| threads.contains_key(&thread))?.entry(thread).or_default();
-        let delay = (*sum / 64).clamp(SHORTEST, LONGEST);
+        let delay = (*sum / 16).clamp(SHORTEST, LONGEST);
         *sum += delay;
         Some(delay)
     }

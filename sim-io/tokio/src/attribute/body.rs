@@ -28,7 +28,20 @@ use crate::native;
 pub(super) type Main = Arc<dyn Fn() -> LocalBoxFuture<'static, Option<String>> + Send + Sync>;
 
 /// Parts of the messages with which tokio panics without a runtime.
-const WITHOUT_RUNTIME: [&str; 2] = ["the context of a Tokio", "outside the Tokio runtime"];
+pub(super) const WITHOUT_RUNTIME: [&str; 2] = ["the context of a Tokio", "outside the Tokio runtime"];
+
+/// With `flavor = "local"`, every task can call `spawn_local`, as in tokio's `LocalRuntime`. Our oldest tokio has no stable one.
+pub(super) fn future_of(main: &Main, settings: &Settings) -> LocalBoxFuture<'static, Option<String>> {
+    let main = main();
+    if !settings.flavor.is_some_and(|flavor| flavor.is_local) {
+        return main;
+    }
+    Box::pin(async {
+        let tasks = LocalSet::new();
+        let _entered = tasks.enter();
+        tasks.run_until(main).await
+    })
+}
 
 pub(super) struct Body {
     main: Main,
@@ -134,17 +147,8 @@ impl Body {
         });
     }
 
-    /// With `flavor = "local"`, every task can call `spawn_local`, as in tokio's `LocalRuntime`. Our oldest tokio has no stable one.
     fn future(&self) -> LocalBoxFuture<'static, Option<String>> {
-        let main = (self.main)();
-        if !self.settings.flavor.is_some_and(|flavor| flavor.is_local) {
-            return main;
-        }
-        Box::pin(async {
-            let tasks = LocalSet::new();
-            let _entered = tasks.enter();
-            tasks.run_until(main).await
-        })
+        future_of(&self.main, &self.settings)
     }
 
     fn poll(

@@ -7,6 +7,7 @@
 //! | `body` | the body with the surroundings of its test, and what it has done |
 //! | `node` | the simulation around it |
 //! | `stage` | where it runs next |
+//! | `unsimulated` | runs it without a node |
 //! | `notes` | tells of a file or a date that may have decided the verdict |
 //!
 //! Invariant: a test that has crashed, or has failed with fresh statics, does not pass.
@@ -15,6 +16,7 @@ mod folders;
 mod body;
 mod node;
 mod stage;
+mod unsimulated;
 mod notes;
 
 use std::env;
@@ -53,6 +55,8 @@ pub struct Settings {
     pub flavor: Option<Flavor>,
     /// The year, the month and the day.
     pub start_date: Option<(i32, u32, u32)>,
+    /// What the test has that needs a simulation, such as "`seeds`".
+    pub simulated: Option<&'static str>,
     /// `CARGO_MANIFEST_DIR`.
     pub package_folder: &'static str,
     /// `CARGO_TARGET_TMPDIR` and `OUT_DIR`, if cargo has set them.
@@ -84,6 +88,14 @@ fn run_body(test: &Test, main: body::Main, settings: Settings) {
     let chosen = testing::valid(variables::check_for_runs().and(variables::tokio_node()));
 
     alone::run(&test.path(), || {
+        match (unsimulated::reason().filter(|_| chosen.is_none()), settings.simulated) {
+            (Some(reason), None) => return unsimulated::run(test, main, settings, place, reason),
+            (Some(_), Some(what)) if cfg!(nodes) && env::var_os(STAGE).is_none() => {
+                eprintln!("{}: note: the body stays in the simulation, which its {what} needs", test.path());
+            }
+            _ => {}
+        }
+
         let body = Body::new(main, settings, place);
         if settings.flavor.is_some() || env::var_os(USES_RUNTIME).is_some_and(|value| value == "1") {
             body.note_use_of_runtime();

@@ -34,18 +34,36 @@ macro_rules! real_functions {
     };
 }
 
+#[cfg(target_arch = "aarch64")]
+const HERE: u64 = libc::AT_FDCWD as u64;
+
+/// The call that glibc makes. AArch64 lacks the older calls, so there it is the last one.
+macro_rules! call_of_glibc {
+    ($number:ident $registers:tt) => {
+        (libc::$number, $registers)
+    };
+    ($older:ident $older_registers:tt $number:ident $registers:tt) => {{
+        #[cfg(target_arch = "x86_64")]
+        let call = (libc::$older, $older_registers);
+        #[cfg(target_arch = "aarch64")]
+        let call = (libc::$number, $registers);
+        call
+    }};
+}
+
 /// Defines functions that only make a system call. `$first` runs for every caller. `$outside` answers other callers than task nodes, or
 /// returns `None`.
 macro_rules! system_calls {
-    ($($name:ident($($argument:ident),*) = $number:ident[$($register:expr),*] $(after $first:expr,)? $(or $outside:expr)?;)*) => {
+    ($($name:ident($($argument:ident),*) = $($number:ident[$($register:expr),*])|+ $(after $first:expr,)? $(or $outside:expr)?;)*) => {
         real_functions!($($name)* socketpair getaddrinfo exit posix_spawnp posix_spawn_file_actions_init);
         $(
             #[unsafe(no_mangle)]
             unsafe extern "C" fn $name($($argument: u64),*) -> c_long {
                 $($first;)?
+                let (number, registers) = call_of_glibc!($($number [$($register),*])+);
                 // SAFETY: the caller keeps the contract of the function.
                 unsafe {
-                    if let Some(result) = answer(libc::$number, [$($register),*]) {
+                    if let Some(result) = answer(number, registers) {
                         return with_errno(result);
                     }
                     $(if let Some(result) = $outside {
@@ -60,15 +78,15 @@ macro_rules! system_calls {
 
 // A waker or handle of a node's runtime can be used and dropped anywhere, also after the run. That leads to the last four.
 system_calls! {
-    unlink(path) = SYS_unlink[path, 0, 0, 0, 0, 0];
+    unlink(path) = SYS_unlink[path, 0, 0, 0, 0, 0] | SYS_unlinkat[HERE, path, 0, 0, 0, 0];
     unlinkat(folder, path, flags) = SYS_unlinkat[folder, path, flags, 0, 0, 0];
-    rmdir(path) = SYS_rmdir[path, 0, 0, 0, 0, 0];
-    mkdir(path, mode) = SYS_mkdir[path, mode, 0, 0, 0, 0];
-    rename(old, new) = SYS_rename[old, new, 0, 0, 0, 0];
+    rmdir(path) = SYS_rmdir[path, 0, 0, 0, 0, 0] | SYS_unlinkat[HERE, path, libc::AT_REMOVEDIR as u64, 0, 0, 0];
+    mkdir(path, mode) = SYS_mkdir[path, mode, 0, 0, 0, 0] | SYS_mkdirat[HERE, path, mode, 0, 0, 0];
+    rename(old, new) = SYS_rename[old, new, 0, 0, 0, 0] | SYS_renameat2[HERE, old, HERE, new, 0, 0];
     linkat(from, old, to, new, flags) = SYS_linkat[from, old, to, new, flags, 0];
-    symlink(target, path) = SYS_symlink[target, path, 0, 0, 0, 0];
-    chmod(path, mode) = SYS_chmod[path, mode, 0, 0, 0, 0];
-    epoll_wait(fd, events, most, timeout) = SYS_epoll_wait[fd, events, most, timeout, 0, 0]
+    symlink(target, path) = SYS_symlink[target, path, 0, 0, 0, 0] | SYS_symlinkat[target, HERE, path, 0, 0, 0];
+    chmod(path, mode) = SYS_chmod[path, mode, 0, 0, 0, 0] | SYS_fchmodat[HERE, path, mode, 0, 0, 0];
+    epoll_wait(fd, events, most, timeout) = SYS_epoll_wait[fd, events, most, timeout, 0, 0] | SYS_epoll_pwait[fd, events, most, timeout, 0, 8]
         after (timeout as c_int > 0).then(note_use_of_runtime),;
     epoll_create1(flags) = SYS_epoll_create1[flags, 0, 0, 0, 0, 0];
     eventfd(count, flags) = SYS_eventfd2[count, flags, 0, 0, 0, 0];

@@ -20,7 +20,6 @@ use super::examined;
 use super::symbols::Symbols;
 
 const WORD: usize = size_of::<usize>();
-const PAGE_BYTES: usize = 4_096;
 
 /// How far headers and tables are searched.
 const HEADER_WORDS: usize = 6;
@@ -75,8 +74,11 @@ unsafe fn any_word_at(address: usize) -> usize {
     let word;
     // SAFETY: the instruction only reads that word.
     unsafe {
-        asm!("mov {}, [{}]", out(reg) word, in(reg) address, options(nostack, readonly, preserves_flags))
-    };
+        #[cfg(target_arch = "x86_64")]
+        asm!("mov {}, [{}]", out(reg) word, in(reg) address, options(nostack, readonly, preserves_flags));
+        #[cfg(target_arch = "aarch64")]
+        asm!("ldr {}, [{}]", out(reg) word, in(reg) address, options(nostack, readonly, preserves_flags));
+    }
     word
 }
 
@@ -176,8 +178,10 @@ pub(super) fn replace_functions(symbols: &Symbols, poll: Function, shutdown: Fun
     };
     let originals = symbols.constants.clone().step_by(WORD).filter(is_table).map(original).collect();
 
+    // SAFETY: only integers.
+    let page_bytes = unsafe { libc::sysconf(libc::_SC_PAGESIZE) } as usize;
     // The last page may also hold variables, so they all stay writable.
-    let start = symbols.constants.start / PAGE_BYTES * PAGE_BYTES;
+    let start = symbols.constants.start / page_bytes * page_bytes;
     // SAFETY: more access to the executable's own data harms no code.
     if unsafe {
         libc::mprotect(start as _, symbols.constants.end - start, libc::PROT_READ | libc::PROT_WRITE)

@@ -43,7 +43,7 @@ fn a_body_that_needs_a_process_gets_one_and_says_so_once() {
         assert!(text.matches(AS_PROCESS).count() == 1 && text.contains(why), "{text}");
     }
     assert_has(&output("thread", &[("SIM_TOKIO", "task")], false), &["a task node needs a process"]);
-    assert_has(&output("thread", &[("SIM_TOKIO", "x")], false), &["expected `task` or `process`"]);
+    assert_has(&output("thread", &[("SIM_TOKIO", "x")], false), &["expected `task`, `process` or `native`"]);
     output("sockets_and_files", &[("SIM_TOKIO", "process")], true);
 }
 

@@ -1,23 +1,15 @@
 //! What a test gets by linking this crate alone.
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
-#[cfg(target_arch = "x86_64")]
 mod attribute;
-#[cfg(target_arch = "x86_64")]
 mod freedoms;
-#[cfg(target_arch = "x86_64")]
 mod hangs;
-#[cfg(target_arch = "x86_64")]
+mod late_code;
 mod orders;
-#[cfg(target_arch = "x86_64")]
 mod ordinary_calls;
-#[cfg(target_arch = "x86_64")]
 mod outputs;
-#[cfg(target_arch = "x86_64")]
 mod real_machine;
-#[cfg(target_arch = "x86_64")]
 mod surroundings;
-#[cfg(target_arch = "x86_64")]
 mod task_nodes;
 
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};

@@ -357,6 +357,10 @@ fn no_file_or_connection_is_real_also_by_a_raw_system_call() {
         async move {
             // SAFETY: the path ends with a zero.
             unsafe {
+                #[cfg(target_arch = "aarch64")]
+                std::arch::asm!("svc #0", in("x8") libc::SYS_mkdirat, inout("x0") i64::from(libc::AT_FDCWD) => _,
+                    in("x1") folder.as_ptr(), in("x2") 0o700_u64);
+                #[cfg(target_arch = "x86_64")]
                 std::arch::asm!("syscall", inout("rax") libc::SYS_mkdir => _, in("rdi") folder.as_ptr(), in("rsi") 0o700,
                     out("rcx") _, out("r11") _);
             }

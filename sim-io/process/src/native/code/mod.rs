@@ -29,6 +29,9 @@ pub(crate) use hotspot::{enters_compiled_method, interpreter_sites};
 pub(crate) use packages::{Package, is_standard_library};
 pub(crate) use sites::{Site, SiteKind};
 
+/// Whether the instructions of this processor are decoded.
+pub(crate) const IS_DECODED: bool = cfg!(target_arch = "x86_64");
+
 /// Device, inode, size and time of the last change.
 type Version = (u64, u64, u64, i64, i64);
 
@@ -42,9 +45,7 @@ impl<T: Clone + Default> ByFile<T> {
 
     pub(super) fn get(&self, file: &File, compute: impl FnOnce() -> T) -> T {
         sim_guard::unwatched(|| {
-            let Some(status) = file.metadata().ok().filter(|_| cfg!(target_arch = "x86_64")) else {
-                return T::default();
-            };
+            let Ok(status) = file.metadata() else { return T::default() };
             let version = (status.dev(), status.ino(), status.size(), status.ctime(), status.ctime_nsec());
             let known = || self.0.lock().expect("nothing panics under this lock");
             if let Some(result) = known().get(&version) {
@@ -62,5 +63,8 @@ impl<T: Clone + Default> ByFile<T> {
 
 pub(crate) fn code_of(file: &File) -> Arc<Code> {
     static KNOWN: ByFile<Arc<Code>> = ByFile::new();
+    if !IS_DECODED {
+        return Arc::default();
+    }
     KNOWN.get(file, || Code::read(file).unwrap_or_default().into())
 }

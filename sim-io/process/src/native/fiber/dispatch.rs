@@ -1,120 +1,33 @@
-//! Traps the system calls of fibers with Linux's *syscall user dispatch*, which turns them into SIGSYS while a byte is set.
+//! Decides who answers a system call that was trapped.
 //!
 //! A call that the guard does not watch is the simulator's own, as when it reads symbols for a report. Linux runs those.
 
-use std::cell::Cell;
-use std::ffi::{c_int, c_long};
-use std::io;
+use std::ffi::c_long;
 use std::mem::zeroed;
 use std::rc::Rc;
 
-use libc::{REG_R8, REG_R9, REG_R10, REG_RAX, REG_RDI, REG_RDX, REG_RIP, REG_RSI};
 use sim_guard::watch::if_watched;
 
-use super::switch::{Registers, real_call, signal_return, untrapped_code};
+use super::switch::{Registers, real_call};
 use super::{BORN, Fiber, housekeeping, system_call, with_current};
-use crate::native::signal_mask;
 
-const PR_SET_SYSCALL_USER_DISPATCH: u64 = 59;
-const PR_SYS_DISPATCH_ON: u64 = 1;
-const SYS_USER_DISPATCH: c_int = 2;
-const SA_RESTORER: c_int = 0x0400_0000;
-const HWCAP2_FSGSBASE: u64 = 2;
-
-thread_local! {
-    static IS_TRAPPING: Cell<bool> = const { Cell::new(false) };
-    static ENABLED: Cell<Option<Selector>> = const { Cell::new(None) };
-}
-
-/// The byte of a real thread that Linux reads at each of its system calls.
-#[derive(Copy, Clone)]
-pub(super) struct Selector(*mut bool);
-
-impl Selector {
-    #[inline(always)]
-    pub(super) fn enabled() -> Option<Self> {
-        ENABLED.get()
-    }
-
-    /// Enables it if necessary. Threads and processes do not inherit that.
-    pub(super) fn of_this_thread() -> io::Result<Self> {
-        if let Some(selector) = Self::enabled() {
-            return Ok(selector);
-        }
-        // SAFETY: only integers.
-        if unsafe { libc::getauxval(libc::AT_HWCAP2) } & HWCAP2_FSGSBASE == 0 {
-            return Err(io::Error::other("the processor lacks the instruction `wrfsbase`"));
-        }
-
-        // The return from a trap restores the mask of its start. So this includes what node processes would unblock meanwhile.
-        signal_mask::unblock_all(&[libc::SIGSYS, libc::SIGCHLD, libc::SIGSEGV]);
-
-        let selector = Self(IS_TRAPPING.with(Cell::as_ptr));
-        let code = untrapped_code();
-        // A fiber can be suspended within the handler, so that must block no signal.
-        let flags = libc::SA_SIGINFO | libc::SA_NODEFER | SA_RESTORER;
-        let action = [on_trap as *const () as u64, flags as u64, signal_return(), 0];
-        let dispatch = [
-            PR_SET_SYSCALL_USER_DISPATCH,
-            PR_SYS_DISPATCH_ON,
-            code.start,
-            code.end - code.start,
-            selector.0 as u64,
-            0,
-        ];
-        // SAFETY: the action has Linux's layout, and the byte lives as long as the thread.
-        let result = unsafe {
-            real_call(libc::SYS_rt_sigaction, &[libc::SIGSYS as u64, action.as_ptr() as u64, 0, 8, 0, 0]);
-            real_call(libc::SYS_prctl, &dispatch)
-        };
-        if result != 0 {
-            return Err(io::Error::other("this Linux lacks syscall user dispatch"));
-        }
-
-        ENABLED.set(Some(selector));
-        Ok(selector)
-    }
-
-    #[inline(always)]
-    pub(super) fn trap(self) {
-        // SAFETY: the byte belongs to the real thread, which a selector cannot leave.
-        unsafe { *self.0 = true };
-    }
-
-    #[inline(always)]
-    pub(super) fn allow(self) {
-        // SAFETY: as above.
-        unsafe { *self.0 = false };
-    }
-}
-
-extern "C" fn on_trap(_signal: c_int, info: &libc::siginfo_t, context: *mut libc::ucontext_t) {
-    if info.si_code != SYS_USER_DISPATCH {
-        std::process::abort();
-    }
-
-    // SAFETY: Linux passes the registers of a system call, whose contract its caller keeps. `errno` is the thread's own.
+/// Leaves `errno` as it was. An error is its negated number.
+///
+/// # Safety
+/// The call is valid, and `registers` are those of its caller.
+pub(super) unsafe fn answer(number: c_long, arguments: [u64; 6], registers: &Registers) -> i64 {
+    // SAFETY: says the caller. `errno` is the thread's own.
     unsafe {
-        let registers = &mut (*context).uc_mcontext.gregs;
-        if registers[REG_RAX as usize] == libc::SYS_rt_sigreturn {
-            // Another signal has interrupted the fiber. This call needs the stack of its caller.
-            registers[REG_RIP as usize] = signal_return() as i64;
-            return;
-        }
-
         let errno = *libc::__errno_location();
-        registers[REG_RAX as usize] = answer(registers);
+        let result = dispatch(number, arguments, registers);
         *libc::__errno_location() = errno;
+        result
     }
 }
 
 /// # Safety
-/// The registers are those of a valid system call.
-unsafe fn answer(registers: &Registers) -> i64 {
-    let number = registers[REG_RAX as usize];
-    let arguments =
-        [REG_RDI, REG_RSI, REG_RDX, REG_R10, REG_R8, REG_R9].map(|name| registers[name as usize] as u64);
-
+/// As for [`answer`].
+unsafe fn dispatch(number: c_long, arguments: [u64; 6], registers: &Registers) -> i64 {
     // SAFETY: says the caller.
     unsafe {
         if let Some(request) = thread_request(number, arguments) {
@@ -153,6 +66,9 @@ unsafe fn thread_request(number: c_long, arguments: [u64; 6]) -> Option<libc::cl
         },
         libc::SYS_clone => {
             [request.flags, request.stack, request.parent_tid, request.child_tid, request.tls, _] = arguments;
+            if cfg!(target_arch = "aarch64") {
+                std::mem::swap(&mut request.child_tid, &mut request.tls);
+            }
         }
         _ => return None,
     }

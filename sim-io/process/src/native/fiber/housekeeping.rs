@@ -7,6 +7,7 @@
 use std::ffi::{CStr, c_int, c_long};
 
 use super::switch::real_call;
+use super::trap::TRAPS_NEW_CODE;
 use super::with_current;
 
 /// `malloc` reads these while it holds a lock, and does without them.
@@ -43,6 +44,7 @@ pub(super) unsafe fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> 
         |path: u64| path != 0 && FILES_OF_MALLOC.contains(&unsafe { CStr::from_ptr(path as _) });
 
     Some(match number {
+        _ if generates_untrapped_code(number, arguments) => return None,
         // A thread that ends gives the pages of its stack back, which the next one would fault in again.
         libc::SYS_madvise if with_current(|fiber, _| fiber.stack.contains(&first)) == Some(true) => 0,
         libc::SYS_brk | libc::SYS_munmap | libc::SYS_mremap | libc::SYS_mprotect | libc::SYS_madvise => {
@@ -87,6 +89,12 @@ pub(super) unsafe fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> 
         }
         _ => return None,
     })
+}
+
+/// Whether the call makes memory executable, on a processor where the system calls of that code would be real.
+pub(crate) fn generates_untrapped_code(number: c_long, [_, _, protection, ..]: [u64; 6]) -> bool {
+    let sets_protection = matches!(number, libc::SYS_mmap | libc::SYS_mprotect);
+    !TRAPS_NEW_CODE && sets_protection && protection as c_int & libc::PROT_EXEC != 0
 }
 
 /// # Safety

@@ -11,15 +11,21 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `switch` | the assembly |
-//! | `dispatch` | traps the system calls of fibers |
+//! | `switch` | the assembly, for each processor |
+//! | `trap` | intercepts the system calls of fibers, for each processor |
+//! | `dispatch` | decides who answers them |
 //! | `housekeeping` | the calls with which glibc and allocators manage memory and threads |
 //! | `arguments` | the memory that a call names |
 //!
 //! Invariant: while a fiber runs, no system call reaches Linux except through `switch::real_call`.
 #![allow(unsafe_code, reason = "it switches stacks")]
 
+#[cfg_attr(target_arch = "x86_64", path = "x86_64/switch.rs")]
+#[cfg_attr(target_arch = "aarch64", path = "aarch64/switch.rs")]
 mod switch;
+#[cfg_attr(target_arch = "x86_64", path = "x86_64/trap.rs")]
+#[cfg_attr(target_arch = "aarch64", path = "aarch64/trap.rs")]
+mod trap;
 mod dispatch;
 mod housekeeping;
 mod arguments;
@@ -36,8 +42,8 @@ use std::sync::atomic::{AtomicI32, Ordering};
 use std::{env, io, thread};
 
 pub(crate) use self::arguments::{Buffer, Word};
-use self::dispatch::Selector;
-pub(crate) use self::housekeeping::{PROCESSORS, map_file, real_variable, write_to_terminal};
+pub(crate) use self::housekeeping::{PROCESSORS, map_file, generates_untrapped_code, real_variable, write_to_terminal};
+use self::trap::Selector;
 
 /// The stack of a test's thread, and room for the simulator's handlers, which share it. glibc keeps 40 MiB of stacks for reuse.
 static STACK_BYTES: LazyLock<usize> = LazyLock::new(|| {
@@ -126,6 +132,7 @@ impl Fiber {
     /// A suspended fiber that will call `main`, which must not panic. `thread::current` shows its `name`.
     pub(crate) fn spawn(name: Option<&str>, main: Box<dyn FnOnce()>) -> io::Result<Rc<Self>> {
         let selector = Selector::of_this_thread()?;
+        selector.cover_new_code()?;
         let stack_bytes = sim_guard::unwatched(|| *STACK_BYTES);
 
         selector.trap();
@@ -202,11 +209,15 @@ impl Fiber {
     /// On the thread of the simulation: runs the fiber until it suspends itself or ends.
     ///
     /// After a switch of stacks, the processor mispredicts each return. So the functions around a switch are inlined.
+    ///
+    /// # Errors
+    /// The process has code whose system calls cannot be trapped, so the fiber has not run.
     #[inline(always)]
-    pub(crate) fn resume(&self) {
+    pub(crate) fn resume(&self) -> io::Result<()> {
         assert!(!self.has_ended.get() && !self.is_running(), "only a suspended fiber can be resumed");
         let _kernel = self.kernel.get().and_then(Weak::upgrade).expect("a fiber has a kernel");
         let selector = Selector::enabled().expect("a fiber is resumed by the thread that has made it");
+        selector.cover_new_code()?;
 
         self.selector.set(Some(selector));
         loop {
@@ -225,6 +236,7 @@ impl Fiber {
             // SAFETY: the word is in the thread's descriptor, which nobody frees before this.
             unsafe { AtomicI32::from_ptr(self.id_word) }.store(0, Ordering::Release);
         }
+        Ok(())
     }
 
     /// On a fiber: returns from [`Fiber::resume`].
@@ -319,7 +331,7 @@ mod tests {
         fiber.attach(Rc::downgrade(&kernel));
 
         for expected in [(0, false), (2, true)] {
-            fiber.resume();
+            fiber.resume().unwrap();
             assert_eq!((MARK.get(), fiber.has_ended()), expected);
         }
     }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use super::Instruction;
 use crate::elf::Header;
-use crate::native::code::ByFile;
+use crate::native::code::{ByFile, IS_DECODED};
 
 const OPCODE: [u8; 2] = [0x0f, 0xc7];
 /// Decoding from a wrong start finds the true boundaries well within so many bytes.
@@ -27,6 +27,9 @@ pub(super) struct Site {
 
 pub(super) fn sites_of(file: &File) -> Arc<[Site]> {
     static KNOWN: ByFile<Arc<[Site]>> = ByFile::new();
+    if !IS_DECODED {
+        return Arc::default();
+    }
     KNOWN.get(file, || code_of(file).unwrap_or_default().iter().flat_map(|code| code.scan(file)).collect())
 }
 

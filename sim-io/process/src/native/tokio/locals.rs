@@ -1,6 +1,7 @@
 //! Thread-local variables of tokio and std. The compiler orders their fields, so those are recognised by their values.
 
 use super::Elf;
+use super::processor::offset_of_locals;
 use super::stub::Stub;
 use super::symbols::Symbols;
 use super::tables::WORD;
@@ -21,7 +22,7 @@ const RECOGNISED_BUDGETS: std::ops::RangeInclusive<u8> = 64..=128;
 const THREAD_WORDS: usize = 8;
 const LONGEST_NAME: u64 = 4_096;
 
-/// The distances of variables below the thread pointer.
+/// The distances of variables from the thread pointer. A negative one wraps around.
 #[derive(Default)]
 pub(super) struct Places {
     /// With its size.
@@ -32,8 +33,8 @@ pub(super) struct Places {
 impl Places {
     pub(super) fn of(elf: &Elf<'_>, symbols: &Symbols) -> Self {
         let segment = elf.header.segments(elf.file).into_iter().find(|segment| segment.kind == PT_TLS);
-        let bytes = segment.and_then(|it| it.memory_bytes.checked_next_multiple_of(it.alignment));
-        let distance = |offset: u64| bytes?.checked_sub(offset);
+        let first = segment.as_ref().and_then(offset_of_locals);
+        let distance = |offset: u64| Some(first?.wrapping_add(offset));
 
         let context =
             symbols.context.filter(|(_, len)| (SMALL_FIELD_BYTES..=MOST_CONTEXT_BYTES).contains(len));
@@ -44,7 +45,7 @@ impl Places {
     }
 }
 
-/// The place of the cooperative budget, as its distance below the thread pointer.
+/// The place of the cooperative budget, as its distance from the thread pointer.
 #[derive(Copy, Clone)]
 pub(crate) struct Budget(u64);
 
@@ -52,19 +53,19 @@ impl Stub {
     /// For a thread whose poll has just begun.
     pub(crate) fn find_budget(&self, thread_pointer: u64) -> Option<Budget> {
         let (context, len) = self.program.locals.context?;
-        let first = context.checked_sub(len - SMALL_FIELD_BYTES)?;
+        let first = context.wrapping_add(len - SMALL_FIELD_BYTES);
         let bytes: [u8; SMALL_FIELD_BYTES as usize] =
-            self.memory.get(thread_pointer.wrapping_sub(first)).ok()?;
+            self.memory.get(thread_pointer.wrapping_add(first)).ok()?;
 
         let is_budget = |pair: &[u8]| pair[0] == SOME && RECOGNISED_BUDGETS.contains(&pair[1]);
         let mut found = bytes.windows(2).zip(0..).filter(|(pair, _)| is_budget(pair));
         let (_, index) = found.next()?;
-        first.checked_sub(index).map(Budget).filter(|_| found.next().is_none())
+        found.next().is_none().then_some(Budget(first.wrapping_add(index)))
     }
 
     /// tokio gives a thread a budget for the time of each poll.
     pub(crate) fn has_budget(&self, Budget(distance): Budget, thread_pointer: u64) -> bool {
-        self.memory.get::<u8>(thread_pointer.wrapping_sub(distance)) == Ok(SOME)
+        self.memory.get::<u8>(thread_pointer.wrapping_add(distance)) == Ok(SOME)
     }
 
     pub(crate) fn set_budget(
@@ -73,13 +74,13 @@ impl Stub {
         thread_pointer: u64,
         operations: u8,
     ) -> Result<()> {
-        self.memory.put(thread_pointer.wrapping_sub(distance) + 1, operations)
+        self.memory.put(thread_pointer.wrapping_add(distance) + 1, operations)
     }
 
     /// Whether the waker with this data is that of the main future of the runtime which the thread has entered.
     pub(crate) fn is_waker_of_current_runtime(&self, data: u64, thread_pointer: u64) -> bool {
         let words = |(distance, len): (u64, u64)| {
-            self.memory.array::<u64>(thread_pointer.wrapping_sub(distance), (len / WORD) as usize).ok()
+            self.memory.array::<u64>(thread_pointer.wrapping_add(distance), (len / WORD) as usize).ok()
         };
         self.program
             .locals
@@ -96,7 +97,7 @@ impl Stub {
             String::from_utf8(bytes.strip_suffix(b"\0").filter(|name| name.starts_with(start))?.to_vec()).ok()
         };
         self.program.locals.current_thread.iter().find_map(|distance| {
-            let thread = self.memory.get::<u64>(thread_pointer.wrapping_sub(*distance)).ok()?;
+            let thread = self.memory.get::<u64>(thread_pointer.wrapping_add(*distance)).ok()?;
             self.memory.get::<[u64; THREAD_WORDS]>(thread).ok()?.windows(2).find_map(string)
         })
     }

@@ -9,15 +9,19 @@
 //! | `symbols` | the functions and thread-local variables of tokio and std |
 //! | `tables` | the tables of tasks and wakers, and the check of their layout |
 //! | `stub` | the code that is added to the process |
+//! | `processor` | its assembly, and all else that differs between x86-64 and AArch64 |
 //! | `task` | the header of a task, and the sentinel that imitates one |
 //! | `locals` | a thread's budget and its whole name |
 //!
-//! Invariant: files never change. Only x86-64 is supported.
+//! Invariant: files never change.
 //! Not here: what is done at each call (`tokio_tasks`).
 
 mod symbols;
 mod tables;
 mod stub;
+#[cfg_attr(target_arch = "x86_64", path = "x86_64.rs")]
+#[cfg_attr(target_arch = "aarch64", path = "aarch64.rs")]
+mod processor;
 mod task;
 mod locals;
 

@@ -14,9 +14,10 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use super::Program;
+use super::processor::{CODE, thunk};
 use super::tables::{WORD, WakerKind, WakerTable, Word};
 use super::task::{MOST_SENTINELS, SENTINEL_BYTES};
-use crate::abi::{Errno, Result};
+use crate::abi::{Errno, Result, require};
 use crate::elf::number;
 use crate::native::code::CodeMemory;
 use crate::native::memory::Memory;
@@ -26,13 +27,11 @@ use crate::native::vdso;
 
 const PAGE_BYTES: u64 = 4_096;
 
-/// Near the vDSO.
-const CODE: u64 = 0x6fff_0001_0000;
 /// Unless this word is set, wakes and shutdowns need no question.
-const IS_BUSY: u64 = CODE + PAGE_BYTES;
+pub(super) const IS_BUSY: u64 = CODE + PAGE_BYTES;
 const TRACKED_TABLE: u64 = IS_BUSY + WORD;
 /// By the low byte of an owner of tasks: that owner, and the number of its polls that need no question.
-const PASSES: u64 = IS_BUSY + PAGE_BYTES;
+pub(super) const PASSES: u64 = IS_BUSY + PAGE_BYTES;
 pub(super) const SENTINELS: u64 = PASSES + PAGE_BYTES;
 const THUNKS: u64 = SENTINELS + MOST_SENTINELS * SENTINEL_BYTES;
 const THUNK_BYTES: u64 = 32;
@@ -41,124 +40,25 @@ const THUNK_BYTES: u64 = 32;
 /// function and the argument of each call.
 const FRAME_HEAD_WORDS: usize = 6;
 const MOST_CALLS: usize = 8;
+pub(super) const FRAME_BYTES: usize = (FRAME_HEAD_WORDS + 2 * MOST_CALLS) * WORD as usize;
 
 /// The places of the entries in the code.
 #[derive(Copy, Clone)]
-enum Entry {
+pub(super) enum Entry {
     Ask = 0,
     Offer = 192,
     WhenBusy = 256,
     Clone = 320,
     Sentinel = 384,
 }
-const CODE_BYTES: usize = 448;
+pub(super) const CODE_BYTES: usize = 448;
 
-// A thunk leaves the number of its hook in `rax`, and the original function in `r11`.
-#[cfg(target_arch = "x86_64")]
-std::arch::global_asm!(
-    ".pushsection .rodata.sim_process_tokio_stub, \"a\"",
-    ".globl sim_process_tokio_stub",
-    ".hidden sim_process_tokio_stub",
-    "sim_process_tokio_stub:",
-    // `r11` and `rcx` are the result, unless the reply has another.
-    "2:  push rbp",
-    "    mov rbp, rsp",
-    "    sub rsp, {frame_bytes}",
-    "    mov [rsp], r11",
-    "    mov [rsp + 8], rcx",
-    "3:  xor edx, edx",
-    "    mov [rsp + 16], rdx",
-    "    mov [rsp + 32], rdx",
-    "    mov [rsp + 40], rdx",
-    "    mov r10, rax",
-    "    mov r8, rdi",
-    "    mov r9, fs:[0]",
-    "    mov rsi, rsp",
-    "    mov edi, {host_call}",
-    "    mov eax, {write}",
-    "    syscall",
-    "4:  mov rax, [rsp + 40]",
-    "    cmp rax, [rsp + 32]",
-    "    jae 5f",
-    "    inc qword ptr [rsp + 40]",
-    "    shl rax, 4",
-    "    mov rdi, [rsp + rax + 56]",
-    "    call [rsp + rax + 48]",
-    "    jmp 4b",
-    "5:  mov rax, [rsp + 16]",
-    "    mov rdi, [rsp + 24]",
-    "    test rax, rax",
-    "    jnz 3b",
-    "    mov rax, [rsp]",
-    "    mov rdx, [rsp + 8]",
-    "    leave",
-    "    ret",
-    //
-    ".org sim_process_tokio_stub + {offer}",
-    "    mov rcx, [rdi + {owner}]",
-    "    movzx edx, cl",
-    "    shl edx, 4",
-    "    movabs rsi, {passes}",
-    "    cmp [rsi + rdx], rcx",
-    "    jne 2b",
-    "    cmp qword ptr [rsi + rdx + 8], 0",
-    "    jle 2b",
-    "    dec qword ptr [rsi + rdx + 8]",
-    "    jmp r11",
-    //
-    ".org sim_process_tokio_stub + {when_busy}",
-    "    movabs rsi, {is_busy}",
-    "    cmp qword ptr [rsi], 0",
-    "    jne 2b",
-    "    jmp r11",
-    //
-    ".org sim_process_tokio_stub + {clone}",
-    "    push rbp",
-    "    mov rbp, rsp",
-    "    push rax",
-    "    push rdi",
-    "    call r11",
-    "    mov r11, rax",
-    "    mov rcx, rdx",
-    "    pop rdi",
-    "    pop rax",
-    "    pop rbp",
-    "    jmp 2b",
-    //
-    ".org sim_process_tokio_stub + {sentinel}",
-    "    cmp qword ptr [rdi + {rounds}], 0",
-    "    je 2b",
-    "    dec qword ptr [rdi + {rounds}]",
-    "    jmp [rdi + {schedule}]",
-    ".org sim_process_tokio_stub + {code_bytes}",
-    ".popsection",
-    frame_bytes = const (FRAME_HEAD_WORDS + 2 * MOST_CALLS) * WORD as usize,
-    host_call = const crate::native::host_call::HostCall::Tokio as i32,
-    write = const libc::SYS_write,
-    offer = const Entry::Offer as u64,
-    when_busy = const Entry::WhenBusy as u64,
-    clone = const Entry::Clone as u64,
-    sentinel = const Entry::Sentinel as u64,
-    code_bytes = const CODE_BYTES,
-    owner = const super::task::OWNER as u64 * WORD,
-    passes = const PASSES,
-    is_busy = const IS_BUSY,
-    rounds = const super::task::ROUNDS as u64 * WORD,
-    schedule = const (super::task::OWN_TABLE as u64 + 1) * WORD,
-);
-
-#[cfg(target_arch = "x86_64")]
 fn code() -> &'static [u8; CODE_BYTES] {
-    // SAFETY: the assembly above defines so many constant bytes.
+    // SAFETY: the assembly of the processor defines so many constant bytes.
     unsafe extern "C" {
         safe static sim_process_tokio_stub: [u8; CODE_BYTES];
     }
     &sim_process_tokio_stub
-}
-
-#[cfg(not(target_arch = "x86_64"))]
-fn code() -> &'static [u8; CODE_BYTES] {
-    unreachable!("no program of another architecture is known")
 }
 
 /// What the process is about to do. A number is the index of a table.
@@ -298,17 +198,19 @@ impl Stub {
             OWN_HOOKS.map(|_| 0).into_iter().chain(replaced.iter().map(|(_, word)| self.loaded(word.value)));
         let mut thunks = Vec::new();
         for ((hook, original), number) in self.hooks.iter().zip(originals).zip(1..) {
-            thunks.extend(thunk(number, original, hook.entry()));
+            let distance = (CODE + hook.entry() as u64).wrapping_sub(THUNKS + thunks.len() as u64);
+            thunks.extend(thunk(number, original, distance as i32));
+            thunks.resize(thunks.len().next_multiple_of(THUNK_BYTES as usize), 0);
         }
 
         let bytes = (THUNKS - CODE + thunks.len() as u64).next_multiple_of(PAGE_BYTES);
         vdso::map_at(thread, CODE, bytes)?;
-        self.memory.write(CODE, code())?;
-        self.memory.write(THUNKS, &thunks)?;
+        // Unlike a plain write, this also brings the instruction cache of AArch64 up to date.
+        let constants = CodeMemory::open(self.memory);
+        require(constants.write(CODE, code()) && constants.write(THUNKS, &thunks), libc::EIO)?;
         let of_tracked = [Hook::CloneTracked, Hook::WakeTracked, Hook::WakeTrackedByRef, Hook::DropTracked];
         self.memory.put(TRACKED_TABLE, of_tracked.map(Hook::own_thunk))?;
 
-        let constants = CodeMemory::open(self.memory);
         let thunks = (THUNKS..).step_by(THUNK_BYTES as usize).skip(OWN_HOOKS.len());
         // The table of a task has its shutdown replaced first, since a held task needs that.
         let is_written = replaced.iter().zip(thunks).all(|((_, word), thunk)| {
@@ -418,23 +320,4 @@ fn replaced_words(program: &Program, reach: Reach) -> Vec<(Hook, Word)> {
         }
     }
     words
-}
-
-/// `mov eax, number; movabs r11, original; jmp entry`
-fn thunk(number: u32, original: u64, entry: Entry) -> [u8; THUNK_BYTES as usize] {
-    const INSTRUCTION_BYTES: usize = 20;
-    let end = THUNKS + u64::from(number - 1) * THUNK_BYTES + INSTRUCTION_BYTES as u64;
-    let distance = (CODE + entry as u64).wrapping_sub(end) as u32;
-
-    let parts: [&[u8]; 6] = [
-        &[0xb8],
-        &number.to_le_bytes(),
-        &[0x49, 0xbb],
-        &original.to_le_bytes(),
-        &[0xe9],
-        &distance.to_le_bytes(),
-    ];
-    let mut bytes = [0; THUNK_BYTES as usize];
-    bytes[..INSTRUCTION_BYTES].copy_from_slice(&parts.concat());
-    bytes
 }

@@ -6,6 +6,7 @@
 //! ```
 
 use super::Elf;
+use super::processor::RELATIVE_RELOCATION;
 use super::symbols::Symbols;
 use crate::elf::number;
 
@@ -14,7 +15,6 @@ pub(super) const WORD: u64 = 8;
 pub(super) const TABLE_WORDS: usize = 12;
 
 const RELOCATION_BYTES: usize = 24;
-const R_X86_64_RELATIVE: u64 = 8;
 
 /// A header has at least four words, and no future is aligned to more than a page.
 const SCHEDULER_OFFSETS: std::ops::RangeInclusive<u64> = 4 * WORD..=4_096;
@@ -132,7 +132,7 @@ fn constants(elf: &Elf<'_>) -> Option<(u64, Vec<Word>)> {
     for (entry, index) in relocations.as_chunks::<RELOCATION_BYTES>().0.iter().zip(0..) {
         let place = number(&entry[..8]).wrapping_sub(start) / WORD;
         if let Some(word) =
-            words.get_mut(place as usize).filter(|_| number(&entry[8..16]) == R_X86_64_RELATIVE)
+            words.get_mut(place as usize).filter(|_| number(&entry[8..16]) == RELATIVE_RELOCATION)
         {
             let source = first.wrapping_add(index * RELOCATION_BYTES as u64 + 2 * WORD);
             *word = Word { value: number(&entry[16..]), source };

@@ -103,9 +103,11 @@ pub(super) fn map_at(thread: &Tracee, address: u64, bytes: u64) -> Result<()> {
 
 /// Maps the pages in this process, from which nodes inherit them. `vector` is their auxiliary vector.
 pub(super) fn map_here(vector: &[[u64; 2]]) -> io::Result<()> {
+    // Task nodes on AArch64 do not run beside executable memory without a file.
+    let protection = if IMAGE.is_empty() { PROTECTION & !libc::PROT_EXEC } else { PROTECTION };
     // SAFETY: no mapping is replaced, and both copies fit into the new pages.
     unsafe {
-        if libc::mmap(CODE as _, 2 * PAGE_BYTES, PROTECTION, MAP_FLAGS, -1, 0) == libc::MAP_FAILED {
+        if libc::mmap(CODE as _, 2 * PAGE_BYTES, protection, MAP_FLAGS, -1, 0) == libc::MAP_FAILED {
             return Err(io::Error::last_os_error());
         }
         (CODE as *mut u8).copy_from(IMAGE.as_ptr(), IMAGE.len());

@@ -186,7 +186,6 @@ impl Socket {
         }
     }
 
-    #[cfg(task_nodes)]
     pub(crate) fn plain_stream(&self) -> Option<std::cell::Ref<'_, sim_io::net::tcp::TcpSocket>> {
         self.protocol.plain_stream()
     }

@@ -50,7 +50,6 @@ pub(super) trait Protocol {
     fn receive(&self, transfer: &mut Transfer, flags: c_int, message: &mut Incoming) -> Result<()>;
 
     /// The TCP socket behind it, unless the simulator itself serves the other end.
-    #[cfg(task_nodes)]
     fn plain_stream(&self) -> Option<std::cell::Ref<'_, sim_io::net::tcp::TcpSocket>> {
         None
     }

@@ -221,7 +221,6 @@ impl Protocol for Tcp {
         }
     }
 
-    #[cfg(task_nodes)]
     fn plain_stream(&self) -> Option<std::cell::Ref<'_, TcpSocket>> {
         self.name_server.is_none().then(|| self.socket.borrow())
     }

@@ -35,7 +35,7 @@ use crate::abi::SigInfo;
 use crate::machine::holds::{Interpreter, Place, Places, Position, Window};
 use crate::machine::timing::Switches;
 use crate::machine::{Machine, Thread};
-use crate::native::code::Trap;
+use crate::native::code::{IS_DECODED, Trap};
 use crate::native::seccomp::SystemCall;
 pub(super) use pattern::pick;
 use pattern::{Pattern, happens, hits_per_turn};
@@ -84,6 +84,9 @@ pub(super) fn draw(machine: &Machine, thread: &Thread, call: Option<&SystemCall>
     }
     call.inspect(|call| machine.holds.note_call(call));
     if !places.are_mappings_known && (thread.process.thread_count() > 1 || space.holds.has_forked.get()) {
+        if !IS_DECODED {
+            sim_runtime::switches::note_unavailable();
+        }
         planting::plant(thread, places, pattern);
         places.are_mappings_known = true;
     }

@@ -1,0 +1,64 @@
+//! Runs a body once, as `#[tokio::test]` does: where nodes cannot run, and for `SIM_TOKIO=native`.
+//!
+//! A body that turns out to call `sim-io` starts again as under `#[sim_io::test]`, which needs no node.
+
+use std::panic::{AssertUnwindSafe, Location, catch_unwind, resume_unwind};
+
+use sim_io::runtime::guest::NO_WORLD;
+use sim_io::runtime::words::panic_message;
+use sim_runner::campaign::FailedRun;
+use sim_runner::refused::print_uncaptured;
+use sim_runner::testing::{self, Supervision, Test};
+use sim_runner::variables;
+use tokio::runtime::Builder;
+
+use super::Settings;
+use super::body::{Main, WITHOUT_RUNTIME, future_of};
+
+/// Why bodies get no node. `None` if they do.
+pub(super) fn reason() -> Option<&'static str> {
+    #[cfg(nodes)]
+    let of_system = None;
+    #[cfg(not(nodes))]
+    let of_system = Some(concat!("a node needs ", env!("NEEDS")));
+
+    variables::wants_native_tokio().then_some("`SIM_TOKIO=native` asks for that").or(of_system)
+}
+
+pub(super) fn run(test: &Test, main: Main, settings: Settings, place: &'static Location<'static>, reason: &str) {
+    let builder = settings.flavor.map_or(Builder::new_current_thread as fn() -> Builder, |it| it.builder);
+    let runtime = builder().enable_all().build().expect("tokio can build a runtime");
+    let result = catch_unwind(AssertUnwindSafe(|| runtime.block_on(future_of(&main, &settings))));
+    drop(runtime);
+
+    let failure = result.as_ref().map_or_else(|panic| Some(panic_message(&**panic)), Option::as_deref);
+    if failure.is_some_and(|text| text.contains(NO_WORLD)) {
+        return run_on_our_executor(test, main, place, reason);
+    }
+
+    print_uncaptured(&format!(
+        "{}: warning: not covered: all seeds: the body has run once, with real files, sockets and time: {reason}\n",
+        test.path()
+    ));
+    if let Some(error) = result.unwrap_or_else(|panic| resume_unwind(panic)) {
+        testing::end_without_verdict(format!("Error: {error}"));
+    }
+}
+
+fn run_on_our_executor(test: &Test, main: Main, place: &'static Location<'static>, reason: &str) {
+    print_uncaptured(&format!(
+        "{}: note: the body calls `sim-io`, and runs as under `#[sim_io::test]`, with real files and without tokio's runtime: {reason}\n",
+        test.path()
+    ));
+
+    let help = |run: &FailedRun| {
+        if !WITHOUT_RUNTIME.iter().any(|words| run.first.evidence.contains(words)) {
+            return String::new();
+        }
+        "\n  note: only a node gives a body both `sim-io` and tokio's runtime\
+         \n  help: add `seeds = 100` to the attribute, so that the test is ignored where nodes cannot run"
+            .to_owned()
+    };
+    let supervision = Supervision { before_failure: Some(&help), ..Supervision::default() };
+    testing::run_main_seeds(test, Box::new(move || main()), place, &supervision);
+}

@@ -17,6 +17,8 @@ jobs:
           - .ci/long models mutations
           - .ci/long cpython differential unprivileged
           - .ci/long servers
+          - .ci/long aarch64
+          - .ci/long windows
           - rustup toolchain install 1.88 --profile minimal && .ci/long oldest_rust
     runs-on: ubuntu-latest
     container:

@@ -1,5 +1,6 @@
 //! Servers that wait in a loop without a system call.
 
+#[cfg(target_arch = "x86_64")]
 use serde_json::Value;
 
 use crate::project::Project;

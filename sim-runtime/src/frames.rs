@@ -7,6 +7,7 @@
 //!
 //! A frame belongs to the owner of its file. Without debug information no line is known.
 
+use std::borrow::Cow;
 use std::env;
 use std::fmt;
 use std::panic::Location;
@@ -145,6 +146,13 @@ fn is_simulator_source(path: &str) -> bool {
 #[doc(hidden)]
 pub fn is_of_simulator(place: &Location<'_>) -> bool {
     is_simulator_source(&place.file().replace('\\', "/"))
+}
+
+/// The path of a source file as a compiler on Unix notes it. Such paths enter digests and the kinds of failures.
+#[doc(hidden)]
+#[inline]
+pub fn with_slashes(path: &str) -> Cow<'_, str> {
+    if cfg!(windows) { path.replace('\\', "/").into() } else { path.into() }
 }
 
 /// The frames above the executor, innermost first.
@@ -300,7 +308,8 @@ impl Place {
         let path = path.replace('\\', "/");
         let path = match path.strip_prefix("./") {
             // std shortens paths below the working directory.
-            Some(rest) => env::current_dir().unwrap_or_default().join(rest).display().to_string(),
+            Some(rest) => with_slashes(&env::current_dir().unwrap_or_default().join(rest).to_string_lossy())
+                .into_owned(),
             None => path,
         };
         Some(Self { path, line: line.parse().ok()?, column: column.parse().ok()? })

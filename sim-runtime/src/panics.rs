@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use crate::context;
 use crate::export::{Exported, export};
 use crate::external::needs_process;
+use crate::frames::with_slashes;
 use crate::guest;
 use crate::handle::Handle;
 use crate::marks::HELP_IN_EVIDENCE;
@@ -131,7 +132,8 @@ pub(crate) fn without_task_ids(message: &str) -> String {
 }
 
 fn place_of(info: &PanicHookInfo<'_>) -> String {
-    info.location().map_or_else(|| "an unknown place".to_owned(), ToString::to_string)
+    info.location()
+        .map_or_else(|| "an unknown place".to_owned(), |place| with_slashes(&place.to_string()).into_owned())
 }
 
 /// Whether the process ends with this panic. std does not say so, but it raises these panics in core itself.

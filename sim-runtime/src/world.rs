@@ -26,6 +26,7 @@ use crate::decision::{self, DecisionKind, DecisionLog};
 use crate::device::{AnyDevice, DEVICES};
 use crate::event::Events;
 use crate::executor::{Contests, ExecutorState, Holds};
+use crate::frames::with_slashes;
 pub use crate::handle::Handle;
 use crate::interim::Interim;
 use crate::invariant::Invariant;
@@ -150,7 +151,10 @@ impl Core {
         if known.is_some_and(|known| std::ptr::eq(known, place)) {
             return hash;
         }
-        let hash = mix(hash_name(place.file()), u64::from(place.line()) << 32 | u64::from(place.column()));
+        let hash = mix(
+            hash_name(&with_slashes(place.file())),
+            u64::from(place.line()) << 32 | u64::from(place.column()),
+        );
         self.last_place.set((Some(place), hash));
         hash
     }

@@ -13,6 +13,7 @@ use sim_runtime::{Handle, JoinHandle, task};
 
 use super::{Core, CoreRun, CoreTimeline, Outcome, Parameters, Run, Simulation};
 use crate::plan::{Action, Aim, Entry, FullPlan, Trigger};
+use sim_runtime::frames::with_slashes;
 
 /// The output of the future is the error that it has ended with.
 type MakeScript = Arc<dyn Fn(&CoreRun) -> LocalBoxFuture<'static, Option<String>> + Send + Sync>;
@@ -56,7 +57,7 @@ impl HostScript {
     pub(super) fn check(&self, world: &Handle) -> CheckHandle {
         let check = world.check(&format!(
             "the script at {}:{} runs to its end",
-            self.place.file(),
+            with_slashes(self.place.file()),
             self.place.line()
         ));
         check.need(Need::Requested);

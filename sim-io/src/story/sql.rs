@@ -10,7 +10,7 @@
 //!
 //! Not here: settings that change these rules, such as `NO_BACKSLASH_ESCAPES`.
 
-#[cfg(test)]
+#[cfg(all(test, unix))] // The servers run as another user.
 mod tests_with_servers;
 
 use std::ops::Range;

@@ -10,6 +10,8 @@ use std::rc::Rc;
 use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::{Handle, Owner};
 
+use crate::conventions::os_error;
+
 /// Lets the calling process open at most `count` further files and TCP streams at a time, as `RLIMIT_NOFILE` does. Beyond that,
 /// `open`, `accept`, `connect`, and the reading or syncing of a folder fail with `EMFILE`. The limit ends with the process.
 ///
@@ -48,7 +50,7 @@ impl Descriptor {
         let limits = limits.free.borrow();
         let Some((_, free)) = limits.iter().find(|(known, _)| *known == owner) else { return Ok(Self(None)) };
         let Some(left) = free.get().checked_sub(1) else {
-            return Err(io::Error::from_raw_os_error(libc::EMFILE));
+            return Err(os_error(libc::EMFILE));
         };
         free.set(left);
         Ok(Self(Some(free.clone())))

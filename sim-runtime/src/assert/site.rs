@@ -8,6 +8,7 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::sync::{Mutex, PoisonError};
 
+use crate::frames::with_slashes;
 use sim_ordered::{CompactSort, OrderedMap};
 
 /// What is expected of what an assertion looks at.
@@ -159,7 +160,7 @@ impl Site {
 /// Macro, message, place.
 impl fmt::Display for Site {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {:?} at {}:{}", self.macro_name(), self.message, self.file, self.line)
+        write!(f, "{} {:?} at {}:{}", self.macro_name(), self.message, with_slashes(self.file), self.line)
     }
 }
 

@@ -12,6 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Wake, Waker};
 
 use super::fate::{Fate, Reply, Report, Stage, Strike};
+use crate::frames::with_slashes;
 use crate::reporting_waker;
 
 /// The name of the function below which a stack has no frame of the marked future.
@@ -57,7 +58,7 @@ impl Watch {
         future: &'static str,
         task: &Waker,
     ) -> Option<Box<Self>> {
-        let (file, future) = (Cow::Borrowed(place.file()), Cow::Borrowed(future));
+        let (file, future) = (with_slashes(place.file()), Cow::Borrowed(future));
         let Reply::Watch(fate) = Report::Begins { file, line: place.line(), future }.send() else {
             return None;
         };

@@ -11,6 +11,7 @@
 //! Not here: the queue that logs and obeys them (`executor/contests.rs`).
 
 use super::Decision;
+use crate::frames::with_slashes;
 use crate::node::NodeId;
 use crate::observer::SpawnedTask;
 use crate::words::millis;
@@ -133,6 +134,6 @@ impl OrderLog {
         if owner.node != NodeId::HOST {
             label += &format!(" of {}", name_of_node(owner.node));
         }
-        format!("{label} (spawned at {}:{})", place.file(), place.line())
+        format!("{label} (spawned at {}:{})", with_slashes(place.file()), place.line())
     }
 }

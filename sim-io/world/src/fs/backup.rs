@@ -13,6 +13,7 @@ use super::inodes::InodeExtras;
 use super::names::FileId;
 use super::sparse::SparseBytes;
 use super::volumes::DiskId;
+use crate::conventions::join;
 
 /// One side of a disk at one instant. A folder comes before its contents.
 pub struct Backup {
@@ -54,10 +55,10 @@ impl Disks {
                     bytes
                 });
                 if bytes.is_none() && entered.insert(id) {
-                    folders.push((id, path.join(name)));
+                    folders.push((id, join(&path, name)));
                 }
                 entries.push(Entry {
-                    path: path.join(name),
+                    path: join(&path, name),
                     id,
                     attributes: disk.inode(id).attributes,
                     // Restored folders have other ids.

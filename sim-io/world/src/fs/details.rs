@@ -15,6 +15,7 @@ use super::disk::{Disk, ROOT};
 use super::disks::{Disks, State};
 use super::names::{FileId, NameChange};
 use super::volumes::{DiskId, keeper};
+use crate::conventions::join;
 
 /// The details of all disks of a run. Plain numbers are ordinals of records. Paths are listed under the [`keeper`] of a file.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -153,7 +154,7 @@ pub(super) fn all_paths(disk: &Disk) -> OrderedMap<FileId, String> {
     let mut todo = vec![(ROOT, disk.root_path())];
     while let Some((id, path)) = todo.pop() {
         let inside = disk.folder(id).into_iter().flat_map(|folder| &folder.visible);
-        todo.extend(inside.map(|(name, id)| (*id, path.join(name))));
+        todo.extend(inside.map(|(name, id)| (*id, join(&path, name))));
         paths.insert(id, text(path.as_os_str()));
     }
     paths
@@ -221,7 +222,7 @@ impl DiskDetails {
         let folder = at.recorded(folder);
         let node = keeper(at.node, folder.0);
         let parent = self.cached_paths.entry((node, folder)).or_insert_with(find).clone();
-        let path = text(Path::new(&parent).join(name).as_os_str());
+        let path = text(join(Path::new(&parent), name).as_os_str());
         self.folders.entry((node, folder)).or_insert(parent);
         Name { folder, name: text(name), path, is_folder }
     }

@@ -13,8 +13,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
 use std::io;
-use std::os::unix::ffi::OsStrExt;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
 use sim_ordered::OrderedMap;
 
@@ -27,6 +26,7 @@ use super::inodes::{DiskExtras, InodeExtras};
 use super::journal::{Journal, SyncPositions};
 use super::names::{FileId, Link, NameChange, PendingNames, name_key};
 use super::writeback::CachedState;
+use crate::conventions::{asks_for_a_folder, is_separator, join, name_of, parts};
 
 /// The folder that everything is in.
 pub(super) const ROOT: FileId = FileId(1);
@@ -398,18 +398,18 @@ impl Disk {
     /// Follows a short path of ordinary names whose folders exist, in half the instructions of the general way. `None` for any
     /// other path.
     fn follow_plain<'p>(&self, path: &'p Path) -> Option<PlainPlace<'p>> {
-        let bytes = checked(path.as_os_str()).ok()?.as_bytes();
+        let bytes = checked(path.as_os_str()).ok()?.as_encoded_bytes();
         let mut rest = bytes.strip_prefix(b"/").unwrap_or(bytes);
         let mut dir = ROOT;
         let mut dir_key = 0;
 
         loop {
-            let end = rest.iter().position(|byte| *byte == b'/').unwrap_or(rest.len());
+            let end = rest.iter().position(|byte| is_separator(*byte)).unwrap_or(rest.len());
             if matches!(&rest[..end], b"" | b"." | b"..") {
                 return None;
             }
 
-            let name = OsStr::from_bytes(&rest[..end]);
+            let name = name_of(&rest[..end])?;
             let id = self.folder(dir)?.visible.get(name).copied();
             let Some(below) = rest.get(end + 1..) else { return Some(PlainPlace { dir, dir_key, name, id }) };
 
@@ -434,15 +434,12 @@ impl Disk {
     /// no links, to where its letters say.
     fn names_of<'p>(&self, path: &'p Path) -> io::Result<Vec<&'p OsStr>> {
         let mut names = Vec::new();
-        for component in path.components() {
-            match component {
-                Component::RootDir | Component::CurDir => {}
-                Component::ParentDir => {
-                    self.folder_at(&names)?;
-                    names.pop();
-                }
-                Component::Normal(name) => names.push(checked(name)?),
-                Component::Prefix(_) => return Err(errors::bad_path()),
+        for part in parts(path) {
+            if part == b".." {
+                self.folder_at(&names)?;
+                names.pop();
+            } else {
+                names.push(checked(name_of(part).ok_or_else(errors::bad_path)?)?);
             }
         }
         if path.as_os_str().is_empty() {
@@ -472,10 +469,10 @@ impl Disk {
             }
             for (name, there) in self.folder(dir).into_iter().flat_map(|folder| &folder.visible) {
                 if *there == id {
-                    return Some(path.join(name));
+                    return Some(join(&path, name));
                 }
                 if self.folder(*there).is_some() {
-                    folders.push((*there, path.join(name)));
+                    folders.push((*there, join(&path, name)));
                 }
             }
         }
@@ -491,10 +488,7 @@ impl Disk {
 
     /// The files in the folder `dir` of one side, by name; none if there is no such folder.
     pub(super) fn files_in(&self, side: Side, dir: &Path) -> Vec<(&OsStr, &[u8])> {
-        let mut names = dir.components().filter_map(|component| match component {
-            Component::Normal(name) => Some(name),
-            _ => None,
-        });
+        let mut names = parts(dir).filter(|part| *part != b"..").filter_map(name_of);
         let folder = names.try_fold(ROOT, |at, name| self.folder(at)?.names(side).get(name).copied());
         let Some(folder) = folder.and_then(|id| self.folder(id)) else { return Vec::new() };
         let files = folder.names(side).iter().filter_map(|(name, id)| {
@@ -507,7 +501,7 @@ impl Disk {
     fn add_to_image(&self, side: Side, dir: FileId, path: &Path, image: &mut Image) {
         let Some(folder) = self.folder(dir) else { return };
         for (name, id) in folder.names(side) {
-            let path = path.join(name);
+            let path = join(path, name);
             match &self.inode(*id).body {
                 Body::File(content) => {
                     image.files.insert(path, content.side(side).to_vec());
@@ -591,9 +585,4 @@ pub(super) fn checked(name: &OsStr) -> io::Result<&OsStr> {
         () if bytes.contains(&0) => Err(errors::bad_path()),
         () => Ok(name),
     }
-}
-
-fn asks_for_a_folder(path: &Path) -> bool {
-    let bytes = path.as_os_str().as_encoded_bytes();
-    bytes.ends_with(b"/") || bytes.ends_with(b"/.")
 }

@@ -5,10 +5,12 @@
 
 use std::io::{Error, ErrorKind};
 
+use crate::conventions::os_error;
+
 /// Declares a function for each error that the kernel reports.
 macro_rules! numbered {
     ($($(#[$doc:meta])* $name:ident = $number:ident),* $(,)?) => {
-        $($(#[$doc])* #[cold] pub(super) fn $name() -> Error { Error::from_raw_os_error(libc::$number) })*
+        $($(#[$doc])* #[cold] pub(super) fn $name() -> Error { os_error(libc::$number) })*
     };
 }
 
@@ -39,7 +41,7 @@ numbered! {
 
 /// Whether it is [`root`]. Some calls have another error for that.
 pub(super) fn is_about_root(error: &Error) -> bool {
-    error.raw_os_error() == Some(libc::EBUSY)
+    error.kind() == ErrorKind::ResourceBusy
 }
 
 /// The handle belongs to an incarnation that has ended.

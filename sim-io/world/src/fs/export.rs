@@ -5,9 +5,10 @@
 //! Not exported: the unchanged files of an image, the memory file system, sockets, pipes, extended attributes, and the set-user-ID and set-group-ID bits.
 
 use std::fmt;
-use std::fs::{self, File, Permissions};
-use std::io::{self, ErrorKind};
-use std::os::unix::fs::{FileExt, PermissionsExt, symlink};
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Seek, SeekFrom, Write};
+#[cfg(unix)]
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Component, Path, PathBuf};
 use std::time::SystemTime;
 
@@ -106,6 +107,8 @@ impl Backup {
             let named =
                 |error: io::Error| io::Error::new(error.kind(), format!("{}: {error}", path.display()));
             let place = path.parent().and_then(|parent| created.get(parent)).zip(path.file_name());
+            // On Windows, a name such as `c:x` would lead to another drive.
+            let place = place.filter(|(_, name)| cfg!(unix) || !name.as_encoded_bytes().contains(&b':'));
             let real = place.map(|(parent, name)| parent.join(name));
             let real = real.ok_or_else(|| named(ErrorKind::InvalidFilename.into()))?;
             match (&extras.target, bytes) {
@@ -113,7 +116,7 @@ impl Backup {
                 (Some(target), _) => symlink(link_target(path, target, &on_disk), real).map_err(named)?,
                 (None, None) => {
                     fs::create_dir(&real).map_err(named)?;
-                    folder_modes.push((real.clone(), permissions(entry, 0o755)));
+                    folder_modes.push((real.clone(), mode_of(entry, 0o755)));
                     created.insert(path, real);
                 }
                 (None, Some(_)) if ![0, REGULAR].contains(&(attributes.mode & TYPE)) => {}
@@ -128,19 +131,36 @@ impl Backup {
             }
         }
         // Last, and from the inside: a folder may be read-only.
-        folder_modes.into_iter().rev().try_for_each(|(folder, mode)| fs::set_permissions(folder, mode))
+        folder_modes.into_iter().rev().try_for_each(|(folder, mode)| set_mode(&folder, mode))
     }
 }
 
 /// A file that was made through `sim_io::fs` has no mode.
-fn permissions(entry: &Entry, usual: u32) -> Permissions {
+fn mode_of(entry: &Entry, usual: u32) -> u32 {
     let mode = entry.attributes.mode;
-    Permissions::from_mode(if mode & TYPE == 0 { usual } else { mode & 0o1777 })
+    if mode & TYPE == 0 { usual } else { mode & 0o1777 }
+}
+
+#[cfg(unix)]
+fn set_mode(real: &Path, mode: u32) -> io::Result<()> {
+    fs::set_permissions(real, fs::Permissions::from_mode(mode))
+}
+
+/// Only node processes set modes, and they need Linux.
+#[cfg(not(unix))]
+fn set_mode(_: &Path, _: u32) -> io::Result<()> {
+    Ok(())
+}
+
+/// Only node processes make symbolic links.
+#[cfg(not(unix))]
+fn symlink(_: PathBuf, _: PathBuf) -> io::Result<()> {
+    Err(ErrorKind::Unsupported.into())
 }
 
 fn write_file(real: &Path, entry: &Entry, bytes: &SparseBytes) -> io::Result<()> {
     const MOST_BYTES: u64 = 1 << 20;
-    let file = File::create_new(real)?;
+    let mut file = File::create_new(real)?;
     file.set_len(bytes.len())?;
     let (mut sectors, mut buffer) = (bytes.sectors().peekable(), Vec::new());
     while let Some(first) = sectors.next() {
@@ -150,13 +170,14 @@ fn write_file(real: &Path, entry: &Entry, bytes: &SparseBytes) -> io::Result<()>
         }
         buffer.resize(((end - first) * SECTOR) as usize, 0);
         let count = bytes.read(first * SECTOR, &mut buffer);
-        file.write_all_at(&buffer[..count], first * SECTOR)?;
+        file.seek(SeekFrom::Start(first * SECTOR))?;
+        file.write_all(&buffer[..count])?;
     }
     let modified = entry.attributes.modified;
     if let Some(time) = SystemTime::UNIX_EPOCH.checked_add(modified).filter(|_| !modified.is_zero()) {
         file.set_modified(time)?;
     }
-    file.set_permissions(permissions(entry, 0o644))
+    set_mode(real, mode_of(entry, 0o644))
 }
 
 /// The text for the link at `path` with which it leads to `target` in the export. An absolute target in a folder that the disk does
@@ -176,7 +197,7 @@ fn link_target(path: &Path, target: &Path, on_disk: &OrderedSet<&Path>) -> PathB
     if relative.as_os_str().is_empty() { PathBuf::from(".") } else { relative }
 }
 
-#[cfg(test)]
+#[cfg(all(test, unix))]
 #[expect(clippy::disallowed_methods, reason = "the folder is a real one")]
 mod tests {
     use std::os::unix::fs::MetadataExt;

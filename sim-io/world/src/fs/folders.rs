@@ -23,6 +23,7 @@ use super::names::{FileId, name_key};
 use super::process::{Process, Syncing};
 use super::syncs::Target;
 use crate::backend::return_if_real;
+use crate::conventions::{join, with_slashes};
 use crate::descriptors::Descriptor;
 use crate::moments::{MomentKind, Turn};
 
@@ -180,7 +181,7 @@ pub(super) fn list(
         let id = find(disk)?;
         let folder = disk.folder(id).ok_or_else(errors::not_a_folder)?;
         let entry = |(name, id): (&OsString, &FileId)| DirEntry {
-            path: path.join(name),
+            path: join(path, name),
             metadata: metadata_of(disk, *id),
         };
         Ok(folder.visible.iter().map(entry).collect())
@@ -388,7 +389,7 @@ pub async fn sync_dir(path: impl AsRef<Path>) -> io::Result<()> {
 
 /// Names a folder in records.
 pub(super) fn path_hash(path: &Path) -> u64 {
-    hash_bytes(0, path.as_os_str().as_encoded_bytes())
+    hash_bytes(0, with_slashes(path).as_os_str().as_encoded_bytes())
 }
 
 /// What is at `path`.

@@ -45,6 +45,8 @@
 //!
 //! Errors have the kinds and the numbers ([`std::io::Error::raw_os_error`]) of the operating system. A write that does not
 //! fit on the disk writes what fits and returns the short count; the next one fails with ENOSPC.
+//!
+//! On Windows, errors have the kinds and the texts of Linux, and no numbers. `\` separates names there as `/` does.
 
 mod folders;
 mod options;
@@ -76,7 +78,6 @@ mod worst_case;
 mod details;
 mod undone;
 mod backup;
-#[cfg(unix)]
 mod export;
 mod initial;
 #[cfg(unix)]
@@ -104,7 +105,6 @@ pub use disks::Disks;
 #[cfg(unix)]
 #[doc(hidden)]
 pub use encoded::EncodedDisk;
-#[cfg(unix)]
 pub use export::DiskSnapshot;
 pub use file::File;
 pub use folders::{

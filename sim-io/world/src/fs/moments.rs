@@ -12,6 +12,7 @@ use super::disks::Disks;
 use super::errors;
 use super::names::FileId;
 use super::process::Process;
+use crate::conventions::join;
 use crate::moments::{Call, Fate, MomentKind, Moments, Turn, path_pattern};
 use crate::records::FileIoFailed;
 
@@ -67,7 +68,7 @@ impl Process {
     #[inline]
     pub(super) fn pass_name(&self, kind: MomentKind, place: &Place) {
         if self.disks.is_watched.get() {
-            self.pass(kind, &|disk| Some(disk.path_of(place.dir)?.join(&place.name)));
+            self.pass(kind, &|disk| Some(join(&disk.path_of(place.dir)?, &place.name)));
         }
     }
 

@@ -80,11 +80,13 @@ impl SparseBytes {
     }
 
     /// Its head, the pages behind that, and its holes.
+    #[cfg(unix)]
     pub(super) fn parts(&self) -> (SharedBytes, &Pages, Vec<Range<u64>>) {
         (self.head.to_shared(), &self.pages, self.holes.overlapping(&(0..u64::MAX)).collect())
     }
 
     /// The reverse of [`SparseBytes::parts`].
+    #[cfg(unix)]
     pub(super) fn from_parts(len: u64, head: SharedBytes, pages: Pages, holes: Vec<Range<u64>>) -> Self {
         let mut bytes = Self { len, pages, ..head.into() };
         holes.into_iter().for_each(|hole| bytes.mark_hole(hole));

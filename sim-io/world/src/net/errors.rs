@@ -4,6 +4,8 @@
 
 use std::io::{self, ErrorKind};
 
+use crate::conventions;
+
 /// The error that the operating system reports for this kind.
 #[cold]
 pub(super) fn os_error(kind: ErrorKind) -> io::Error {
@@ -20,12 +22,12 @@ pub(super) fn os_error(kind: ErrorKind) -> io::Error {
         ErrorKind::WouldBlock => libc::EAGAIN,
         other => return other.into(),
     };
-    io::Error::from_raw_os_error(number)
+    conventions::os_error(number)
 }
 
 #[cold]
 pub(super) fn message_too_long() -> io::Error {
-    io::Error::from_raw_os_error(libc::EMSGSIZE)
+    conventions::os_error(libc::EMSGSIZE)
 }
 
 /// The incarnation that the socket belongs to is dead. No operating system says that.
@@ -53,7 +55,7 @@ mod tests {
             ErrorKind::WouldBlock,
         ] {
             let error = os_error(kind);
-            assert!(error.kind() == kind && error.raw_os_error().is_some(), "{error:?}");
+            assert!(error.kind() == kind && error.raw_os_error().is_some() == cfg!(unix), "{error:?}");
         }
     }
 }

@@ -52,6 +52,7 @@ use std::time::Duration;
 pub use nodes::Nodes;
 
 use crate::nemesis::scripted::{self, Order, Step, Stop};
+use sim_runtime::frames::with_slashes;
 
 /// A fault that the test has begun. Dropping this value does not end it.
 #[derive(Debug)]
@@ -133,7 +134,10 @@ pub fn pause(nodes: impl Into<Nodes>) -> ScriptedFault {
 #[track_caller]
 fn take(step: Step) -> ScriptedFault {
     let caller = Location::caller();
-    match scripted::carry_out(Order { step, place: format!("{}:{}", caller.file(), caller.line()) }) {
+    match scripted::carry_out(Order {
+        step,
+        place: format!("{}:{}", with_slashes(caller.file()), caller.line()),
+    }) {
         Ok(id) => ScriptedFault { id },
         Err(error) => panic!("{error}"),
     }

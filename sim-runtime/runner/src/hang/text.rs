@@ -10,6 +10,7 @@ use super::View;
 use super::causes::{Cause, Holders, is_loop, left_when_woken};
 use super::site::{Place, Resource};
 use super::tasks::{Located, Task, Tasks};
+use sim_runtime::frames::with_slashes;
 
 /// A view has about so many lines of tasks.
 const MOST_LINES: usize = 18;
@@ -331,7 +332,9 @@ impl Writer<'_> {
 /// `None` for a spawned task of tokio, which has only a number.
 pub(super) fn own_name(kind: TaskKind) -> Option<String> {
     Some(match kind {
-        TaskKind::Own("", _, place) => format!("the task spawned at {}:{}", place.file(), place.line()),
+        TaskKind::Own("", _, place) => {
+            format!("the task spawned at {}:{}", with_slashes(place.file()), place.line())
+        }
         TaskKind::Own(name, 0, _) => format!("task `{name}`"),
         TaskKind::Own(name, key, _) => format!("task `{name}({key})`"),
         TaskKind::Tokio(TokioTask::Main { .. }) => "the main future".to_owned(),

@@ -7,6 +7,7 @@ use std::path::Path;
 use sim_runtime::rng::hash_bytes;
 
 use super::{Inode, Medium, SharedBytes};
+use crate::conventions::join;
 use crate::fs::content::{Content, Op};
 use crate::fs::disk::Disk;
 use crate::fs::errors;
@@ -210,7 +211,7 @@ impl Inode {
         let target = match scope {
             SyncScope::FileSystem => Target::Disk,
             _ if self.is_folder => {
-                Target::Names(path_hash(&Path::new("/").join(self.path().unwrap_or_default())))
+                Target::Names(path_hash(&join(Path::new("/"), self.path().unwrap_or_default())))
             }
             SyncScope::Inode => Target::Data { all: with_metadata },
             SyncScope::Range(bytes) => {

@@ -321,7 +321,7 @@ impl DatagramSocket {
     /// `SO_ERROR`.
     pub fn take_error(&self) -> Option<io::Error> {
         let is_refused = std::mem::take(&mut self.endpoint.borrow_mut().is_refused);
-        is_refused.then(|| io::Error::from_raw_os_error(libc::ECONNREFUSED))
+        is_refused.then(|| crate::conventions::os_error(libc::ECONNREFUSED))
     }
 
     /// `poll`.

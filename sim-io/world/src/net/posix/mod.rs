@@ -117,5 +117,5 @@ impl Shut {
 }
 
 pub(super) fn fail<T>(errno: i32) -> io::Result<T> {
-    Err(io::Error::from_raw_os_error(errno))
+    Err(crate::conventions::os_error(errno))
 }

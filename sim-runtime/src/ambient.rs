@@ -7,7 +7,8 @@
 //!
 //! Third-party code does not ask `sim_runtime` for the time. With the cargo feature `guard`, and where
 //! [`GuardSupport::is_active`] holds, it gets the simulation's answers all the same while a task of a world is polled, booted
-//! or dropped. Threads, files, sockets and variables have no simulated answer here: they are only named.
+//! or dropped. Threads, files, sockets and variables have no simulated answer here: they are only named. On Windows, only hash
+//! keys and random bytes are answered.
 //!
 //! | call | in a simulation |
 //! |---|---|
@@ -31,7 +32,7 @@ use rand_core::Rng;
 use serde::{Deserialize, Serialize};
 
 #[doc(hidden)]
-pub use sim_guard::statics;
+pub use sim_guard::{ANSWERS_ENTROPY, statics};
 use sim_guard::{Clock, Variable, Watcher};
 pub use sim_guard::{GuardSupport, HostCall};
 

@@ -16,6 +16,7 @@
 //! | `statics` | the lines that change statics |
 //! | [`support`] | supported platforms |
 //! | `interpose` | the functions that replace libc's |
+//! | `windows` | hash keys and random bytes on Windows |
 //!
 //! Invariants: without a watcher on the calling thread the real function answers, with its own result and `errno`; calls of
 //! the watcher itself are not watched; nothing is allocated for a call.
@@ -25,10 +26,11 @@
 //! facts that the process already has (thread ids, addresses).
 //!
 //! The functions are compiled with the feature `interpose`, in executables, on Linux with glibc and on macOS. On macOS they
-//! were never run ([`GuardSupport`]). Elsewhere [`IS_ACTIVE`] is false, and [`watched()`] only calls its argument.
+//! were never run ([`GuardSupport`]). Elsewhere [`IS_ACTIVE`] is false, and [`watched()`] only calls its argument. On Windows, the
+//! feature intercepts hash keys and random bytes all the same.
 //!
 //! `unsafe` is in `watch` (a borrow kept in a thread-local slot for the length of a call), in `interpose` (the C calling
-//! convention), and in `interrupt` and `statics` (signals); each use says why it holds.
+//! convention), in `windows` (the import table), and in `interrupt` and `statics` (signals); each use says why it holds.
 
 pub mod host_call;
 pub mod watch;
@@ -38,6 +40,8 @@ pub mod statics;
 pub mod support;
 #[cfg(interposed)]
 mod interpose;
+#[cfg(redirected)]
+mod windows;
 mod deprecated;
 
 pub use host_call::{Clock, HostCall, Variable};
@@ -53,6 +57,10 @@ pub use crate::deprecated::{Door, STANDS, Standing, door, standing};
 
 /// Whether host calls are intercepted: with the feature `interpose`, on a supported platform.
 pub const IS_ACTIVE: bool = cfg!(interposed);
+
+/// Whether hash keys and random bytes are intercepted: where [`IS_ACTIVE`] holds, and on Windows.
+#[doc(hidden)]
+pub const ANSWERS_ENTROPY: bool = IS_ACTIVE || cfg!(redirected);
 
 /// Has the functions linked in. Without a caller the linker would leave them out with the files that they are in.
 pub fn link() {

@@ -46,6 +46,9 @@ impl GuardSupport {
             Self::CompiledOnly => {
                 "the guard is compiled only on this platform: nobody has run it here, and files are not named"
             }
+            Self::OtherPlatform if cfg!(redirected) => {
+                "there is no guard on Windows, except for hash keys and random bytes: std's clocks, threads, files and variables are real"
+            }
             Self::OtherPlatform => {
                 "there is no guard in this build (Linux with glibc has one, without `crt-static` and sanitizers, and macOS one that is compiled only)"
             }

@@ -59,9 +59,11 @@ impl Drop for Restore {
 /// Has `watcher` answer the host calls of this thread while `f` runs.
 #[inline]
 pub fn watched<R>(watcher: &(dyn Watcher + '_), f: impl FnOnce() -> R) -> R {
-    if !crate::IS_ACTIVE {
+    if !crate::ANSWERS_ENTROPY {
         return f();
     }
+    #[cfg(redirected)]
+    crate::windows::install();
     // SAFETY: only the lifetime of the trait object is changed, so the layout is the same. The pointer is in the slot
     // for no longer than this call, during which `watcher` is borrowed: `Restore` takes it out when `f` returns and
     // when it unwinds. It is used on this thread only, as the slot is the thread's.

@@ -11,7 +11,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 use std::sync::Arc;
 
-use sim_runtime::ambient::{GuardSupport, HostVariation};
+use sim_runtime::ambient::{ANSWERS_ENTROPY, GuardSupport, HostVariation};
 use sim_runtime::counter::{FIX_ADDRESSES, RANDOM_ADDRESSES};
 use sim_runtime::monitor::RunMonitor;
 use sim_runtime::observer::RunContext;
@@ -136,6 +136,9 @@ impl Repeater<'_> {
             // No host call explains it. Only fresh processes can tell these apart.
             CauseKind::SurvivingState if GuardSupport::here().is_active() => {
                 "a static that survives from an earlier run, `futures::select!`, or the order of addresses".to_owned()
+            }
+            CauseKind::SurvivingState if ANSWERS_ENTROPY => {
+                "a static, or the real time or a thread, which are not intercepted on Windows".to_owned()
             }
             CauseKind::SurvivingState => {
                 "a static, or, without the feature `guard`, the order of a `HashMap`, real time or random bytes".to_owned()

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use sim_runtime::ambient::GuardSupport;
+use sim_runtime::ambient::{ANSWERS_ENTROPY, GuardSupport};
 use sim_runtime::ambient::{HostVariation, Variables};
 use sim_runtime::rng::mix;
 
@@ -83,11 +83,12 @@ impl Perturbation {
     /// Why it cannot be tried, if it cannot.
     pub(super) fn obstacle(self, has_processes: bool) -> Option<&'static str> {
         let in_process = self.surroundings() == Surroundings::SameProcess;
-        let by_guard = matches!(
-            self,
-            Self::HashKeys | Self::Entropy | Self::MonotonicClock | Self::WallClock | Self::Machine
-        );
-        if by_guard && !GuardSupport::here().is_active() {
+        let lacks_guard = match self {
+            Self::HashKeys | Self::Entropy => !ANSWERS_ENTROPY,
+            Self::MonotonicClock | Self::WallClock | Self::Machine => !GuardSupport::here().is_active(),
+            _ => false,
+        };
+        if lacks_guard {
             // What the guard would hold still differs in every run by itself.
             GuardSupport::here().caveat()
         } else if !in_process && !has_processes {

@@ -252,10 +252,12 @@ impl Children<'_> {
 /// Takes away every variable that no process needs in order to start, and adds some.
 fn change_variables(command: &mut Command) {
     let needed = |name: &str| {
-        ["LD_", "DYLD_", "LLVM_", "SystemRoot", "SIM_ALONE", "SIM_TOKIO"]
+        // Windows ignores the case of names, and shells differ in it.
+        let name = if cfg!(windows) { name.to_ascii_uppercase() } else { name.to_owned() };
+        ["LD_", "DYLD_", "LLVM_", "SYSTEMROOT", "SIM_ALONE", "SIM_TOKIO"]
             .iter()
             .any(|prefix| name.starts_with(prefix))
-            || ["PATH", "TMPDIR", "TZ", "SIM_HUNG_AFTER"].contains(&name)
+            || ["PATH", "TMPDIR", "TZ", "SIM_HUNG_AFTER"].contains(&name.as_str())
     };
     for (name, _) in env::vars_os() {
         if name.to_str().is_none_or(|name| !needed(name)) {

@@ -9,7 +9,10 @@
 
 use std::fmt::{self, Arguments, Display};
 use std::io::{self, ErrorKind, IsTerminal, Write};
-use std::os::fd::AsFd;
+#[cfg(unix)]
+use std::os::fd::AsFd as AsStream;
+#[cfg(windows)]
+use std::os::windows::io::AsHandle as AsStream;
 
 use sim_io::story::Style;
 use sim_runtime::words::{self, is_unprintable, printable};
@@ -151,7 +154,7 @@ pub(crate) enum Colour {
 const WIDTH: usize = 100;
 
 /// The width of the terminal that `stream` is, if it is one.
-fn columns(stream: &(impl AsFd + IsTerminal)) -> Option<usize> {
+fn columns(stream: &(impl AsStream + IsTerminal)) -> Option<usize> {
     // Some terminals report a width of 0.
     let reported = terminal_size_of(stream).map(|(Width(columns), _)| usize::from(columns));
     stream.is_terminal().then(|| reported.filter(|columns| *columns > 0).unwrap_or(WIDTH))

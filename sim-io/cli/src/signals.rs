@@ -10,6 +10,8 @@
 //!
 //! On an abort (a panic while panicking, a stack overflow) no report can be written any more, so the handler
 //! writes the seeds in flight, byte by byte: a signal handler must not allocate.
+//!
+//! Windows has only Ctrl-C, and Rust aborts there without a signal.
 
 use std::ffi::OsStr;
 use std::io;
@@ -17,7 +19,9 @@ use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU32, Ordering::SeqCst};
 use std::sync::{Arc, OnceLock};
 
-use signal_hook::consts::{SIGABRT, SIGHUP, SIGINT, SIGTERM};
+#[cfg(unix)]
+use signal_hook::consts::SIGHUP;
+use signal_hook::consts::{SIGABRT, SIGINT, SIGTERM};
 use sim_runner::campaign::in_flight;
 use sim_runtime::status;
 
@@ -38,6 +42,9 @@ pub(crate) fn install_stop(stop: &Arc<AtomicBool>) -> Result<(), Error> {
 }
 
 fn register_stop(stop: &Arc<AtomicBool>) -> io::Result<()> {
+    #[cfg(windows)]
+    let ending = [SIGINT, SIGTERM];
+    #[cfg(unix)]
     let ending = [SIGINT, SIGTERM].into_iter().chain((!is_ignored(SIGHUP)?).then_some(SIGHUP));
     for signal in ending {
         let stop = stop.clone();
@@ -60,15 +67,27 @@ fn note(signal: i32) {
     /// `timeout` sends its signal twice: to the process, and to its group. A tick is 10 ms.
     const SAME_WITHIN_TICKS: u32 = 15;
     static FIRST_AT_TICKS: AtomicU32 = AtomicU32::new(0);
-    // SAFETY: all bytes of a `tms` may be zero, and it may be written.
-    #[expect(unsafe_code, reason = "std does not promise that its clocks are async-signal-safe")]
-    let now = status::unwatched(|| unsafe { libc::times(&mut std::mem::zeroed()) }) as u32;
+    let now = status::unwatched(ticks);
     let first_at = FIRST_AT_TICKS.compare_exchange(0, now, SeqCst, SeqCst).err().unwrap_or(now);
     let first = RECEIVED.swap(signal, SeqCst);
     if first != 0 && (first != signal || now.abs_diff(first_at) > SAME_WITHIN_TICKS) {
         exit_for(signal);
     }
     status::interrupt();
+}
+
+#[cfg(unix)]
+#[expect(unsafe_code, reason = "std does not promise that its clocks are async-signal-safe")]
+fn ticks() -> u32 {
+    // SAFETY: all bytes of a `tms` may be zero, and it may be written.
+    unsafe { libc::times(&mut std::mem::zeroed()) as u32 }
+}
+
+/// A handler has a thread of its own on Windows, so it may call anything.
+#[cfg(windows)]
+#[expect(clippy::disallowed_methods, reason = "signals arrive in real time")]
+fn ticks() -> u32 {
+    (std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() / 10) as u32
 }
 
 /// A command whose process is killed when the calling thread ends, also by a signal. Only Linux can do that.
@@ -108,10 +127,31 @@ pub(crate) fn set_before_seeds(is_before: bool) {
 /// Until it is dropped, the first signal only notes an [interruption](status::interrupt). If nothing would notice that, it ends the
 /// process. Signals that are ignored, or that the program handles itself, stay so.
 pub(crate) struct Interception {
-    previous: Vec<(i32, libc::sigaction)>,
+    previous: Vec<(i32, Action)>,
 }
 
+#[cfg(unix)]
+type Action = libc::sigaction;
+#[cfg(windows)]
+type Action = libc::sighandler_t;
+
 impl Interception {
+    #[cfg(windows)]
+    pub(crate) fn begin() -> Self {
+        let intercept = |signal| {
+            let previous =
+                exchange_action(signal, Some(&(on_intercepted as extern "C" fn(i32) as Action))).ok()?;
+            let is_ours = previous != libc::SIG_IGN && HAS_HANDLERS.load(SeqCst);
+            if is_ours || previous == libc::SIG_DFL {
+                return Some((signal, previous));
+            }
+            let _ = exchange_action(signal, Some(&previous));
+            None
+        };
+        Self { previous: intercept(SIGINT).into_iter().collect() }
+    }
+
+    #[cfg(unix)]
     pub(crate) fn begin() -> Self {
         let intercept = |signal| {
             let previous = exchange_action(signal, None).ok()?;
@@ -170,11 +210,13 @@ fn register(stop: &Arc<AtomicBool>) -> io::Result<()> {
 }
 
 /// Whether the parent process, like `nohup`, has left `signal` ignored.
+#[cfg(unix)]
 fn is_ignored(signal: i32) -> io::Result<bool> {
     exchange_action(signal, None).map(|action| action.sa_sigaction == libc::SIG_IGN)
 }
 
 /// Returns the action of `signal`, and sets the `new` one if there is one.
+#[cfg(unix)]
 fn exchange_action(signal: i32, new: Option<&libc::sigaction>) -> io::Result<libc::sigaction> {
     // SAFETY: all bytes of a `sigaction` may be zero. A new action is one that was installed before, or has `on_intercepted`, which
     // is async-signal-safe.
@@ -186,6 +228,14 @@ fn exchange_action(signal: i32, new: Option<&libc::sigaction>) -> io::Result<lib
             _ => Err(io::Error::last_os_error()),
         }
     }
+}
+
+#[cfg(windows)]
+fn exchange_action(signal: i32, new: Option<&Action>) -> io::Result<Action> {
+    // SAFETY: a new action is one that was installed before, or is `on_intercepted`.
+    #[expect(unsafe_code, reason = "neither std nor signal-hook reads or restores the action of a signal")]
+    let previous = unsafe { libc::signal(signal, new.copied().unwrap_or(libc::SIG_GET)) };
+    if previous == libc::SIG_ERR as Action { Err(io::ErrorKind::InvalidInput.into()) } else { Ok(previous) }
 }
 
 /// The command that replays a seed, made in advance: a signal handler must not allocate.
@@ -225,7 +275,7 @@ fn write_stderr(bytes: &[u8]) {
     // SAFETY: the pointer and length are those of a live slice; a short or failed write is accepted.
     #[expect(unsafe_code, reason = "std's writers may lock, which a signal handler must not")]
     unsafe {
-        libc::write(2, bytes.as_ptr().cast(), bytes.len());
+        libc::write(2, bytes.as_ptr().cast(), bytes.len() as _);
     }
 }
 

@@ -1,6 +1,6 @@
 //! Drivers for known engines. Their sources are part of this program, and are compiled when they are needed.
 
-use std::fs::Permissions;
+#[cfg(unix)]
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -138,6 +138,9 @@ fn executable(path: &str) -> Result<PathBuf, DriverError> {
     let program = Path::new(path).canonicalize().map_err(|error| {
         DriverError(format!("cannot find the driver `{path}`: {error}; help: known engines are {}", known()))
     })?;
+    #[cfg(not(unix))]
+    let is_executable = program.is_file();
+    #[cfg(unix)]
     let is_executable =
         program.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0);
     if is_executable {
@@ -215,7 +218,8 @@ impl KnownEngine {
             Kind::Package { .. } => {
                 let program = folder.join(PROGRAM);
                 fs::write(&program, self.source)?;
-                fs::set_permissions(&program, Permissions::from_mode(0o755))?;
+                #[cfg(unix)]
+                fs::set_permissions(&program, fs::Permissions::from_mode(0o755))?;
                 command = Tool::on_path("python3");
                 command.args(["-m", "pip", "install", "--quiet", "--target"]).arg(folder);
                 command.arg(format!("{}=={version}", self.name));

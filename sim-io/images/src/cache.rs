@@ -15,14 +15,19 @@
 //!
 //! Only the owner can enter the folders, since images and saved disks hold secrets.
 
-use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
+use std::fs::{self, File, OpenOptions};
 use std::io::{ErrorKind, Read, Write};
-use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::SystemTime;
+#[cfg(unix)]
+use std::{
+    fs::{DirBuilder, Permissions},
+    os::unix::fs::{DirBuilderExt, PermissionsExt},
+};
 
+#[cfg(unix)]
 use rustix::fs::{FlockOperation, flock};
 use serde_json::{Value, json};
 
@@ -53,6 +58,7 @@ pub struct Cache(Arc<Locked>);
 #[derive(Debug)]
 struct Locked {
     folder: PathBuf,
+    #[cfg_attr(not(unix), expect(dead_code, reason = "no cache is opened"))]
     lock: File,
 }
 
@@ -88,6 +94,7 @@ impl Cache {
     pub fn of_user() -> Result<Self, Error> {
         let folder = Self::user_folder()?;
         // Release bafe595 left the cache open to all. One that is read-only or another user's stays as it is.
+        #[cfg(unix)]
         for folder in [folder.join(FORMAT), folder.clone()] {
             if let Ok(mode) = fs::metadata(&folder).map(|status| status.permissions().mode()) {
                 let _ = fs::set_permissions(folder, Permissions::from_mode(mode & !0o077));
@@ -97,6 +104,7 @@ impl Cache {
     }
 
     /// Opens or creates the cache in `folder`. Waits while it is being pruned. Reading needs no permission to write.
+    #[cfg(unix)]
     pub fn open(folder: &Path) -> Result<Self, Error> {
         let open = || {
             let folder = std::path::absolute(folder)?.join(FORMAT);
@@ -110,12 +118,21 @@ impl Cache {
         open().map_err(|error| Error::file(folder, error))
     }
 
+    /// Fails: only nodes use images, and the cache relies on the modes and locks of Unix.
+    #[cfg(not(unix))]
+    pub fn open(folder: &Path) -> Result<Self, Error> {
+        Err(Error::file(folder, std::io::Error::new(ErrorKind::Unsupported, "images need Linux")))
+    }
+
     pub(crate) fn exists(folder: &Path) -> bool {
         folder.join(FORMAT).exists()
     }
 
     /// Fails if the cache is open elsewhere. The shared lock is lost in either case.
     pub(crate) fn lock_exclusively(&self) -> Result<(), Error> {
+        #[cfg(not(unix))]
+        return Err(Error(Cause::InUse));
+        #[cfg(unix)]
         match flock(&self.0.lock, FlockOperation::NonBlockingLockExclusive) {
             Ok(()) => Ok(()),
             Err(rustix::io::Errno::WOULDBLOCK) => Err(Error(Cause::InUse)),
@@ -315,9 +332,11 @@ impl Temporary {
         self.file.write_all(bytes).map_err(|error| Error::file(self.path(), error))
     }
 
+    #[cfg_attr(not(unix), expect(unused_variables, reason = "files have no modes"))]
     fn publish(self, destination: &Path, mode: u32) -> Result<(), Error> {
         let Self { file, mut path } = self;
         let failed = |error| Error::file(destination, error);
+        #[cfg(unix)]
         file.set_permissions(Permissions::from_mode(mode)).map_err(failed)?;
         // Linux does not execute a file that is open for writing.
         drop(file);

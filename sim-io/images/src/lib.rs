@@ -33,7 +33,7 @@ mod builder;
 mod image;
 mod cache;
 mod prune;
-#[cfg(test)]
+#[cfg(all(test, unix))] // Elsewhere no cache can be opened.
 mod tests;
 
 pub use config::{Config, Healthcheck};

@@ -2,6 +2,7 @@
 #![allow(missing_docs, reason = "elf(5) describes the fields")]
 
 use std::fs::File;
+#[cfg(unix)]
 use std::os::unix::fs::FileExt;
 
 pub const HEADER_BYTES: u64 = 64;
@@ -104,5 +105,11 @@ pub(crate) fn number(bytes: &[u8]) -> u64 {
 pub fn read(file: &File, offset: u64, len: u64) -> Option<Vec<u8>> {
     let fits = offset.checked_add(len)? <= file.metadata().ok()?.len();
     let mut bytes = vec![0; usize::try_from(len).ok().filter(|_| fits)?];
-    file.read_exact_at(&mut bytes, offset).ok().map(|()| bytes)
+    #[cfg(unix)]
+    file.read_exact_at(&mut bytes, offset).ok()?;
+    #[cfg(windows)]
+    std::os::windows::fs::FileExt::seek_read(file, &mut bytes, offset)
+        .ok()
+        .filter(|read| *read == bytes.len())?;
+    Some(bytes)
 }

@@ -9,7 +9,6 @@
 //! Not here: the contents (`report/page.rs`, `report/junit.rs`).
 
 use std::ffi::{OsStr, OsString};
-use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
@@ -58,9 +57,12 @@ pub(crate) fn note_error(error: &Diagnostic) {
 /// The first value of `option` in a command line.
 fn value_of<'a>(option: &str, args: &'a [OsString]) -> Option<&'a OsStr> {
     args.iter().take_while(|word| *word != "--").enumerate().find_map(|(place, word)| {
-        match word.as_bytes().strip_prefix(option.as_bytes())? {
+        match word.as_encoded_bytes().strip_prefix(option.as_bytes())? {
             [] => args.get(place + 1).map(OsString::as_os_str),
-            [b'=', value @ ..] => Some(OsStr::from_bytes(value)),
+            #[cfg(unix)]
+            [b'=', value @ ..] => Some(std::os::unix::ffi::OsStrExt::from_bytes(value)),
+            #[cfg(not(unix))]
+            [b'=', value @ ..] => str::from_utf8(value).ok().map(OsStr::new),
             _ => None,
         }
     })

@@ -2,8 +2,10 @@
 
 use std::fs::{self, File};
 use std::io::{self, IsTerminal, Write};
-use std::os::fd::{AsFd, BorrowedFd};
-use std::os::unix::fs::MetadataExt;
+#[cfg(windows)]
+use std::os::windows::io::AsHandle;
+#[cfg(unix)]
+use std::os::{fd::AsFd, unix::fs::MetadataExt};
 use std::path::{Path, PathBuf};
 
 use sim_runtime::marks::HELP;
@@ -73,7 +75,9 @@ impl Destination {
     fn check_replaceable(&mut self) -> Result<(), Error> {
         let (Sink::File(target), Some(kind)) = (&self.sink, self.kind) else { return Ok(()) };
         let identity = Identity::of(target);
-        if identity == self.checked || !fs::metadata(target).is_ok_and(|file| file.len() > 0) {
+        // On Windows, a file that has taken the name has the same identity.
+        let is_checked = cfg!(unix) && identity == self.checked;
+        if is_checked || !fs::metadata(target).is_ok_and(|file| file.len() > 0) {
             return Ok(());
         }
         let why = match Kind::of_file(target).map_err(|error| Error::Read(self.path.clone(), error))? {
@@ -96,7 +100,7 @@ pub(super) fn refusal(path: &Path, why: &str, help: &str) -> Error {
 impl Sink {
     fn open(path: &Path) -> io::Result<Self> {
         if is_stdout(path) {
-            return duplicate(io::stdout().as_fd()).map(Self::Stream);
+            return duplicate(io::stdout()).map(Self::Stream);
         }
         match File::create_new(path) {
             Ok(_) => return fs::remove_file(path).map(|()| Self::File(path.to_owned())),
@@ -106,10 +110,10 @@ impl Sink {
         let is_summary = |summary: std::ffi::OsString| Identity::of(summary.as_ref()) == Identity::of(path);
         let is_shared = path.is_file() && std::env::var_os(WORKFLOW_SUMMARY).is_some_and(is_summary);
         let file = File::options().write(true).append(is_shared).open(path)?;
-        let identity = |file: &File| file.metadata().map(|metadata| (metadata.dev(), metadata.ino()));
         // Replacing the file behind /dev/stderr would lose all that is written there later.
-        for standard in [io::stdout().as_fd(), io::stderr().as_fd()] {
-            let standard = duplicate(standard)?;
+        #[cfg(unix)]
+        for standard in [duplicate(io::stdout())?, duplicate(io::stderr())?] {
+            let identity = |file: &File| file.metadata().map(|metadata| (metadata.dev(), metadata.ino()));
             if identity(&standard)? == identity(&file)? {
                 return Ok(Self::Stream(standard));
             }
@@ -123,8 +127,14 @@ impl Sink {
     }
 }
 
-fn duplicate(descriptor: BorrowedFd<'_>) -> io::Result<File> {
-    descriptor.try_clone_to_owned().map(File::from)
+#[cfg(unix)]
+fn duplicate(stream: impl AsFd) -> io::Result<File> {
+    stream.as_fd().try_clone_to_owned().map(File::from)
+}
+
+#[cfg(windows)]
+fn duplicate(stream: impl AsHandle) -> io::Result<File> {
+    stream.as_handle().try_clone_to_owned().map(File::from)
 }
 
 /// Checks that files can be written to `folder`, before the work begins. It need not exist yet.
@@ -205,8 +215,6 @@ fn temporary_beside(target: &Path) -> io::Result<(PathBuf, File)> {
 #[cfg(test)]
 #[expect(clippy::disallowed_methods, reason = "the files are real")]
 mod tests {
-    use std::os::unix::fs::{PermissionsExt, symlink};
-
     use super::*;
 
     fn names(folder: &Path) -> Vec<String> {
@@ -233,7 +241,10 @@ mod tests {
     }
 
     #[test]
+    #[cfg(unix)] // Modes and symbolic links.
     fn a_replaced_file_keeps_its_permissions_and_the_links_to_it() {
+        use std::os::unix::fs::{PermissionsExt, symlink};
+
         let temporary = tempfile::tempdir().expect("a folder");
         let folder = temporary.path();
         let (file, link) = (folder.join("file"), folder.join("link"));

@@ -12,6 +12,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+#[cfg(unix)]
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
@@ -95,7 +96,10 @@ fn source_of(path: &Path) -> PathBuf {
 /// Programs also read env files and keys that no configuration names.
 fn checksum_unless_secret(path: &Path) -> String {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
+    #[cfg(unix)]
     let is_private = path.metadata().is_ok_and(|file| file.mode() & 0o044 == 0);
+    #[cfg(not(unix))]
+    let is_private = false;
     if is_private || name.starts_with(".env") || name.ends_with(".env") {
         SECRET.to_owned()
     } else {

@@ -17,6 +17,7 @@
 mod traces;
 mod message;
 mod words;
+#[cfg(supported)]
 pub(crate) mod frame;
 #[cfg(test)]
 mod tests;

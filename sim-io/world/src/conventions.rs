@@ -7,7 +7,8 @@
 //! | separator in the paths that we make or hash | `/` | `/` |
 //!
 //! Invariant: a run on Windows has the digest that it has on Linux. So nothing else in the simulated machine calls
-//! `Error::from_raw_os_error`, `Path::join` or `Path::components`, which follow the host.
+//! `Error::from_raw_os_error`, `Path::join` or `Path::components`, which follow the host. The exception is a program that prints an
+//! error with `Debug`, as `unwrap` does: std writes `Os { .. }` on Linux, and `Custom { .. }` here.
 //! Not here: the paths of source files (`sim_runtime::frames::with_slashes`).
 
 use std::borrow::Cow;

@@ -200,7 +200,7 @@ fn link_target(path: &Path, target: &Path, on_disk: &OrderedSet<&Path>) -> PathB
 #[cfg(all(test, unix))]
 #[expect(clippy::disallowed_methods, reason = "the folder is a real one")]
 mod tests {
-    use std::os::unix::fs::MetadataExt;
+    use std::os::unix::fs::{FileExt, MetadataExt};
 
     use super::*;
     use crate::fs::FileId;

@@ -134,6 +134,10 @@ impl CauseKind {
             Self::AddressOrder => "the order of addresses: a map or a sort by pointer",
             Self::Address => "an address is used as a value, as `{:p}` prints it",
             Self::OtherThreads => "other threads of the process: a shared static, or real time",
+            Self::Unknown if cfg!(windows) => {
+                "unknown: two fresh processes differ, perhaps by std's clocks, a thread, a file or a socket, which are \
+                 watched only on Linux"
+            }
             Self::Unknown => {
                 "unknown: two fresh processes differ, and no watched function was called (a raw system call, the \
                  vDSO, an instruction or an address)"

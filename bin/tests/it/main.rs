@@ -11,6 +11,7 @@ mod exploring;
 mod help;
 mod origins;
 mod output;
+#[cfg(unix)] // Links, and files in /dev.
 mod replacing;
 mod progress;
 mod protocols;
@@ -19,6 +20,7 @@ mod released_digests;
 mod released_files;
 mod retries;
 mod shrinking;
+#[cfg(unix)] // Windows has only Ctrl-C.
 mod signals;
 mod story;
 mod subjects;

@@ -201,6 +201,7 @@ fn run_once(server: &'static Server, options: &Options) -> bool {
 }
 
 /// Measures the CPU time of this process and all its descendants.
+#[cfg(unix)]
 #[expect(unsafe_code, reason = "std has no CPU times")]
 fn with_cpu_ms<T>(work: impl FnOnce() -> T) -> (T, u64) {
     let used_ms = |who| {
@@ -220,6 +221,12 @@ fn with_cpu_ms<T>(work: impl FnOnce() -> T) -> (T, u64) {
         Err(rustix::io::Errno::CHILD)
     ) {}
     (result, total_ms() - before)
+}
+
+/// No node runs here.
+#[cfg(not(unix))]
+fn with_cpu_ms<T>(work: impl FnOnce() -> T) -> (T, u64) {
+    (work(), 0)
 }
 
 #[derive(Default)]

@@ -3,14 +3,11 @@
 //! Invariant: no body depends on the load of the machine. Real time only has lower bounds, apart from the limit for a hang.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
-use sim_io::{fs, real, time};
+use sim_io::fs;
 use sim_runtime::{Options, Owner, World};
 
-const HUNG_AFTER: Duration = Duration::from_secs(300);
-
-/// Runs a body on a simulated node, and then for real. It gets an empty folder, and uses only loopback.
+/// Runs a body on a simulated node, and then, on Unix, for real. It gets an empty folder, and uses only loopback.
 pub(crate) fn on_a_machine(body: impl AsyncFnOnce(PathBuf) + Clone + 'static) {
     let mut world = World::new(1, Options::default());
     let handle = world.handle();
@@ -24,11 +21,18 @@ pub(crate) fn on_a_machine(body: impl AsyncFnOnce(PathBuf) + Clone + 'static) {
     let end = world.run(task);
     assert_eq!(end, Some(Ok(())), "simulated: {:?}", world.report().findings.failures);
 
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let path = folder.path().to_owned();
-    for_real(async move { body(path).await });
+    #[cfg(unix)]
+    {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let path = folder.path().to_owned();
+        for_real(async move { body(path).await });
+    }
 }
 
+#[cfg(unix)]
 pub(crate) fn for_real<T: 'static>(body: impl Future<Output = T> + 'static) -> T {
-    real::run(time::timeout(HUNG_AFTER, body)).expect("the runtime starts").expect("the body ends")
+    const HUNG_AFTER: std::time::Duration = std::time::Duration::from_secs(300);
+    sim_io::real::run(sim_io::time::timeout(HUNG_AFTER, body))
+        .expect("the runtime starts")
+        .expect("the body ends")
 }

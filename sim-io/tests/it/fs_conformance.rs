@@ -8,7 +8,6 @@
 //! the end, in scenes that need the simulation.
 //! Not here: which survivors a crash may leave (`fs_scenes.rs`, `fs_model`).
 
-use std::ffi::OsStr;
 use std::io::{self, ErrorKind, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -20,6 +19,7 @@ use sim_runtime::time::{self, Instant, sleep};
 use sim_runtime::{Handle, NodeId, Options, Owner, World};
 
 use crate::backends::on_a_machine;
+use crate::errors::errno;
 
 const NODE: NodeId = NodeId(1);
 
@@ -28,7 +28,7 @@ fn kind<T>(result: io::Result<T>) -> ErrorKind {
 }
 
 fn os_error<T>(result: io::Result<T>) -> Option<i32> {
-    result.err().expect("it is refused").raw_os_error()
+    errno(&result.err().expect("it is refused"))
 }
 
 const EBADF: Option<i32> = Some(9);
@@ -228,6 +228,7 @@ fn names_are_up_to_255_bytes_without_a_nul() {
 #[cfg(unix)]
 #[test]
 fn names_are_bytes() {
+    use std::ffi::OsStr;
     use std::os::unix::ffi::OsStrExt;
     on_a_machine(async |dir| {
         for name in [&b"log"[..], b"Log", b"\xFF\xFE"] {

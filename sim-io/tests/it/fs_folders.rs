@@ -1,13 +1,16 @@
 //! Folders as Linux has them: opened and synced, listed in an order of their own; and the numbers of errors.
 
 use std::future::{Future, pending};
-use std::io::{self, ErrorKind};
-use std::path::Path;
+use std::io;
 use std::time::Duration;
+#[cfg(target_os = "linux")]
+use std::{io::ErrorKind, path::Path};
 
 use futures::io::{AsyncReadExt, AsyncWriteExt};
 use sim_io::fs::{self, Disks, File};
 use sim_runtime::{Handle, NodeId, Options, World, time};
+
+use crate::errors::errno;
 
 /// Runs `body` on the host, whose disk is empty.
 fn on_a_machine<F: Future<Output: 'static> + 'static>(seed: u64, body: F) -> F::Output {
@@ -81,14 +84,14 @@ fn an_open_folder_is_neither_read_nor_written() {
         fs::create_dir("/d").await.expect("made");
         for path in ["/d", "/d/", "/"] {
             let mut folder = File::open(path).await.expect("opened");
-            let number = |result: io::Result<usize>| result.expect_err("a folder").raw_os_error();
+            let number = |result: io::Result<usize>| errno(&result.expect_err("a folder"));
             assert_eq!(number(folder.read(&mut [0; 8]).await), Some(libc::EISDIR), "{path}");
             assert_eq!(number(folder.read_at(&mut [0; 8], 0).await), Some(libc::EISDIR), "{path}");
             assert_eq!(number(folder.write(b"x").await), Some(libc::EBADF), "{path}");
             assert_eq!(number(folder.set_len(0).await.map(|()| 0)), Some(libc::EINVAL), "{path}");
             assert!(folder.metadata().await.expect("asked").is_dir(), "{path}");
             let written = File::options().read(true).write(true).open(path).await;
-            assert_eq!(written.expect_err("a folder").raw_os_error(), Some(libc::EISDIR), "{path}");
+            assert_eq!(errno(&written.expect_err("a folder")), Some(libc::EISDIR), "{path}");
         }
         let folder = File::open("/d").await.expect("opened");
         fs::remove_dir("/d").await.expect("an open folder can be removed");

@@ -18,6 +18,8 @@ use sim_runtime::rng::rng_named;
 use sim_runtime::verdict::RunReport;
 use sim_runtime::{Handle, NodeId, Options, Owner, World, probe, time};
 
+use crate::errors::errno;
+
 const NODE: NodeId = NodeId(1);
 
 /// The machine whose disk it is, seen from the host.
@@ -233,7 +235,7 @@ fn after_a_failed_fsync_the_next_one_succeeds_and_the_data_is_lost_all_the_same(
             n1.does(async move {
                 file.append(b"two").await.expect("written");
                 let error = file.sync_data().await.expect_err("it was told to fail");
-                assert_eq!(error.raw_os_error(), Some(5), "EIO");
+                assert_eq!(errno(&error), Some(5), "EIO");
                 file.sync_data().await.expect("nothing is dirty");
                 file.append(b"three").await.expect("written");
                 file.sync_data().await.expect("the disk works again");
@@ -441,7 +443,7 @@ fn a_disk_can_fail_fill_up_and_rot() {
         assert_eq!(log.len().await.expect("asked"), 1_100, "a part was written");
 
         n1.disks.configure(DiskConfig { io_error_per_million: 1_000_000, ..DiskConfig::default() });
-        assert_eq!(log.len().await.expect_err("broken").raw_os_error(), Some(5));
+        assert_eq!(errno(&log.len().await.expect_err("broken")), Some(5));
         n1.disks.configure(DiskConfig { bit_rot_per_million: 1_000_000, ..DiskConfig::default() });
         n1.does(async move { log.sync_all().await.expect("synced") }).await;
         n1.loses_power();

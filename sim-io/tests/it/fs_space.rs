@@ -11,6 +11,8 @@ use futures::io::{AsyncSeekExt, AsyncWriteExt};
 use sim_io::fs::{self, DiskConfig, Disks, File};
 use sim_runtime::{NodeId, Options, World, node, time};
 
+use crate::errors::errno;
+
 const GIB: u64 = 1 << 30;
 const TIB: u64 = 1 << 40;
 
@@ -31,7 +33,7 @@ async fn open(path: &str) -> File {
 fn is_full<T>(result: io::Result<T>) -> bool {
     let error = result.err().expect("it does not fit");
     assert_eq!(error.kind(), ErrorKind::StorageFull);
-    error.raw_os_error() == Some(libc::ENOSPC)
+    errno(&error) == Some(libc::ENOSPC)
 }
 
 /// write(2): "The number of bytes written may be less than count if, for example, there is insufficient space on the
@@ -126,7 +128,7 @@ fn a_file_ends_at_16_tib() {
         let file = open("/f").await;
         assert_eq!(file.write_at(&[1; 100], largest - 60).await.expect("a part fits"), 60);
         for error in [file.write_at(b"x", largest).await.map(drop), file.set_len(largest + 1).await] {
-            assert_eq!(error.expect_err("too large").raw_os_error(), Some(libc::EFBIG));
+            assert_eq!(errno(&error.expect_err("too large")), Some(libc::EFBIG));
         }
     });
 }

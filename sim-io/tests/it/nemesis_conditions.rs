@@ -15,6 +15,8 @@ use sim_runtime::time::{self, Instant, sleep};
 use sim_runtime::verdict::RunReport;
 use sim_runtime::{Handle, NodeId, Options, World, node};
 
+use crate::errors::errno;
+
 const MS: u64 = 1_000_000;
 const PORT: u16 = 7;
 const N1: NodeId = NodeId(1);
@@ -222,7 +224,7 @@ fn syncing(seed: u64, what: impl Into<Fault>) -> (Vec<Synced>, RunReport) {
                     log.append(b"entry").await?;
                     log.sync_data().await
                 };
-                let outcome = synced.await.map_err(|error| error.raw_os_error().unwrap_or(0));
+                let outcome = synced.await.map_err(|error| errno(&error).unwrap_or(0));
                 syncs.borrow_mut().push((at, now_ms() - at, outcome));
                 sleep(ms(10)).await;
             }

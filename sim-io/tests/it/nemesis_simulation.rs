@@ -103,7 +103,8 @@ fn an_error_that_a_program_does_not_handle_is_a_finding() {
     let report = Simulation::new("refused").processes(1, refused).network(NetConfig::reliable()).run_seed(1);
     let first = report.findings.first().expect("it is noticed");
     assert_eq!((first.category, first.property.as_str()), (Category::Crash, "a process failed"));
-    assert!(first.evidence.contains("n1 returned Os") && first.evidence.contains("AddrInUse"), "{first:?}");
+    let returned = if cfg!(unix) { "n1 returned Os" } else { "n1 returned Custom" };
+    assert!(first.evidence.contains(returned) && first.evidence.contains("AddrInUse"), "{first:?}");
 }
 
 const LEASE: Duration = Duration::from_millis(200);

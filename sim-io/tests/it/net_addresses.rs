@@ -11,6 +11,8 @@ use sim_io::net::{Net, NetConfig, TcpListener, TcpStream, ToSocketAddrs, UdpSock
 use sim_runtime::time::{sleep, timeout};
 use sim_runtime::{NodeId, Options, World};
 
+use crate::errors::errno;
+
 /// Plays `scene` on the host, beside a node "db" that greets whoever connects to its port 80.
 fn play<F: Future<Output = ()> + 'static>(scene: F) {
     let mut world = World::new(1, Options::default());
@@ -32,7 +34,7 @@ fn play<F: Future<Output = ()> + 'static>(scene: F) {
 }
 
 fn number<T>(result: io::Result<T>) -> Option<i32> {
-    result.err().expect("it is refused").raw_os_error()
+    errno(&result.err().expect("it is refused"))
 }
 
 async fn greeting(addr: impl ToSocketAddrs) -> io::Result<String> {

@@ -15,6 +15,7 @@ use sim_io::spawn;
 use sim_io::time::{sleep, timeout};
 
 use crate::backends::on_a_machine;
+use crate::errors::errno;
 
 const ANY_PORT: &str = "127.0.0.1:0";
 const MOMENT: Duration = Duration::from_millis(5);
@@ -214,10 +215,7 @@ fn the_largest_datagram_arrives_whole_and_a_larger_one_is_refused() {
     on_a_machine(async |_| {
         let (socket, at) = bound().await;
         let bytes = vec![7; MAX_DATAGRAM_BYTES + 1];
-        assert_eq!(
-            socket.send_to(&bytes, at).await.expect_err("too long").raw_os_error(),
-            Some(libc::EMSGSIZE)
-        );
+        assert_eq!(errno(&socket.send_to(&bytes, at).await.expect_err("too long")), Some(libc::EMSGSIZE));
         socket.send_to(&bytes[1..], at).await.expect("sent");
         let mut buffer = b"replaced".to_vec();
         assert_eq!(poll_fn(|cx| socket.poll_recv_into(cx, &mut buffer)).await.expect("received"), at);

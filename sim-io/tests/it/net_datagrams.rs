@@ -15,6 +15,8 @@ use sim_runtime::time::{sleep, timeout};
 use sim_runtime::verdict::RunReport;
 use sim_runtime::{Handle, NodeId, Options, World, spawn};
 
+use crate::errors::errno;
+
 const PORT: u16 = 7;
 const A: NodeId = NodeId(1);
 const B: NodeId = NodeId(2);
@@ -100,7 +102,7 @@ fn what_cannot_be_sent_is_refused_as_the_system_does() {
         .run(async {
             let socket = bind(0).await;
             let too_long = socket.try_send_to(&vec![0; MAX_DATAGRAM_BYTES + 1], addr_of(A, PORT));
-            assert_eq!(too_long.expect_err("too long").raw_os_error(), Some(90));
+            assert_eq!(errno(&too_long.expect_err("too long")), Some(libc::EMSGSIZE));
             let port_zero = socket.try_send_to(b"", addr_of(A, 0));
             assert_eq!(port_zero.expect_err("port 0").kind(), ErrorKind::InvalidInput);
             let abroad = socket.try_send_to(b"", (Ipv4Addr::new(192, 168, 0, 1), PORT));

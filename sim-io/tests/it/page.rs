@@ -51,7 +51,8 @@ pub fn used(page: &str, script: &str) -> String {
     found.split('"').next().unwrap_or_default().to_owned()
 }
 
-#[needs(chromium)]
+#[cfg_attr(not(windows), needs(chromium))]
+#[cfg_attr(windows, ignore = "starts the chromium of a Linux host")]
 #[test]
 fn clicks_lead_from_a_violation_to_the_write_that_was_lost() {
     let simulation = counters(1, Duration::from_secs(1));
@@ -74,7 +75,8 @@ fn clicks_lead_from_a_violation_to_the_write_that_was_lost() {
     assert!(path.len() == 4 && path[0].contains("counts") && path[3].contains("writes /count"), "{path:#?}");
 }
 
-#[needs(chromium)]
+#[cfg_attr(not(windows), needs(chromium))]
+#[cfg_attr(windows, ignore = "starts the chromium of a Linux host")]
 #[test]
 fn the_first_view_has_the_messages_of_the_violation_and_a_long_wait_takes_little_room() {
     let server = |me: Node| async move {

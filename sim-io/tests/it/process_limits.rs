@@ -10,6 +10,8 @@ use sim_io::net::{Net, NetConfig, TcpListener, TcpStream, addr_of};
 use sim_runtime::time::{Instant, sleep, timeout};
 use sim_runtime::{Handle, NodeId, Options, World};
 
+use crate::errors::errno;
+
 const SERVER: NodeId = NodeId(1);
 
 /// Runs `client` on the host, with a stream to a server that reads nothing.
@@ -29,7 +31,7 @@ fn connected<T: 'static>(client: impl AsyncFnOnce(TcpStream) -> T + 'static) -> 
 }
 
 fn has_too_many_files<T>(result: io::Result<T>) -> bool {
-    result.is_err_and(|error| error.raw_os_error() == Some(libc::EMFILE))
+    result.is_err_and(|error| errno(&error) == Some(libc::EMFILE))
 }
 
 #[test]

@@ -17,6 +17,7 @@ use sim_runtime::invariant::{Cursor, Invariant, View};
 use sim_runtime::time::{sleep, timeout};
 use sim_runtime::verdict::Findings;
 use sim_runtime::{NodeId, spawn};
+#[cfg(not(windows))]
 use test_needs::needs;
 
 use crate::story_reasons::{assert_says, fault, server};
@@ -176,7 +177,8 @@ fn an_acknowledgement_without_a_write_is_named_after_a_kill() {
     );
 }
 
-#[needs(chromium)]
+#[cfg_attr(not(windows), needs(chromium))]
+#[cfg_attr(windows, ignore = "starts the chromium of a Linux host")]
 #[test]
 fn the_page_plots_operations_and_a_click_selects_one() {
     let page = story(false, PowerOff { target: server() }).page("stores");

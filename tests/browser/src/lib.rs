@@ -2,6 +2,7 @@
 #![allow(clippy::disallowed_methods, reason = "a browser reads real files")]
 
 use std::fs;
+#[cfg(unix)]
 use std::os::unix::fs::MetadataExt;
 use std::process::Command;
 
@@ -23,6 +24,9 @@ pub fn dom(page: &str, flags: &[&str]) -> String {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().join("page.html");
     fs::write(&path, page).expect("the page can be written");
+    #[cfg(not(unix))]
+    let is_root = false;
+    #[cfg(unix)]
     let is_root = path.metadata().expect("the page was written").uid() == 0;
     let output = Command::new("chromium")
         .args(HEADLESS_AND_OFFLINE)

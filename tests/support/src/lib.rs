@@ -8,7 +8,17 @@
 //! | [`signals`] | a child process does not inherit ignored or blocked signals |
 
 pub mod layers;
+#[cfg(unix)]
 pub mod signals;
+
+/// No process inherits ignored or blocked signals on Windows.
+#[cfg(not(unix))]
+pub mod signals {
+    /// A plain command.
+    pub fn command(program: impl AsRef<std::ffi::OsStr>) -> std::process::Command {
+        std::process::Command::new(program)
+    }
+}
 
 /// Returns `full` if the tests are compiled with the variable `FULL_TESTS`, as in `.ci/long full`, and otherwise `quick`.
 ///

@@ -1,4 +1,5 @@
 //! The integration tests of this crate, as one executable.
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 mod call_trace;
 mod confinement;

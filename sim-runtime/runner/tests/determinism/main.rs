@@ -1,10 +1,12 @@
 //! `check_determinism` against programs that are wrong on purpose: each is caught, and called by its name.
-#![cfg(all(target_os = "linux", target_env = "gnu"))]
+#![cfg(any(all(target_os = "linux", target_env = "gnu"), windows))]
 
 mod programs;
+#[cfg(unix)] // The accepted causes are clocks, variables and lines, which are not known on Windows.
 mod accepting;
+#[cfg(unix)] // System calls of Linux.
 mod limits;
-#[cfg(target_arch = "x86_64")]
+#[cfg(all(unix, target_arch = "x86_64"))]
 mod statics;
 mod page;
 
@@ -63,12 +65,15 @@ impl Scenario for Program {
     }
 }
 
+/// On Windows, the two clocks and the machine cannot be varied.
+const SKIPPED: usize = if cfg!(windows) { 3 } else { 0 };
+
 /// The first divergence that is found.
 #[track_caller]
 fn caught(program: Program) -> (Divergence, Checked) {
     let checked = check_determinism(&program, [1]);
     assert_eq!(checked.category(), Category::Nondeterministic, "{checked}");
-    assert!(checked.skipped.is_empty(), "{checked}");
+    assert_eq!(checked.skipped.len(), SKIPPED, "{checked}");
     println!("{checked}");
     (checked.divergences[0].clone(), checked)
 }
@@ -77,18 +82,20 @@ fn caught(program: Program) -> (Divergence, Checked) {
 #[track_caller]
 fn assert_named(program: Program, kind: CauseKind, perturbation: Perturbation) -> Divergence {
     let (divergence, checked) = caught(program);
-    let is_right = divergence.cause.kind == kind
-        && divergence.perturbation == perturbation
-        && divergence.cause.place.starts_with("sim-runtime/runner/tests/determinism/");
+    // The build for wine has no lines.
+    let has_place =
+        cfg!(windows) || divergence.cause.place.starts_with("sim-runtime/runner/tests/determinism/");
+    let is_right = divergence.cause.kind == kind && divergence.perturbation == perturbation && has_place;
     assert!(is_right, "not {kind:?} by {perturbation:?}, but {checked}");
     assert_eq!(divergence.failure().category, Category::Nondeterministic);
     divergence
 }
 
 macro_rules! hazards {
-    ($($program:ident: $kind:ident by $perturbation:ident;)*) => {
+    ($($(#[$attribute:meta])* $program:ident: $kind:ident by $perturbation:ident;)*) => {
         $(
             #[test]
+            $(#[$attribute])*
             fn $program() {
                 let program = Program::of(programs::$program);
                 assert_named(program, CauseKind::$kind, Perturbation::$perturbation);
@@ -101,19 +108,28 @@ macro_rules! hazards {
 hazards! {
     hash_map: HashOrder by HashKeys;
     hash_set: HashOrder by HashKeys;
+    #[cfg_attr(windows, ignore = "the guard does not see this call")]
     instant: MonotonicClock by MonotonicClock;
+    #[cfg_attr(windows, ignore = "the guard does not see this call")]
     system_time: WallClock by WallClock;
     select: Select by Again;
     thread_rng: Entropy by Entropy;
     global_rng: SurvivingState by Again;
     static_counter: SurvivingState by Again;
     lazy_static: SurvivingState by Again;
+    #[cfg_attr(windows, ignore = "the guard does not see this call")]
     environment: Environment by Environment;
+    #[cfg_attr(windows, ignore = "the guard does not see this call")]
     environment_default: Environment by Environment;
+    #[cfg_attr(windows, ignore = "the guard does not see this call")]
     processors: Processors by Machine;
+    #[cfg_attr(windows, ignore = "the guard does not see this call")]
     process_id: ProcessId by Machine;
+    #[cfg_attr(windows, ignore = "the guard does not see this call")]
     folder: Folder by Folder;
+    #[cfg_attr(windows, ignore = "the guard does not see this call")]
     real_file: File by Again;
+    #[cfg_attr(windows, ignore = "the guard does not see this call")]
     real_socket: Socket by Again;
 }
 
@@ -142,6 +158,7 @@ fn a_static_is_found_beside_a_hash_map() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "the build for wine has no lines")]
 fn a_first_difference_is_not_called_a_source_and_not_offered() {
     let program = Program::of(async || {
         sleep(Duration::from_millis(1)).await;
@@ -157,6 +174,7 @@ fn a_first_difference_is_not_called_a_source_and_not_offered() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "the guard does not see clocks")]
 fn a_source_is_offered() {
     let text = caught(Program::of(programs::instant)).1.to_string();
     assert!(text.contains("to accept this cause: \"std::time::Instant: "), "{text}");
@@ -166,6 +184,7 @@ fn a_source_is_offered() {
 /// As the timer of a library does, it starts its thread only in the first run of a process.
 #[test]
 #[expect(clippy::disallowed_methods, reason = "the thread is the defect")]
+#[cfg_attr(windows, ignore = "the build for wine has no lines")]
 fn a_thread_that_an_earlier_run_has_started_has_its_line() {
     type Sender = futures::channel::oneshot::Sender<()>;
     static TIMER: std::sync::OnceLock<std::sync::mpsc::Sender<Sender>> = std::sync::OnceLock::new();
@@ -205,6 +224,7 @@ fn pointer_printed() {
 
 /// Real time decides how often the thread is waited for: two runs may agree by chance.
 #[test]
+#[cfg_attr(windows, ignore = "the guard does not see threads")]
 fn os_thread() {
     let divergence = assert_named_any_place(Program::of(programs::os_thread), CauseKind::Thread);
     assert!(divergence.cause.place.starts_with("sim-runtime/runner/tests/determinism/programs.rs:"));
@@ -287,8 +307,8 @@ async fn sound() {
 fn a_deterministic_program_raises_no_alarm() {
     let checked = check_determinism(&Program::of(sound), 1..6);
     checked.expect_deterministic();
-    assert_eq!((checked.seeds, checked.perturbations.len()), (5, Perturbation::ALL.len()));
-    assert!(checked.skipped.is_empty());
+    assert_eq!((checked.seeds, checked.perturbations.len()), (5, Perturbation::ALL.len() - SKIPPED));
+    assert_eq!(checked.skipped.len(), SKIPPED);
 }
 
 #[test]
@@ -342,6 +362,7 @@ fn a_later_call_is_answered_unless_the_test_fails_before_it() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "the monotonic clock is skipped too")]
 fn what_cannot_be_done_is_reported_as_skipped() {
     let settings = Settings { fresh: Fresh::Never, ..Settings::default() };
     let checked = check(&Program::of(sound), [1], &settings, |_| {});

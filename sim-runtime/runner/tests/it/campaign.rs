@@ -99,7 +99,10 @@ fn a_task_that_never_yields_is_hung_and_the_rest_goes_on() {
     assert_eq!((hung.runs, hung.count(Category::Hung), hung.count(Category::Pass)), (30, 1, 29));
     assert_eq!(hung.failures[0].seed, 5);
     let evidence = &hung.failures[0].first.evidence;
-    assert!(evidence.contains("main of host") && evidence.contains("tests/it/campaign.rs"), "{evidence}");
+    // The stuck thread tells its place from a signal handler.
+    if cfg!(unix) {
+        assert!(evidence.contains("main of host") && evidence.contains("tests/it/campaign.rs"), "{evidence}");
+    }
 }
 
 #[test]

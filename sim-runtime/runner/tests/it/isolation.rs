@@ -46,7 +46,7 @@ fn failing(verdict: impl Fn(u64) -> Category) -> BTreeSet<u64> {
 
 #[test]
 #[cfg_attr(
-    not(all(target_os = "linux", target_env = "gnu")),
+    not(any(all(target_os = "linux", target_env = "gnu"), windows)),
     ignore = "hash keys are random without the guard"
 )]
 fn a_seed_fails_alone_as_in_a_loop_and_in_a_campaign() {

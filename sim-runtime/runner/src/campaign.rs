@@ -6,7 +6,7 @@
 //!
 //! Invariants: a run shares nothing with another but the thread; the summary of a set of seeds is the same
 //! for any number of threads and any order; a run that panics or hangs is counted, and one that is abandoned is named;
-//! a run that is abandoned after a failure counts with that failure.
+//! a run that is abandoned, hangs or panics after a failure counts with that failure.
 //! Not here: printing (the command line's), what a run is (`scenario.rs`), threads (`workers.rs`).
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -40,6 +40,9 @@ use crate::workers::{InFlight, News, Work, Workers};
 /// Seeds that are being run, plus one; 0 is none. For handlers of signals that no process survives: a display
 /// only, no run reads it.
 static IN_FLIGHT: InFlight = [const { AtomicU64::new(0) }; MOST_JOBS];
+
+/// The property of a run that the watchdog has given up.
+const NEVER_YIELDS: &str = "a task never yields";
 
 /// Marks the report of a run that was abandoned after a failure. Such a report has no digest.
 const ABANDONED_AFTER_FAILURE: Counter<'static> = Counter::Note("a run was cut short after its failure");
@@ -86,6 +89,14 @@ pub struct FailedRun {
     pub first: Failure,
     /// Every property that objected, in order.
     pub properties: Vec<String>,
+}
+
+impl FailedRun {
+    /// Whether the run has hung, possibly after its first failure. A repetition may hang too.
+    #[doc(hidden)]
+    pub fn has_hung(&self) -> bool {
+        self.first.category == Category::Hung || self.properties.iter().any(|it| it == NEVER_YIELDS)
+    }
 }
 
 /// What is known about a set of seeds.
@@ -455,9 +466,7 @@ impl<'a> Tally<'a> {
             News::Ended(seed, Err(evidence)) => {
                 self.add_lost(lost(seed, Category::Crash, HARNESS_PANIC, evidence))
             }
-            News::Hung(seed, evidence) => {
-                self.add_lost(lost(seed, Category::Hung, "a task never yields", evidence))
-            }
+            News::Hung(seed, evidence) => self.add_lost(lost(seed, Category::Hung, NEVER_YIELDS, evidence)),
             News::Overdue { number: seed, is_far_slower } => {
                 if !self.add_unfinished(seed) {
                     self.under_way.retain(|other| *other != seed);
@@ -535,6 +544,16 @@ impl<'a> Tally<'a> {
 
     fn add_lost(&mut self, run: FailedRun) {
         let seed = run.seed;
+        if let Some(report) = self.interim.get_mut(&seed) {
+            let last = report.findings.failures.last().expect("it has a new failure");
+            let ending = Failure { time_ns: last.time_ns, record: last.record, ..run.first.clone() };
+            report.findings.failures.push(ending);
+        }
+        // The first run of a seed in `unconfirmed` has ended, so the hang of its second run is due to the machine.
+        if self.add_unfinished(seed) {
+            return;
+        }
+
         self.note_failure(seed, Found { failure: &run.first, report: None });
         self.summary.add_lost(run);
         self.end(seed, None);

@@ -79,7 +79,9 @@ fn failures(simulation: &Core, outcome: &Outcome) -> String {
         let (simulation, seed) = (simulation.clone(), *seed);
         let tell = move || simulation.tell(&simulation.timeline(seed)).1;
         // A run that hangs would hang again, and a known failure needs no explanation.
-        let told = (*verdict != Category::Hung && known.is_none()).then(|| unless_interrupted(tell).ok()?);
+        let has_hung =
+            *verdict == Category::Hung || runs[0].properties.iter().any(|it| it == "a task never yields");
+        let told = (!has_hung && known.is_none()).then(|| unless_interrupted(tell).ok()?);
         let lines = |story: sim_io::story::Story| story.lines(Limit::default(), Style::default());
         add(FailureSummary {
             program: program.clone(),

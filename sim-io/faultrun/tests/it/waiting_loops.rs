@@ -54,3 +54,14 @@ fn slow_a_loop_is_found_once_and_is_stored_in_the_timeline() {
 fn slow_a_loop_that_nothing_ends_in_time_is_hung() {
     counting("alarm(100)").run("replay 1 --hung-after-s 1").expect(1, &["hung", "db.c:6"]);
 }
+
+#[test]
+#[ignore = "slow"]
+fn slow_the_seeds_of_a_campaign_follow_the_variable_for_hangs() {
+    let project = counting("alarm(100)");
+    let mut command = project.command("campaign --seeds 1 --jobs 1");
+    let output = command.env("SIM_HUNG_AFTER", "1").output().unwrap();
+
+    let report = String::from_utf8_lossy(&output.stdout);
+    assert!(report.contains("for 1 s of real time"), "{report}");
+}

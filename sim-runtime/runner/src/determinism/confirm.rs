@@ -68,8 +68,11 @@ impl Repeater<'_> {
             return report;
         }
         let second = self.isolated(|context| self.try_run(&context));
-        let is_excused =
-            |second| place_of_outside_kill(second).is_some() || agree_despite_addresses(&report, second);
+        let is_excused = |second| {
+            place_of_outside_kill(second).is_some()
+                || has_hung(second)
+                || agree_despite_addresses(&report, second)
+        };
         if second.as_ref().is_some_and(is_excused) {
             return report;
         }
@@ -177,6 +180,11 @@ impl Repeater<'_> {
             None => isolated(run),
         })
     }
+}
+
+/// Real time has ended such a run, so it says nothing about another run of its seed.
+fn has_hung(report: &RunReport) -> bool {
+    report.findings.failures.iter().any(|failure| failure.category == Category::Hung)
 }
 
 fn has_random_addresses(report: &RunReport) -> bool {

@@ -97,7 +97,7 @@ impl Default for Settings {
             most_steps: 20_000_000,
             stops_at_first: false,
             deadline: None,
-            hung_after: Duration::from_secs(60),
+            hung_after: crate::isolation::hung_after().max(Duration::from_secs(60)),
             stop: Arc::default(),
         }
     }

@@ -1,7 +1,7 @@
 //! Campaigns over a small scenario: order and number of threads do not matter, nothing is lost.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
 use rand_core::Rng;
@@ -102,6 +102,48 @@ fn a_task_that_never_yields_is_hung_and_the_rest_goes_on() {
     // The stuck thread tells its place from a signal handler.
     if cfg!(unix) {
         assert!(evidence.contains("main of host") && evidence.contains("tests/it/campaign.rs"), "{evidence}");
+    }
+}
+
+/// What follows the failure of a run.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+enum Sequel {
+    Spins,
+    SecondRunSpins,
+    NodeOfSecondRunHangs,
+}
+
+#[test]
+fn a_later_hang_erases_no_failure() {
+    for sequel in [Sequel::Spins, Sequel::SecondRunSpins, Sequel::NodeOfSecondRunHangs] {
+        let release = Arc::new(AtomicBool::new(false));
+        let of_run = release.clone();
+        let runs = AtomicU32::new(0);
+        let run = move |seed, context: &RunContext| {
+            let is_second = runs.fetch_add(1, Ordering::Relaxed) > 0;
+            let release = of_run.clone();
+            let mut world = context.world(seed, Options::default());
+            world.run(async move {
+                if is_second && sequel == Sequel::NodeOfSecondRunHangs {
+                    return Handle::current().fail(Category::Hung, "a task never yields", "", String::new());
+                }
+                Handle::current().fail(Category::Invariant, "rows", "duplicate", String::new());
+                for _ in 0..10 {
+                    sleep(Duration::from_millis(100)).await;
+                }
+                while (is_second || sequel == Sequel::Spins) && !release.load(Ordering::Relaxed) {
+                    std::hint::spin_loop();
+                }
+            });
+            world.report()
+        };
+
+        let settings = Settings { jobs: 1, hung_after: Duration::from_secs(1), ..Settings::default() };
+        let summary = campaign::run_observed(run, 1..2, &settings, &mut |_| {}).summary;
+        release.store(true, Ordering::Relaxed);
+
+        assert_eq!((summary.runs, summary.count(Category::Invariant)), (1, 1), "{sequel:?}");
+        assert_eq!(summary.failures[0].has_hung(), sequel == Sequel::Spins);
     }
 }
 

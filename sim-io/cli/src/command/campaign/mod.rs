@@ -70,7 +70,7 @@ pub(crate) fn run(
     program: &Configured<'_>,
     out: &mut Out,
 ) -> Result<Status, Error> {
-    // For the runs that prepare the simulation. The default leaves the limit to `SIM_HUNG_AFTER`.
+    // For all runs, also those that prepare the simulation. The default leaves the limit to `SIM_HUNG_AFTER`.
     HungAfter { seconds: Some(options.hung_after_s).filter(|seconds| *seconds != 20) }.apply();
     watch::set_quiet(options.quiet);
     watch::set_verbose(verbosity.is_verbose);
@@ -203,7 +203,6 @@ impl<'a> Campaign<'a> {
             conventions: program.conventions,
             settings: Settings {
                 jobs: options.workers.count(),
-                hung_after: Duration::from_secs(options.hung_after_s),
                 distributions: vec![OPERATIONS_OK],
                 ..Settings::default()
             },
@@ -397,12 +396,16 @@ impl<'a> Campaign<'a> {
         };
         let failed = summary.failures.iter().filter(is_new).map(|run| (&run.seed, &run.first));
         let suspicious = suspicion::runs_to_save(&outcome.conclusion(self.options.idle_allowed));
+        let has_hung = |seed: u64| summary.failures.iter().any(|run| run.seed == seed && run.has_hung());
 
         let mut kinds = BTreeSet::new();
         for (seed, first) in failed.chain(&suspicious) {
             if kinds.insert(first.fingerprint()) {
                 let name = file_name(first.fingerprint(), &self.origin.arguments, *seed);
-                let kept = finds.keep(&name, &self.simulation.timeline(*seed), first)?;
+                // A run that has hung after its failure is not repeated either.
+                let category = if has_hung(*seed) { Category::Hung } else { first.category };
+                let ending = Failure { category, ..first.clone() };
+                let kept = finds.keep(&name, &self.simulation.timeline(*seed), &ending)?;
                 say!(out, "saved: {}", escaped(&kept.display().to_string()));
             }
         }
@@ -421,8 +424,7 @@ impl<'a> Campaign<'a> {
         };
         let mut kinds = BTreeSet::new();
         // A run that hangs would hang again, and take this process with it.
-        let is_shrunk =
-            |run: &&FailedRun| run.first.category.is_failure() && run.first.category != Category::Hung;
+        let is_shrunk = |run: &&FailedRun| run.first.category.is_failure() && !run.has_hung();
         let mut shrunk: Vec<&FailedRun> = summary.failures.iter().filter(is_shrunk).collect();
         shrunk.retain(|run| !simulation.known().contains(&run.first));
         shrunk.sort_by_key(|run| run.first.category.rank());

@@ -116,8 +116,13 @@ struct Arguments {
 const CHECKED: u64 = 3;
 
 fn read(arguments: TokenStream, is_for_tokio: bool) -> Result<Arguments, String> {
-    let mut read =
-        Arguments { seeds: 100, check_determinism: 0, accept: Vec::new(), flavor: Flavor::default(), simulated: None };
+    let mut read = Arguments {
+        seeds: 100,
+        check_determinism: 0,
+        accept: Vec::new(),
+        flavor: Flavor::default(),
+        simulated: None,
+    };
     let tokens: Vec<TokenTree> = arguments.into_iter().collect();
     let is_comma = |token: &TokenTree| matches!(token, TokenTree::Punct(comma) if comma.as_char() == ',');
     for argument in tokens.split(is_comma).filter(|argument| !argument.is_empty()) {
@@ -127,7 +132,8 @@ fn read(arguments: TokenStream, is_for_tokio: bool) -> Result<Arguments, String>
             number.ok_or_else(|| format!("invalid argument `{}`: expected a number above 0", text.join(" ")))
         };
         let simulated = ["`seeds`", "`check_determinism`", "`start_date`"];
-        read.simulated = read.simulated.or(simulated.into_iter().find(|name| name.trim_matches('`') == text[0]));
+        read.simulated =
+            read.simulated.or(simulated.into_iter().find(|name| name.trim_matches('`') == text[0]));
         match text.iter().map(String::as_str).collect::<Vec<_>>()[..] {
             ["seeds", "=", value] => read.seeds = number(value)?,
             ["check_determinism", "=", value] => read.check_determinism = number(value)?,

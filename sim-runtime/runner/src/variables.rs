@@ -93,7 +93,9 @@ pub fn tokio_node() -> Result<Option<TokioNode>, String> {
     if wants_native_tokio() {
         return Ok(None);
     }
-    read("SIM_TOKIO", "`task`, `process` or `native`", |text| kinds.into_iter().find(|kind| kind.variable().1 == text))
+    read("SIM_TOKIO", "`task`, `process` or `native`", |text| {
+        kinds.into_iter().find(|kind| kind.variable().1 == text)
+    })
 }
 
 pub(crate) fn shrink() -> Result<Option<u64>, String> {

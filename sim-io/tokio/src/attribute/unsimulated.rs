@@ -25,7 +25,13 @@ pub(super) fn reason() -> Option<&'static str> {
     variables::wants_native_tokio().then_some("`SIM_TOKIO=native` asks for that").or(of_system)
 }
 
-pub(super) fn run(test: &Test, main: Main, settings: Settings, place: &'static Location<'static>, reason: &str) {
+pub(super) fn run(
+    test: &Test,
+    main: Main,
+    settings: Settings,
+    place: &'static Location<'static>,
+    reason: &str,
+) {
     let builder = settings.flavor.map_or(Builder::new_current_thread as fn() -> Builder, |it| it.builder);
     let runtime = builder().enable_all().build().expect("tokio can build a runtime");
     let result = catch_unwind(AssertUnwindSafe(|| runtime.block_on(future_of(&main, &settings))));

@@ -205,7 +205,13 @@ mod user {
             accept: &[],
         };
         let package_folder = env!("CARGO_MANIFEST_DIR");
-        let settings = Settings { flavor: None, start_date: None, simulated: None, package_folder, build_folders: [None; 2] };
+        let settings = Settings {
+            flavor: None,
+            start_date: None,
+            simulated: None,
+            package_folder,
+            build_folders: [None; 2],
+        };
         run(&test, || LOG.check("test:"), settings);
     }
 

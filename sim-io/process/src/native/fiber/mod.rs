@@ -42,7 +42,9 @@ use std::sync::atomic::{AtomicI32, Ordering};
 use std::{env, io, thread};
 
 pub(crate) use self::arguments::{Buffer, Word};
-pub(crate) use self::housekeeping::{PROCESSORS, map_file, generates_untrapped_code, real_variable, write_to_terminal};
+pub(crate) use self::housekeeping::{
+    PROCESSORS, generates_untrapped_code, map_file, real_variable, write_to_terminal,
+};
 use self::trap::Selector;
 
 /// The stack of a test's thread, and room for the simulator's handlers, which share it. glibc keeps 40 MiB of stacks for reuse.

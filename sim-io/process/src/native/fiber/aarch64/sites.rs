@@ -53,7 +53,10 @@ impl Stubs {
             }
             let sites = mapping.sites().ok_or_else(|| mapping.obstacle())?;
             self.cover(&sites).map_err(|error| {
-                io::Error::other(format!("the system calls of {} cannot be redirected: {error}", mapping.path))
+                io::Error::other(format!(
+                    "the system calls of {} cannot be redirected: {error}",
+                    mapping.path
+                ))
             })?;
         }
         Ok(())
@@ -140,13 +143,15 @@ unsafe fn calls_in(start: u64, bytes: u64) -> Vec<u64> {
     let mut from = start;
     while from < end {
         // SAFETY: says the caller. Unlike our code, libc's search is fast in a debug build.
-        let found = unsafe { libc::memmem(from as _, (end - from) as usize, pattern.as_ptr().cast(), 4) } as u64;
+        let found =
+            unsafe { libc::memmem(from as _, (end - from) as usize, pattern.as_ptr().cast(), 4) } as u64;
         if found == 0 {
             break;
         }
 
         // SAFETY: that word is within those bytes, and aligned.
-        let ends_handler = || found >= start + 4 && unsafe { *((found - 4) as *const u32) } == BEFORE_SIGRETURN;
+        let ends_handler =
+            || found >= start + 4 && unsafe { *((found - 4) as *const u32) } == BEFORE_SIGRETURN;
         if found.is_multiple_of(4) && !ends_handler() && !untrapped_code().contains(&found) {
             sites.push(found);
         }
@@ -165,7 +170,8 @@ fn map_near(span: &Range<u64>, bytes: u64) -> io::Result<Range<u64>> {
     let mut places = (lowest..span.start + REACH - STEP - bytes).step_by(STEP as usize);
     // SAFETY: no mapping is replaced.
     let map = |at: u64| unsafe { libc::mmap(at as _, bytes as usize, PROTECTION, FLAGS, -1, 0) } as u64;
-    let start = places.find(|at| map(*at) == *at).ok_or_else(|| io::Error::other("there is no room near them"))?;
+    let start =
+        places.find(|at| map(*at) == *at).ok_or_else(|| io::Error::other("there is no room near them"))?;
     Ok(start..start + bytes)
 }
 

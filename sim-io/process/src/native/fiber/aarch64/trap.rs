@@ -207,7 +207,8 @@ fn search_new_code() -> io::Result<()> {
     let mut stubs = STUBS.lock().unwrap_or_else(PoisonError::into_inner);
 
     IS_SEARCHING.store(true, Ordering::SeqCst);
-    let result = if MAY_HAVE_NEW_CODE.swap(0, Ordering::SeqCst) != 0 { stubs.cover_process() } else { Ok(()) };
+    let result =
+        if MAY_HAVE_NEW_CODE.swap(0, Ordering::SeqCst) != 0 { stubs.cover_process() } else { Ok(()) };
     MAY_HAVE_NEW_CODE.fetch_or(result.is_err().into(), Ordering::SeqCst);
     IS_SEARCHING.store(false, Ordering::SeqCst);
     result

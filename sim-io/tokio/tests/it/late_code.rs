@@ -44,10 +44,8 @@ fn generated_getpid() -> extern "C" fn() -> u32 {
 
 #[track_caller]
 fn assert_trapped_or_refused(result: Result<(), String>, why: &str) {
-    match result {
-        Ok(()) => assert!(cfg!(target_arch = "x86_64")),
-        Err(evidence) => assert!(cfg!(target_arch = "aarch64") && evidence.contains(why), "{evidence}"),
-    }
+    let expected = if cfg!(target_arch = "aarch64") { Err(true) } else { Ok(()) };
+    assert_eq!(result.clone().map_err(|evidence| evidence.contains(why)), expected, "{result:?}");
 }
 
 #[sim_tokio::test]

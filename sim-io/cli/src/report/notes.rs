@@ -20,7 +20,32 @@ pub mod planned {
 
 /// A line for each note, and the stacks of crashes. A campaign has `first_seeds` for its notes.
 pub(crate) fn event_lines(coverage: &Coverage, first_seeds: &BTreeMap<String, u64>) -> Vec<String> {
-    [of_counters(coverage, first_seeds), stacks(coverage)].concat()
+    [of_counters(coverage, first_seeds), warnings(coverage, first_seeds), stacks(coverage)].concat()
+}
+
+/// A note that begins with this is always printed. Its further lines are details, which may differ from run to run.
+const WARNING: &str = "warning: ";
+
+/// Each warning once, with the details of its first seed.
+pub(super) fn warnings(coverage: &Coverage, first_seeds: &BTreeMap<String, u64>) -> Vec<String> {
+    let mut by_headline = BTreeMap::new();
+    for (counter, _) in coverage.counters().filter(|(_, count)| *count > 0) {
+        let Counter::Note(note) = counter else { continue };
+        let (headline, details) = note.split_once('\n').unwrap_or((note, ""));
+        if headline.starts_with(WARNING) {
+            let own = (first_seeds.get(note).copied(), details);
+            let first = by_headline.entry(headline).or_insert(own);
+            *first = own.min(*first);
+        }
+    }
+
+    let mut lines = Vec::new();
+    for (headline, (seed, details)) in by_headline {
+        let seed = seed.map(|seed| format!(", first in seed {seed}")).unwrap_or_default();
+        lines.push(format!("{}{seed}", escaped(headline)));
+        lines.extend(details.lines().map(|line| format!("  {}", escaped(line))));
+    }
+    lines
 }
 
 /// The most frequent notes come first.
@@ -31,7 +56,8 @@ pub(super) fn of_counters(coverage: &Coverage, first_seeds: &BTreeMap<String, u6
     let notes = counters.into_iter().filter_map(|(counter, count)| {
         let Counter::Note(note) = counter else { return None };
         let seed = first_seeds.get(note).map(|seed| format!(", first in seed {seed}")).unwrap_or_default();
-        Some(format!("{} {}{seed}", escaped(&counter.shown()), counted(count, "time")))
+        let line = format!("{} {}{seed}", escaped(&counter.shown()), counted(count, "time"));
+        (!note.starts_with(WARNING)).then_some(line)
     });
     notes.collect()
 }
@@ -75,4 +101,21 @@ pub(super) fn acknowledged(coverage: &Coverage) -> Option<String> {
     };
     let acknowledged = grouped(coverage.get(planned::ACKNOWLEDGED));
     Some(format!("{acknowledged} of {} acknowledged{after_faults}", counted(all, "planned operation")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_warning_is_shown_once_with_the_details_of_its_first_seed() {
+        let mut coverage = Coverage::default();
+        let mut first_seeds = BTreeMap::new();
+        for (note, seed) in [("warning: busy\nat 1 s", 9), ("warning: busy\nat 2 s", 3)] {
+            coverage.add(&Counter::Note(note).stored_name(), 1);
+            first_seeds.insert(note.to_owned(), seed);
+        }
+
+        assert_eq!(event_lines(&coverage, &first_seeds), ["warning: busy, first in seed 3", "  at 2 s"]);
+    }
 }

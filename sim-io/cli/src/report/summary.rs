@@ -61,6 +61,9 @@ pub(crate) fn print(outcome: &Outcome, verdict: &Verdict, layout: &Layout<'_>, o
         print_unjudged(outcome, verdict, layout, out);
         print_notes(outcome, layout.detail, out);
     }
+    notes::warnings(&outcome.coverage, &outcome.first_seed_by_note)
+        .iter()
+        .for_each(|line| say!(out, "{line}"));
     outcome.traffic.storms().iter().for_each(|line| say!(out, "{line}"));
     sim_runtime::switches::warning(&outcome.coverage).iter().for_each(|line| say!(out, "{line}"));
     outcome.coverage.refused_calls_warning().iter().for_each(|line| say!(out, "{}", escaped(line)));

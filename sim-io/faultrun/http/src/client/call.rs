@@ -11,6 +11,7 @@ use sim_runtime::words::shortened;
 
 use super::answer::{Answer, Silence};
 use super::curl;
+use super::masks::{MASK, hide};
 use crate::context::testbed::{Fate, Shown};
 use crate::plan::gaps::{Attempt, Gap};
 use crate::plan::is_secret;
@@ -19,7 +20,6 @@ use crate::plan::request::{Body, Field, Request};
 
 const QUOTED_CHARS: usize = 80;
 const EXCERPT_CHARS: usize = 200;
-pub(crate) const MASK: &str = "***";
 
 pub(crate) struct Call {
     /// As it was sent, but without the values of the login.
@@ -182,7 +182,7 @@ pub(crate) fn fate_of(outcome: &Result<Answer, Silence>) -> Fate {
 fn masked(name: &str, text: &str) -> String {
     // The fields of our own items can have any name.
     let is_hidden = is_secret(name) && !crate::plan::markers::is_marker(text);
-    if is_hidden { MASK.to_owned() } else { secrets::current().masked(text).into_owned() }
+    if is_hidden { hide(text) } else { secrets::current().masked(text).into_owned() }
 }
 
 pub(crate) fn masked_json(name: &str, json: &Value) -> Value {

@@ -10,6 +10,7 @@ pub(crate) mod answer;
 pub(crate) mod proposals;
 pub(crate) mod filling;
 pub(crate) mod curl;
+pub(crate) mod masks;
 pub(crate) mod call;
 pub(crate) mod advice;
 pub(crate) mod cookies;

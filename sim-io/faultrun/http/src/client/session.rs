@@ -12,9 +12,10 @@ use sim_runtime::Handle;
 use sim_runtime::check::Why;
 
 use super::answer::{Answer, Silence};
-use super::call::{Call, MASK, fate_of};
+use super::call::{Call, fate_of};
 use super::cookies::Cookies;
 use super::html::{resolve, without_query};
+use super::masks::{self, MASK};
 use super::{advice, credentials, tokens, wire};
 use crate::context::Context;
 use crate::context::world::since;
@@ -466,6 +467,7 @@ impl<'a> Session<'a> {
         shown.headers.extend(secret.iter().map(|(name, _)| (name.clone(), MASK.to_owned())));
         sent.headers.extend(secret);
         let sent = sent.filled(&self.values.borrow());
+        masks::mask_sent(self.context, &sent);
         let limit = self.context.limits.operation_timeout.max(if self.is_calm() {
             CALM_TIMEOUT
         } else {
@@ -481,6 +483,7 @@ impl<'a> Session<'a> {
         let cost = self.context.work().saturating_sub(before);
         if let Ok(answer) = &outcome {
             tokens::mask_issued(self.context, sent.method, answer);
+            masks::mask_shown(self.context, answer);
             self.context.study().count_request(cost);
         }
         let call = Call { cost, ..self.call(shown, outcome, sent_ns) };

@@ -277,3 +277,23 @@ fn a_form_that_saves_a_row_unchanged_is_paired_with_its_edit() {
     let ended = Campaign::of_async(serve).at_boot(install).database().seeds(0).pairs(4).run();
     ended.expect(1, &["table `users`: a sent value is lost"]);
 }
+
+#[test]
+fn a_value_that_a_command_hides_is_hidden_in_the_rows() {
+    for (field, kind) in [("smtp_password", "password"), ("smtp", "password"), ("api_key", "hidden")] {
+        let serve = async move |process: &Process, request: &Request| match request.route()[..] {
+            ["POST", "senders"] => {
+                let values = [("name", &*request.field("name")), ("settings", &*request.field(field))];
+                add_once(process, "senders", &values).await
+            }
+            ["GET"] => Response::html(200, "<a href=/new>New</a><form method=post action=/find></form>"),
+            ["GET", "new"] => {
+                let controls = format!("<input name=name><input type={kind} name={field} value=Winter-2031>");
+                Response::html(200, &form("/senders", &controls))
+            }
+            _ => Response::empty(404),
+        };
+        let ended = Campaign::of_async(serve).database().seeds(0).pairs(2).run();
+        ended.expect(1, &["settings = \"***\""]).lacks(&["Winter-2031"]);
+    }
+}

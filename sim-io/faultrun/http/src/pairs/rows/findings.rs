@@ -14,8 +14,10 @@ use sim_runtime::words::{counted, shortened};
 
 use super::claims::Claim;
 use super::meeting::{main_table, shared_rows};
+use super::statements::without_texts;
 use super::trials::Trial;
-use crate::client::call::{Call, MASK};
+use crate::client::call::Call;
+use crate::client::masks::hide;
 use crate::context::database::{Row, RowChange, Table};
 use crate::plan::markers::has_marker;
 use crate::plan::{has_word, is_secret};
@@ -120,15 +122,6 @@ fn change_in_words(change: &RowChange, claim: &Claim) -> String {
     }
 }
 
-/// A `statement` on one line. Its quoted texts may be secrets, so only those that the client has made up stay.
-fn without_texts(statement: &str) -> String {
-    let pieces = statement.split('\'').enumerate();
-    let pieces = pieces.map(|(nth, piece)| if nth % 2 == 0 || has_marker(piece) { piece } else { ".." });
-
-    let text = Vec::from_iter(pieces).join("'");
-    secrets::current().masked(&Vec::from_iter(text.split_whitespace()).join(" ")).into_owned()
-}
-
 /// The key of `row`, and the columns that say most.
 fn row_in_words(table: &Table, row: &Row, earlier: Option<&Row>, claim: &Claim) -> String {
     let rank = |name: &String, value: &Option<String>| {
@@ -154,7 +147,7 @@ fn cell_in_words(column: &str, value: Option<&str>) -> String {
     let is_hidden = is_secret(column) || has_word(column, "hash digest salt session");
     let shown = match value.map(|text| secrets::current().masked(text).into_owned()) {
         None => "NULL".to_owned(),
-        Some(text) if is_hidden && !has_marker(&text) => MASK.to_owned(),
+        Some(text) if is_hidden && !has_marker(&text.to_lowercase()) => hide(&text),
         Some(text) if text.parse::<i64>().is_ok() => text,
         Some(text) => format!("{:?}", shortened(&text, VALUE_CHARS)),
     };

@@ -14,6 +14,7 @@
 //! | `replies` | whether an answer is like that of a success |
 //! | `trials` | sends writes from the base, and reads their effect |
 //! | `differences` | outcomes that differ from those in series without being failures |
+//! | `statements` | SQL without its texts |
 //! | `findings` | what is wrong, in words |
 //! | `contest` | the verdict for one pair |
 //!
@@ -28,6 +29,7 @@ mod repeats;
 mod replies;
 mod trials;
 mod differences;
+mod statements;
 mod findings;
 mod contest;
 

@@ -23,6 +23,7 @@ use sim_io::time::sleep;
 use sim_io::{Category, NodeId};
 use sim_runtime::Handle;
 use sim_runtime::details::Details;
+use sim_runtime::secrets::Secrets;
 
 use super::database::FakeDatabase;
 use super::server::{Handler, PORT, Process, SpentCalls, Values};
@@ -228,6 +229,10 @@ impl Testbed for FakeTestbed {
             database.keep().await?;
             Ok(database)
         })
+    }
+
+    fn mask(&self, token: &str) {
+        Handle::current().mask_issued(&Secrets::new(vec![token.to_owned()]));
     }
 
     fn parameters_with(&self, pairs: Pairs) -> Option<String> {

@@ -16,6 +16,7 @@ use sim_runtime::device::DeviceApi;
 use sim_runtime::{Handle, Owner};
 
 use super::deploy::Stage;
+use super::exceptions::ErrorLines;
 use super::restarts::Restarts;
 use crate::model::cluster::Version;
 
@@ -38,6 +39,7 @@ pub(crate) struct HostState {
     pub(crate) lost_process: Option<u32>,
     /// The number of lines that its current program has printed.
     pub(super) printed_lines: usize,
+    pub(crate) error_lines: ErrorLines,
     /// The number of commands of `post_start` that have succeeded.
     pub(crate) finished_hooks: usize,
 

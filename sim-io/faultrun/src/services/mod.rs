@@ -10,6 +10,7 @@
 //! | `supervisor` | the life of a host: dependencies, start, exit, restart |
 //! | `health`, `ports` | whether a program is healthy |
 //! | `peers`, `output`, `exit_rules`, `exits` | whether it has reached the others, what it has printed, and what its exit means |
+//! | `exceptions` | the errors that it has printed lately |
 //! | `requests`, `exit_report` | the requests that were under way at an exit, and its evidence |
 //! | `restarts` | when it starts again |
 //! | `deploy` | stopping hosts, and replacing their containers |
@@ -31,6 +32,7 @@ pub(crate) mod supervisor;
 mod health;
 pub(crate) mod ports;
 pub(crate) mod peers;
+pub(crate) mod exceptions;
 pub(crate) mod output;
 pub(crate) mod requests;
 mod exit_report;

@@ -22,7 +22,11 @@ impl Invariant for LineCounter {
         for event in view.events(&mut self.1) {
             if matches!(event.name.as_str(), "stdout" | "stderr") && self.0.cluster.host(event.node).is_some()
             {
-                self.0.state.change_quietly(|state| state.host(event.node).printed_lines += 1);
+                self.0.state.change_quietly(|state| {
+                    let host = state.host(event.node);
+                    host.printed_lines += 1;
+                    host.error_lines.note(event.text("line").unwrap_or_default(), event.time_ns);
+                });
             }
         }
     }

@@ -45,7 +45,8 @@ pub(crate) fn gap(session: &Session<'_>, topic: Topic, name: &str, call: &Call) 
         format!("{} at {} gets {} even without faults", call.request(), session.name(), call.result());
     let gap = Gap::new(topic, name, cause).after(call).help(HELP);
 
-    let error = ServerError { node: session.server.node, note: call.note() };
+    let printed = session.exception_after(call).map(|it| format!("\n    {}", it.note()));
+    let error = ServerError { node: session.server.node, note: call.note() + &printed.unwrap_or_default() };
     Gap { error: Some(error.into()), ..gap.required_if(true, Reason::Refused) }
 }
 

@@ -18,6 +18,7 @@ use super::html::{resolve, without_query};
 use super::masks::{self, MASK};
 use super::{advice, credentials, tokens, wire};
 use crate::context::Context;
+use crate::context::testbed::Exception;
 use crate::context::world::since;
 use crate::plan::access::Account;
 use crate::plan::learned::Site;
@@ -125,6 +126,11 @@ impl<'a> Session<'a> {
     pub(crate) fn why_refused(&self, call: &Call) -> Why {
         let fact = format!("{} while no fault occurs", call.sentence());
         advice::given_up(&fact, call, advice::for_call(call, self.has_login()))
+    }
+
+    /// The error that the server has printed since `call` was sent.
+    pub(crate) fn exception_after(&self, call: &Call) -> Option<Exception> {
+        self.context.exception_since(self.server.node, call.sent_ns)
     }
 
     /// Sends nothing for so long that our own requests no longer count for a rate limit.

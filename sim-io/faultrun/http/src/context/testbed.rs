@@ -98,12 +98,17 @@ pub trait Testbed {
         None
     }
 
+    /// The clearest error that `node`, or a host that it has asked, has printed since that time.
+    fn exception_since(&self, _node: NodeId, _from_ns: u64) -> Option<Exception> {
+        None
+    }
+
     /// Hears of a request as it is sent. The function that it returns hears of the end.
     fn note_request(&self, _server: NodeId, _request: Box<dyn Shown>) -> Box<dyn FnOnce(Fate) + '_> {
         Box::new(|_| {})
     }
 
-    /// Keeps a token that a server has issued out of all reports.
+    /// Keeps a token or a password out of all reports.
     fn mask(&self, _token: &str) {}
 
     /// Hears of a failure that no later one can outrank.
@@ -125,6 +130,20 @@ pub enum HostState {
     Exited,
     /// A fault or an operator has removed it for good.
     Removed,
+}
+
+/// A line in which a host has named an error, without secrets.
+#[derive(Clone)]
+pub struct Exception {
+    pub host: String,
+    pub line: String,
+}
+
+impl Exception {
+    /// For the evidence of a failure.
+    pub(crate) fn note(&self) -> String {
+        format!("{} printed: {}", self.host, self.line)
+    }
 }
 
 /// An answer for which the client waits in vain.

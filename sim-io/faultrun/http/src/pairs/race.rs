@@ -49,12 +49,14 @@ impl Sighted<'_> {
         let harm = format!("{which} gets {}", self.calls[side].result());
 
         let race = self.race(store, &harm, "one after the other, neither fails", None);
-        Race { has_wrong_data: false, ..race }
+        let exception = store.session.exception_after(&self.calls[side]);
+        Race { has_wrong_data: false, details: race.details.notes(exception.map(|it| it.note())), ..race }
     }
 
     pub(super) fn with_failing_view(&self, store: &Store<'_>, view: &Call) -> Race {
         let race = self.race(store, "the item cannot be read afterwards", &view.sentence(), Some(view));
-        Race { is_lasting: true, ..race }
+        let exception = store.session.exception_after(view);
+        Race { is_lasting: true, details: race.details.notes(exception.map(|it| it.note())), ..race }
     }
 
     /// `state` differs from each of the `expected` ones.

@@ -8,15 +8,15 @@ use faultrun_http::checks::scope::awaited_check;
 use faultrun_http::context as client;
 use faultrun_http::context::database::{Database, Pending};
 use faultrun_http::context::study::Study;
-use faultrun_http::context::testbed::{Awaited, Fate, HostState, Shown, Testbed};
+use faultrun_http::context::testbed::{Awaited, Exception, Fate, HostState, Shown, Testbed};
 use faultrun_http::context::{Limits, Purpose};
 use faultrun_http::plan::hosts::{self, Hosts};
 use faultrun_http::plan::learned::Plan;
 use faultrun_http::plan::pairs::Pairs;
 use sim_io::simulation::attempts::note_verdict;
 use sim_io::{Category, NodeId};
-use sim_runtime::Handle;
 use sim_runtime::verdict::Failure;
+use sim_runtime::{Handle, secrets};
 
 use super::database;
 use crate::file::secrets_of;
@@ -212,6 +212,16 @@ impl Testbed for Context {
 
     fn last_lines(&self, node: NodeId) -> Option<String> {
         self.services.last_lines(node)
+    }
+
+    fn exception_since(&self, node: NodeId, from_ns: u64) -> Option<Exception> {
+        let of_host = |node| {
+            let line = self.services.read_host(node, |host| host.error_lines.clearest_since(from_ns))?;
+            Some((line, self.cluster.host(node)?.name.clone()))
+        };
+        let (line, host) =
+            self.asked_since(node, from_ns).into_iter().chain([node]).filter_map(of_host).max()?;
+        Some(Exception { host, line: secrets::current().masked_output(&line.text).into_owned() })
     }
 
     fn note_request(&self, server: NodeId, request: Box<dyn Shown>) -> Box<dyn FnOnce(Fate) + '_> {

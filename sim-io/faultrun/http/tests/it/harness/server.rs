@@ -44,6 +44,12 @@ impl Process {
         self.memory.get()
     }
 
+    /// Prints an exception.
+    pub(crate) fn log_error(&self, line: &str) {
+        self.stored::<LastError>()
+            .replace(LastError(sim_runtime::Handle::current().now_ns(), line.to_owned()));
+    }
+
     /// Adds so many system calls to the cost that the client sees.
     pub(crate) fn spend(&self, calls: u64) {
         self.storage.get::<SpentCalls>().0.update(|spent| spent + calls);
@@ -53,6 +59,10 @@ impl Process {
 /// The system calls of a run beyond the usual ones of its requests.
 #[derive(Default)]
 pub(super) struct SpentCalls(pub(super) Cell<u64>);
+
+/// The time and the text of the last exception.
+#[derive(Default)]
+pub(super) struct LastError(pub(super) u64, pub(super) String);
 
 /// One value of each type.
 #[derive(Default)]

@@ -11,7 +11,7 @@ use std::time::Duration;
 use faultrun_http::checks::scope::awaited_check;
 use faultrun_http::context::database::{Database, Pending};
 use faultrun_http::context::study::Study;
-use faultrun_http::context::testbed::{Awaited, HostState, Testbed};
+use faultrun_http::context::testbed::{Awaited, Exception, HostState, Testbed};
 use faultrun_http::context::{Context, Limits, Memory, Purpose};
 use faultrun_http::plan::Http;
 use faultrun_http::plan::hosts::{Environment, Host, Hosts, Service};
@@ -26,7 +26,7 @@ use sim_runtime::details::Details;
 use sim_runtime::secrets::Secrets;
 
 use super::database::FakeDatabase;
-use super::server::{Handler, PORT, Process, SpentCalls, Values};
+use super::server::{Handler, LastError, PORT, Process, SpentCalls, Values};
 
 /// The name of the check of the upgrade.
 pub(super) const UPGRADE: &str = "upgrade";
@@ -229,6 +229,12 @@ impl Testbed for FakeTestbed {
             database.keep().await?;
             Ok(database)
         })
+    }
+
+    fn exception_since(&self, _node: NodeId, from_ns: u64) -> Option<Exception> {
+        let last = self.state.storage.get::<RefCell<LastError>>();
+        let LastError(time_ns, line) = &*last.borrow();
+        (*time_ns > from_ns).then(|| Exception { host: "web".to_owned(), line: line.clone() })
     }
 
     fn mask(&self, token: &str) {

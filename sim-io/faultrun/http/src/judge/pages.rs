@@ -38,8 +38,12 @@ const STREAK_AFTER_RELAPSE: usize = 32;
 const START: Duration = Duration::from_secs(60);
 /// Lists the few minor pages that an upgrade has changed, if the new version has no fresh installation.
 const CHANGED_PAGES: &str = "changed pages";
+/// Is undecided if the account that the client has made is lost.
+const ACCOUNT: &str = "account";
 /// After so many refusals, the client signs up again. The first can be due to a lost session.
-const REFUSALS_BEFORE_SIGNUP: [usize; 2] = [3, 12];
+const REFUSALS_BEFORE_SIGNUP: [usize; 2] = [4, 12];
+/// Before that, the account gets this time to come back. A server that starts may refuse any login.
+const ACCOUNT_PATIENCE: Duration = Duration::from_secs(30);
 const START_POLL: Duration = Duration::from_millis(500);
 
 pub(crate) struct Pages<'a> {
@@ -162,19 +166,29 @@ impl<'a> Pages<'a> {
         Ok(replies)
     }
 
-    /// Repeats the forms that have created the client's account, if answers such as that to `call` persist. A fault may rightly
-    /// undo a recent sign-up, and lost items have a check of their own.
+    fn has_signed_up(&self) -> bool {
+        self.site.account.as_ref().is_some_and(|it| it.is_by_forms() && !it.signup.is_empty())
+    }
+
+    /// Repeats the forms that have created the client's account, if answers such as that to `call` persist. The other checks can then
+    /// go on. The run is no pass, but neither a failure: a site may keep its users only for a while.
     async fn restore_account(&self, call: &Call) {
-        let has_signup =
-            self.site.account.as_ref().is_some_and(|it| it.is_by_forms() && !it.signup.is_empty());
-        if !has_signup || call.is_outage() {
+        if !self.has_signed_up() || call.is_outage() {
             return;
         }
 
-        self.refusals.set(self.refusals.get() + 1);
-        if REFUSALS_BEFORE_SIGNUP.contains(&self.refusals.get()) {
-            note("faultrun signed up again, since its account did not work after the faults");
-            self.session.context.without_limit(setup::sign_up(&self.session, self.site)).await;
+        let context = self.session.context;
+        let refusals = self.refusals.get() + 1;
+        self.refusals.set(refusals);
+        if refusals + 1 == REFUSALS_BEFORE_SIGNUP[0] {
+            context.without_limit(sleep(ACCOUNT_PATIENCE)).await;
+        } else if REFUSALS_BEFORE_SIGNUP.contains(&refusals) {
+            let fact = "faultrun signed up again, since its account did not work after the faults";
+            let help = "check that the site stores its users durably, and on a volume";
+            Handle::current()
+                .check(ACCOUNT)
+                .undecided(Reason::Inconclusive, advice::shown_by(fact, call, help));
+            context.without_limit(setup::sign_up(&self.session, self.site)).await;
         }
     }
 
@@ -225,6 +239,10 @@ impl<'a> Pages<'a> {
         let check = Handle::current().check(scope::PAGES);
         check.need(Need::Requested);
 
+        // A session can outlive its user.
+        if self.has_signed_up() {
+            self.session.renew_login();
+        }
         let replies = match self.until_recovered(0).await {
             _ if self.session.is_gone() => return self.session.report_absence(&check),
             Err(call) => return check.undecided(Reason::RateLimited, self.session.why_refused(&call)),

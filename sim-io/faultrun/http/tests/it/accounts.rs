@@ -102,8 +102,21 @@ fn a_sign_up_in_steps_is_repeated_in_each_first_start() {
 }
 
 #[test]
-fn a_lost_account_is_no_failure_but_a_broken_login_is() {
-    account_of(site(open_sign_up).at_boot(|process| process.stored::<Users>().borrow_mut().clear()));
+fn a_lost_account_is_no_pass_and_a_broken_login_is_a_failure() {
+    let forget_users = |process: &Process| process.stored::<Users>().borrow_mut().clear();
+    site(open_sign_up).at_boot(forget_users).run().expect(3, &["signed up again"]);
+
+    let with_lasting_sessions = site(|process, request| {
+        let lasting = process.stored::<Sessions>();
+        let own = process.in_memory::<Sessions>();
+        if request.route() == ["POST", "login"] && process.stored::<Users>().borrow().is_empty() {
+            return Some(Response::empty(422));
+        }
+        lasting.borrow_mut().extend(own.borrow().clone());
+        own.replace(lasting.borrow().clone());
+        open_sign_up(process, request)
+    });
+    with_lasting_sessions.at_boot(forget_users).run().expect(3, &["signed up again"]);
 
     let broken = site(|process, request| match request.route()[..] {
         ["POST", "login"] if process.is_restarted => Some(Response::empty(422)),

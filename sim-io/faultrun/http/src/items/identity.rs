@@ -106,22 +106,25 @@ impl<'a> Entry<'a> {
     }
 
     fn repeats_of(&self, other: &Self) -> Vec<Repeat> {
-        let is_same_item = self.has_type_of(other) || !self.ids.is_empty() && self.ids == other.ids;
-        if !is_same_item || self.joined() != other.joined() {
+        let key = |entry: &Self| entry.element.section.rsplit('/').next().unwrap_or_default().to_owned();
+        let mut keys = [self, other].map(key);
+        keys.sort();
+        // A key with digits, such as a date, is another one in the next run.
+        let is_constant = |key: &String| !key.contains(|it: char| it.is_ascii_digit());
+
+        if self.joined() != other.joined() {
             return Vec::new();
+        }
+        let is_same_item = self.has_type_of(other) || !self.ids.is_empty() && self.ids == other.ids;
+        if !is_same_item {
+            let have_ids = !self.ids.is_empty() && !other.ids.is_empty();
+            return Vec::from_iter(have_ids.then_some(Repeat::OtherIds(keys)));
         }
 
         if self.element.section != other.element.section {
-            let key = |entry: &Self| entry.element.section.rsplit('/').next().unwrap_or_default().to_owned();
-            // A key with digits, such as a date, is another one in the next run.
-            let of_key = |key: String| {
-                if key.contains(|it: char| it.is_ascii_digit()) {
-                    Repeat::Group
-                } else {
-                    Repeat::Section(key)
-                }
-            };
-            [self, other].map(key).map(of_key).into()
+            let both = keys.iter().all(is_constant).then(|| Repeat::Sections(keys.clone()));
+            let of_key = |key: String| if is_constant(&key) { Repeat::Section(key) } else { Repeat::Group };
+            keys.map(of_key).into_iter().chain(both).collect()
         } else if self.element.page == other.element.page && !self.shares_array_with(other) {
             vec![Repeat::Group]
         } else {

@@ -29,7 +29,12 @@ pub(crate) fn excuse_seen(context: &Context, plan: &mut Plan) {
 }
 
 pub(crate) fn has_unexcused(collection: &Collection, listed: &Sighting) -> bool {
-    collection.mentions.is_some() && !listed.repeats.is_subset(&collection.repeats)
+    let may_be_copy = |repeat: &Repeat| match repeat {
+        // Only a section that is known to have the items themselves holds no events.
+        Repeat::OtherIds(keys) => collection.repeats.contains(&Repeat::Sections(keys.clone())),
+        _ => true,
+    };
+    collection.mentions.is_some() && listed.repeats.difference(&collection.repeats).any(may_be_copy)
 }
 
 pub(super) fn suspect(

@@ -268,11 +268,15 @@ impl Collection {
     }
 }
 
-/// What tells apart the entries of a list that have one item under one id.
+/// What tells apart the entries of a list that count as one item.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum Repeat {
     /// One of them is in the array with this key, and another is not.
     Section(String),
+    /// They are in the arrays with these keys.
+    Sections([String; 2]),
+    /// The same, but they have other ids and members, as an item and an event about it have.
+    OtherIds([String; 2]),
     /// They are in different groups of one array.
     Group,
     /// They differ in the flag or the label with this name.

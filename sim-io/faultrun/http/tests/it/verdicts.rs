@@ -144,6 +144,25 @@ fn a_repeat_that_only_follows_faults_is_no_pass() {
 }
 
 #[test]
+fn a_section_that_repeats_items_excuses_no_copy() {
+    let layouts: [Layout; 2] = [
+        |all, again| {
+            let summary = |it: &Value| json!({"id": if again.is_empty() { it["id"].clone() } else { 900.into() }, "title": it["title"]});
+            json!({"items": all, "recent": Vec::from_iter(all.iter().map(summary))})
+        },
+        |all, again| {
+            let (open, done): (Vec<_>, Vec<_>) =
+                all.iter().cloned().partition(|it| it["id"].as_u64().unwrap().is_multiple_of(2));
+            json!({"open": if again.is_empty() { &open[..] } else { all }, "done": done, "recent": all})
+        },
+    ];
+    for layout in layouts {
+        mentioning(layout, |_| false).run().expect(0, &[]);
+        mentioning(layout, |process| process.is_restarted).run().expect(3, &["may be duplicated"]);
+    }
+}
+
+#[test]
 fn a_copy_may_have_the_same_id() {
     with_list(|all, _| all.into()).at_boot(|process| copy_oldest(process, 1)).run().expect(1, &[DUPLICATED]);
 }

@@ -31,12 +31,20 @@ const MOST_TEXTS: usize = 3;
 /// A larger item would make each write of a seed slow.
 const MAX_ITEM_BYTES: usize = 16 << 10;
 
-/// Creates like the `offered` ones, with the values of a listed `item`.
+/// Creates like the `offered` ones, in each of their media types, with the values of a listed `item`.
 pub(super) fn creates(offered: &[Request], item: &Value) -> Vec<Request> {
-    let Some(frame) = Frame::new(offered, item) else { return Vec::new() };
+    let mut by_media_type = Vec::<Vec<Request>>::new();
+    for request in offered {
+        match by_media_type.iter_mut().find(|it| it[0].media_type() == request.media_type()) {
+            Some(alike) => alike.push(request.clone()),
+            None => by_media_type.push(vec![request.clone()]),
+        }
+    }
+    let frames = Vec::from_iter(by_media_type.iter().filter_map(|requests| Frame::new(requests, item)));
+    let examples = frames.iter().flat_map(|it| [(it, it.described()), (it, it.without_identity())]);
 
     let mut variants = Vec::new();
-    for (shape, example) in [frame.described(), frame.without_identity()].into_iter().enumerate() {
+    for (shape, (frame, example)) in examples.enumerate() {
         let texts = texts(&example, [NAMES, PROSE]);
 
         // Several names may have to be unique.

@@ -143,6 +143,22 @@ impl Server {
 }
 
 #[test]
+fn a_listed_item_is_copied_in_each_media_type() {
+    const GEO: &str = "application/geo+json";
+
+    let server = Server {
+        post: takes(&[JSON, GEO], json!({"type": "object"})),
+        decode_post: |it| Some(only(GEO, it)?.json()).filter(|it| it["geometry"].is_array()).ok_or(400),
+        ..Server::plain()
+    };
+    let add_first = |process: &Process| {
+        let first = json!({"id": 0, "geometry": [3, 4], "title": "well"});
+        process.stored::<Notes>().borrow_mut().by_id.insert("0".to_owned(), first);
+    };
+    server.campaign().at_boot(add_first).run().collection("POST /notes");
+}
+
+#[test]
 fn each_media_type_is_tried() {
     let decoders: [Decoder; 3] = [
         form,

@@ -44,6 +44,28 @@ pub(super) fn method_of_link(link: &Element) -> Option<&str> {
     link.get("data-method").or(link.get("data-turbo-method")).filter(|it| !it.eq_ignore_ascii_case("get"))
 }
 
+/// The name of the field that a custom element adds to its form, with the prefix of its attributes.
+fn custom_field(element: &Element) -> Option<(&str, &'static str)> {
+    if !element.is_custom() || has_word(element.name(), "icon emoji avatar frame tab slot") {
+        return None;
+    }
+    let named = |prefix: &'static str| Some((element.get(&format!("{prefix}name"))?, prefix));
+    ["input-", "field-", "input", "field", ""].into_iter().find_map(named)
+}
+
+/// The type of the control that a custom element stands for.
+fn custom_type(element: &Element) -> &str {
+    const TYPES: [(&str, &str); 4] = [
+        ("button", "submit"),
+        ("checkbox switch toggle", "checkbox"),
+        ("select radio", "select"),
+        ("textarea", "textarea"),
+    ];
+
+    let known = TYPES.iter().find(|(words, _)| has_word(element.name(), words));
+    element.get("type").or(known.map(|(_, kind)| *kind)).unwrap_or_default()
+}
+
 fn htmx_target(element: &Element) -> Option<(Method, &str)> {
     HTMX_METHODS.iter().find_map(|(name, method)| Some((*method, element.get(name)?)))
 }
@@ -69,6 +91,14 @@ impl<'a> Reader<'a> {
             let owner = element.get("form").map_or(element.form, |id| by_id.get(id).copied());
             let Some(form) = owner.and_then(|it| forms.get_mut(&it)) else { continue };
             let Some(control) = self.control(position) else { continue };
+
+            // A custom element may only wrap a plain control.
+            let is_namesake = |it: &Element| !it.is_custom() && it.text("name") == control.name;
+            if element.is_custom()
+                && self.markup.elements.iter().any(|it| it.form == element.form && is_namesake(it))
+            {
+                continue;
+            }
 
             let is_radio = control.kind == Kind::Choice && element.name() == "input";
             let is_group = |other: &&mut Control| other.kind == Kind::Choice && other.name == control.name;
@@ -164,13 +194,16 @@ impl<'a> Reader<'a> {
 
     fn control(&self, position: usize) -> Option<Control> {
         let element = &self.markup.elements[position];
+        let custom = custom_field(element);
+        let name = custom.map_or(element.text("name"), |(name, _)| name);
         let kind = Kind::of_type(&match element.name() {
+            _ if custom.is_some() => custom_type(element).to_lowercase(),
             "input" => element.text("type").to_lowercase(),
             "button" => element.get("type").unwrap_or("submit").to_lowercase(),
             name @ ("select" | "textarea") => name.to_owned(),
             _ => return None,
         })?;
-        if element.text("name").is_empty() && !matches!(kind, Kind::Submit | Kind::Password) {
+        if name.is_empty() && !matches!(kind, Kind::Submit | Kind::Password) {
             return None;
         }
 
@@ -192,7 +225,7 @@ impl<'a> Reader<'a> {
         let owned = |name| element.get(name).filter(|it| !it.is_empty()).map(str::to_owned);
         let (values, options) = self.values_and_options(position, kind);
         let mut control = Control {
-            name: element.text("name").to_owned(),
+            name: name.to_owned(),
             kind,
             values,
             options,
@@ -216,11 +249,13 @@ impl<'a> Reader<'a> {
 
     fn values_and_options(&self, position: usize, kind: Kind) -> (Vec<String>, Vec<String>) {
         let element = &self.markup.elements[position];
-        let own = |usual| vec![element.get("value").unwrap_or(usual).to_owned()];
+        let prefix = custom_field(element).map_or("", |(_, prefix)| prefix);
+        let own = |usual| vec![element.get(&format!("{prefix}value")).unwrap_or(usual).to_owned()];
 
         match kind {
-            Kind::Choice if element.name() == "select" => {
-                let all = || self.markup.within(position).filter(|it| it.name() == "option");
+            Kind::Choice if element.name() != "input" => {
+                let is_option = |it: &&Element| it.name() == "option" || it.is_custom() && it.has("value");
+                let all = || self.markup.within(position).filter(is_option);
                 let value =
                     |it: &Element| it.get("value").map_or_else(|| self.markup.text_of(it), str::to_owned);
                 let options = Vec::from_iter(all().filter(|it| !it.has("disabled")).map(value));
@@ -235,7 +270,7 @@ impl<'a> Reader<'a> {
             Kind::Choice | Kind::Checkbox => (Vec::new(), own("on")),
             Kind::Submit => (Vec::new(), own("")),
             Kind::File => (Vec::new(), Vec::new()),
-            Kind::TextArea => {
+            Kind::TextArea if !element.is_custom() => {
                 (vec![element.content.strip_prefix('\n').unwrap_or(&element.content).to_owned()], Vec::new())
             }
             _ => (own(""), Vec::new()),

@@ -218,6 +218,14 @@ mod tests {
                 "<input name=to_email><input name=start_date>",
                 "to_email=frq00007@example.com start_date=2036-01-01",
             ),
+            (
+                Required,
+                "<input name=title><my-tags input-name=tags input-value=a></my-tags>",
+                "title=frq00007 tags=a",
+            ),
+            (Required, "<x-input name=title></x-input><x-icon name=bin></x-icon>", "title=frq00007"),
+            (Required, "<x-select name=s><x-option value=a></x-option><x-option value=b>", "s=b"),
+            (Required, "<x-field name=title><input name=title></x-field>", "title=frq00007"),
             (All, "<input name=website tabindex=-1>", "website="),
             (Scripted, "<input type=hidden name=tz><input type=hidden name=next>", "tz=UTC next="),
         ] {

@@ -34,6 +34,10 @@ impl Element {
         str::from_utf8(&self.tag.name).unwrap_or_default()
     }
 
+    pub(super) fn is_custom(&self) -> bool {
+        self.tag.name.contains(&b'-')
+    }
+
     pub(super) fn get(&self, attribute: &str) -> Option<&str> {
         str::from_utf8(self.tag.attributes.get(attribute.as_bytes())?).ok()
     }

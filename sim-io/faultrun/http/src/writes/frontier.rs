@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use sim_runtime::rng::Stream;
 
-use super::paths::{Ids, Owner, names_table};
+use super::paths::{Ids, Owner, is_of_admin, names_table};
 use crate::client::html::without_query;
 use crate::plan::has_word;
 
@@ -28,6 +28,8 @@ const MOST_VISITS: usize = 4;
 const UNLIKELY: i64 = 15;
 /// After so many pages, those from that rank on are left out.
 const SMALL_SITE_PAGES: usize = 50;
+/// One of so many variants mixes the pages for administrators with the others, which may use up the budget of a large site.
+const VARIANTS_PER_MIX: u64 = 3;
 
 #[derive(Clone)]
 pub(super) struct Link {
@@ -134,7 +136,11 @@ impl Frontier {
         let ranked = self.entries.iter_mut().filter(|it| it.visits < MOST_VISITS).filter_map(|entry| {
             Some((entry.rank? + self.repetitions.get(folder(&entry.kind)).unwrap_or(&0), entry))
         });
-        let (rank, entry) = ranked.min_by_key(|(rank, _)| *rank)?;
+        let is_mixed = self.variant % VARIANTS_PER_MIX == VARIANTS_PER_MIX - 1;
+        let (rank, entry) = ranked.min_by_key(|(rank, entry)| {
+            let is_postponed = *rank >= UNLIKELY || !is_mixed && is_of_admin(&entry.kind);
+            (is_postponed, *rank)
+        })?;
         if rank >= UNLIKELY && self.visits >= SMALL_SITE_PAGES {
             return None;
         }

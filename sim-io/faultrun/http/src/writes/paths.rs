@@ -120,6 +120,11 @@ pub(super) fn differ_in_slug(one: &str, other: &str) -> bool {
     one.len() == other.len() && at > 1 && one[at - 1] != ID && is_slug(&one) && is_slug(&other)
 }
 
+/// Whether `path` is among the pages for administrators. A framework generates those for every table, and few users meet their races.
+pub(super) fn is_of_admin(path: &str) -> bool {
+    without_query(path).split('/').skip(1).take(2).any(|segment| has_word(segment, "admin administrator"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -7,6 +7,7 @@ use sim_io::time::Instant;
 
 use super::effect::Effect;
 use super::offer::Offer;
+use super::paths::is_of_admin;
 use crate::client::cookies::Cookies;
 use crate::plan::request::Request;
 
@@ -21,6 +22,12 @@ pub(crate) struct Write {
     pub(super) status: Option<u16>,
     /// For the first and the second browser.
     pub(super) recipes: [RefCell<Recipe>; 2],
+}
+
+impl Write {
+    pub(crate) fn is_of_admin(&self) -> bool {
+        is_of_admin(&self.name)
+    }
 }
 
 /// How to get a valid request for a write.

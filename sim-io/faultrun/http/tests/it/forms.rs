@@ -297,3 +297,19 @@ fn a_value_that_a_command_hides_is_hidden_in_the_rows() {
         ended.expect(1, &["settings = \"***\""]).lacks(&["Winter-2031"]);
     }
 }
+
+#[test]
+fn the_pages_of_a_site_come_before_those_for_administrators() {
+    let serve = async |process: &Process, request: &Request| match request.route()[..] {
+        ["GET"] => {
+            let link = |table| format!("<a href=/admin/t{}/add>Add</a>", "x".repeat(table));
+            let links = String::from_iter((0..130).map(link));
+            Response::html(200, &(links + "<a href=/report>Report</a>" + &form("/find", "")))
+        }
+        ["GET", "admin", ..] => Response::html(200, "<p>Administration</p>"),
+        ["GET", "report"] => Response::html(200, &form("/tags", "<input name=name>")),
+        ["POST", "tags"] => add_once(process, "tags", &[("name", &request.field("name"))]).await,
+        _ => Response::empty(404),
+    };
+    Campaign::of_async(serve).database().seeds(0).pairs(2).run().expect(1, &["table `tags`"]);
+}

@@ -35,7 +35,10 @@ pub(super) fn pairs(writes: &[Write]) -> Vec<[usize; 2]> {
     }
 
     mixed.sort_unstable();
-    (0..writes.len()).map(|place| [place; 2]).chain(mixed.into_iter().map(|(.., pair)| pair)).collect()
+    let alike = (0..writes.len()).map(|place| [place; 2]);
+    let mut pairs = Vec::from_iter(alike.chain(mixed.into_iter().map(|(.., pair)| pair)));
+    pairs.sort_by_key(|pair| pair.iter().any(|place| writes[*place].is_of_admin()));
+    pairs
 }
 
 /// The rows that both write. Without any, those that one deletes while the other refers to them.

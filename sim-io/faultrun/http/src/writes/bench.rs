@@ -6,11 +6,13 @@
 //! Not here: the search for writes (`explore`).
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use sim_io::time::{Instant, sleep};
 use sim_runtime::check::Why;
 
+use super::bookkeeping;
 use super::effect::Effect;
 use super::jobs::Jobs;
 use super::look::{Look, is_unauthorized};
@@ -40,6 +42,8 @@ pub(crate) struct Bench<'a, 'b> {
     pub(crate) database: Box<dyn Database>,
     pub(super) jobs: Jobs,
     pub(super) omissions: RefCell<Omissions>,
+    /// The tables that a view of a page has changed.
+    pub(super) viewed_tables: RefCell<BTreeSet<String>>,
     /// A page that tells the user from a visitor, and how it looks to the user.
     pub(super) private_page: RefCell<Option<(String, Look)>>,
     /// False if the replica has sessions or rows of its own.
@@ -79,12 +83,21 @@ pub(super) struct Trial {
     pub(super) call: Call,
     /// All changes since the base, without bookkeeping.
     pub(super) effect: Effect,
+    /// Those of its tables whose names suggest bookkeeping.
+    pub(super) data_tables: BTreeSet<String>,
+    /// The number of tables that it has written, with bookkeeping.
+    pub(super) breadth: usize,
     pub(super) lag: Duration,
 }
 
 impl Trial {
     pub(super) fn has_effect(&self) -> bool {
         self.call.is_accepted() && self.effect.is_write()
+    }
+
+    /// Whether its effect may only be the record of a refusal.
+    pub(super) fn is_doubtful(&self) -> bool {
+        !self.effect.of_tables(|table| !self.data_tables.contains(table)).is_write()
     }
 }
 
@@ -95,6 +108,7 @@ impl<'a, 'b> Bench<'a, 'b> {
             database,
             jobs: Jobs::default(),
             omissions: RefCell::default(),
+            viewed_tables: RefCell::default(),
             private_page: RefCell::default(),
             uses_replica: Cell::new(true),
             second_browser: RefCell::default(),
@@ -254,11 +268,11 @@ impl<'a, 'b> Bench<'a, 'b> {
     pub(super) async fn trial_as(&self, request: &Request, visitor: Option<&Cookies>) -> Result<Trial, Why> {
         let call = self.exchange(request.clone(), visitor).await;
         let (changes, lag) = self.jobs.outcome(&*self.database, &call, self.sessions[0].context).await?;
-        Ok(Trial {
-            call,
-            effect: Effect::new(changes).without_bookkeeping(&[without_query(&request.path)]),
-            lag,
-        })
+
+        let whole = Effect::new(changes);
+        let data_tables = bookkeeping::data_tables(&whole, &call, &self.viewed_tables.borrow());
+        let effect = bookkeeping::without(&whole, &[without_query(&request.path)], &data_tables);
+        Ok(Trial { call, effect, data_tables, breadth: whole.tables().len(), lag })
     }
 
     /// Leaves out the changes that need no write.

@@ -9,6 +9,7 @@ use sim_io::time::Instant;
 use sim_runtime::check::Why;
 
 use super::bench::{Bench, Trial};
+use super::bookkeeping;
 use super::effect::{Effect, WrittenRow};
 use super::frontier::{Frontier, Link};
 use super::look::{Look, is_unauthorized};
@@ -131,7 +132,8 @@ impl<'a, 'b, 'c> Crawl<'a, 'b, 'c> {
         // A page may count its views, or store a token. A link that acts must not change the base.
         let changes = bench.database.changes().await?;
         if !changes.is_empty() {
-            let effect = Effect::new(bench.jobs.without_noise(changes)).without_bookkeeping(&[&link.path]);
+            let whole = Effect::new(bench.jobs.without_noise(changes));
+            let effect = bookkeeping::without(&whole, &[&link.path], &BTreeSet::new());
             let acts = bench.redirect(0, &call).is_some()
                 || effect.changed().any(WrittenRow::is_deleted)
                 || (has_word(&kind, ACTIONS) || has_word(&kind, REMOVING)) && !self.has_own_form(&call);
@@ -142,6 +144,7 @@ impl<'a, 'b, 'c> Crawl<'a, 'b, 'c> {
                 return Ok(true);
             }
             bench.jobs.note_noise(&effect);
+            bench.viewed_tables.borrow_mut().extend(whole.tables().into_iter().map(str::to_owned));
             bench.keep().await?;
         }
         bench.keep_cookies(&call, &mut self.visitor);

@@ -4,14 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use crate::context::database::{Row, RowChange, Table};
-use crate::plan::{noun, words_of};
-
-/// Tables with one of these words at the end of their names are about other rows, or about the server. Applications repeat or lose
-/// their rows without harm.
-const BOOKKEEPING: &str = "session cache log logentry history audit trail journal activity event version revision change \
-    notification job queue outbox stat statistic counter visit attempt bucket tokenbucket throttle lock";
-/// These words say the same wherever they stand, as in `journal_details`.
-const BOOKKEEPING_ANYWHERE: [&str; 7] = ["histor", "audit", "journal", "cache", "queue", "changelog", "fts"];
+use crate::plan::words_of;
 
 #[derive(Clone, Default)]
 pub(crate) struct Effect {
@@ -71,14 +64,30 @@ impl Effect {
         Self { rows, changes }
     }
 
-    /// Leaves out sessions, logs and the like, unless one of the `paths` of the requests names them.
-    pub(crate) fn without_bookkeeping(mut self, paths: &[&str]) -> Self {
-        let mut tables = BTreeSet::from_iter(self.rows.iter().map(|row| row.id.table.clone()));
-        tables.retain(|table| !is_bookkeeping(table, paths));
+    /// The part that concerns the tables whose names are kept.
+    pub(crate) fn of_tables(&self, is_kept: impl Fn(&str) -> bool) -> Self {
+        let mut tables = self.tables();
+        tables.retain(|table| is_kept(table));
 
-        self.rows.retain(|row| tables.contains(&row.id.table));
-        self.changes.retain(|change| tables.contains(&change.table.name));
-        self
+        Self {
+            rows: self.rows.iter().filter(|row| tables.contains(&*row.id.table)).cloned().collect(),
+            changes: self.changes.iter().filter(|it| tables.contains(&*it.table.name)).cloned().collect(),
+        }
+    }
+
+    pub(crate) fn tables(&self) -> BTreeSet<&str> {
+        self.rows.iter().map(|row| row.id.table.as_str()).collect()
+    }
+
+    /// The rows that were inserted into `table`, and are still there.
+    pub(crate) fn inserted<'a>(&'a self, table: &'a str) -> impl Iterator<Item = &'a WrittenRow> {
+        self.rows.iter().filter(move |row| row.id.table == table && row.is_inserted())
+    }
+
+    /// Whether it has deleted rows of `table`, and has inserted others.
+    pub(crate) fn replaces_rows(&self, table: &str) -> bool {
+        let has_delete = self.changes.iter().any(|it| it.table.name == table && it.after.is_none());
+        has_delete && self.inserted(table).next().is_some()
     }
 
     /// The rows that differ from the base.
@@ -109,6 +118,11 @@ impl WrittenRow {
 
     pub(crate) fn is_added(&self) -> bool {
         self.base.is_none() && self.now().is_some()
+    }
+
+    /// Also true for a row that has the key of a deleted one.
+    pub(crate) fn is_inserted(&self) -> bool {
+        self.now().is_some() && (self.base.is_none() || self.versions.contains(&None))
     }
 
     pub(crate) fn is_deleted(&self) -> bool {
@@ -156,14 +170,4 @@ pub(crate) fn is_time(column: &str) -> bool {
     let has = |list: &[&str]| words.iter().any(|word| list.contains(&word.as_str()));
     let is_flag = matches!(column, "used" | "seen") || has(&["is", "count", "times"]);
     !is_flag && (has(&WORDS) || (has(&["last"]) && has(&["login", "active", "at", "on", "time", "date"])))
-}
-
-fn is_bookkeeping(table: &str, paths: &[&str]) -> bool {
-    let is_named =
-        |word: &str| paths.iter().flat_map(|path| words_of(path)).any(|it| noun(&it) == noun(word));
-    let words = words_of(table);
-
-    let last = words.last().filter(|last| BOOKKEEPING.split(' ').any(|known| noun(known) == noun(last)));
-    let others = words.iter().filter(|word| BOOKKEEPING_ANYWHERE.iter().any(|known| word.starts_with(known)));
-    last.into_iter().chain(others).any(|word| !is_named(word))
 }

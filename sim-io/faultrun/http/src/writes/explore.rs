@@ -12,6 +12,7 @@ use sim_io::time::sleep;
 use sim_runtime::check::Why;
 
 use super::bench::{Bench, Trial};
+use super::bookkeeping;
 use super::crawl::{Crawl, Found, outline};
 use super::effect::{Effect, WrittenRow};
 use super::look::is_unauthorized;
@@ -136,6 +137,7 @@ impl Bench<'_, '_> {
                 writes.push(Write {
                     name,
                     effect: trial.effect,
+                    data_tables: trial.data_tables,
                     lag: lag.max(trial.lag),
                     status,
                     recipes: [recipe.clone().into(), Recipe { loaded: None, ..recipe }.into()],
@@ -239,8 +241,8 @@ impl Bench<'_, '_> {
         let call = self.send(1, &requests[0]).await;
         sleep(write.lag).await;
         let effect = Effect::new(self.jobs.changes(&*self.database).await?);
-        self.uses_replica
-            .set(call.is_accepted() && effect.without_bookkeeping(&[&call.shown.path]).is_write());
+        let effect = bookkeeping::without(&effect, &[&call.shown.path], &write.data_tables);
+        self.uses_replica.set(call.is_accepted() && effect.is_write());
         self.restore().await
     }
 }

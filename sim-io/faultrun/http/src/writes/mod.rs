@@ -3,6 +3,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `effect` | what some requests have done to the rows |
+//! | `bookkeeping` | which tables hold the data of a write |
 //! | `paths` | the ids in a path |
 //! | `offer` | a form with one of its buttons |
 //! | `write` | a request that changes rows |
@@ -20,6 +21,7 @@
 //! Not here: the pairs of these writes, and their verdict (`pairs::rows`).
 
 pub(crate) mod effect;
+pub(crate) mod bookkeeping;
 mod paths;
 mod offer;
 pub(crate) mod write;

@@ -27,6 +27,12 @@ pub(super) struct Submitter<'a, 'b, 'c> {
     tokens_last: Cell<bool>,
 }
 
+/// A filling that has only changed tables whose names suggest bookkeeping. A success writes more tables than a refusal.
+struct DoubtfulFilling {
+    filling: Filling,
+    breadth: usize,
+}
+
 /// Whether `effect` adds rows, and changes others only as a counter, a position or a cache does.
 pub(super) fn is_create(effect: &Effect) -> bool {
     // An entry of a cache is deleted, and inserted again with the new item.
@@ -74,6 +80,28 @@ impl<'a, 'b, 'c> Submitter<'a, 'b, 'c> {
 
     /// Returns the trial that has had an effect, whose rows are still there, or else the first one.
     pub(super) async fn find_values(&self, recipe: &mut Recipe) -> Result<Trial, Why> {
+        let mut doubtful = None;
+        let trial = self.try_fillings(recipe, &mut doubtful).await?;
+        let is_certain = trial.has_effect() && !trial.is_doubtful();
+
+        match doubtful.zip(recipe.offer()).filter(|_| !is_certain) {
+            Some((DoubtfulFilling { filling, .. }, offer)) => offer.filling = filling,
+            None => return Ok(trial),
+        }
+        self.bench.reload(recipe).await?;
+        let trial = self.send(recipe).await?;
+        if !trial.has_effect() {
+            self.bench.restore().await?;
+        }
+        Ok(trial)
+    }
+
+    /// The same, but it goes on after an effect that is `doubtful`, and keeps the best filling with one.
+    async fn try_fillings(
+        &self,
+        recipe: &mut Recipe,
+        doubtful: &mut Option<DoubtfulFilling>,
+    ) -> Result<Trial, Why> {
         let mut styles = Style::ALL.into_iter().skip(1);
         let mut corrections = 0;
         let mut sent = Vec::<Filling>::new();
@@ -84,8 +112,12 @@ impl<'a, 'b, 'c> Submitter<'a, 'b, 'c> {
                 self.bench.reload(recipe).await?;
             }
             let trial = self.send(recipe).await?;
-            if trial.has_effect() {
+            if trial.has_effect() && !trial.is_doubtful() {
                 return Ok(trial);
+            }
+            if trial.has_effect() && doubtful.as_ref().is_none_or(|best| best.breadth < trial.breadth) {
+                let filling = recipe.offer().map(|offer| offer.filling.clone());
+                *doubtful = filling.map(|filling| DoubtfulFilling { filling, breadth: trial.breadth });
             }
 
             // Many servers show their errors on the page to which they redirect.

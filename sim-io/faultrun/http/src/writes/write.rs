@@ -1,6 +1,7 @@
 //! A request that changes the rows of the base.
 
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use sim_io::time::Instant;
@@ -16,6 +17,8 @@ pub(crate) struct Write {
     pub(crate) name: String,
     /// What it has done when it was found, without bookkeeping.
     pub(crate) effect: Effect,
+    /// The tables that hold its data, although their names suggest bookkeeping.
+    pub(crate) data_tables: BTreeSet<String>,
     /// The time after its answer in which background jobs have still changed rows.
     pub(crate) lag: Duration,
     /// Of the answer that it gets alone.

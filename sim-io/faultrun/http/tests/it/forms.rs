@@ -7,12 +7,12 @@ use sim_io::time::{sleep, wall_now};
 
 use crate::harness::{Campaign, Process, Request, Response};
 
-fn form(action: &str, controls: &str) -> String {
+pub(crate) fn form(action: &str, controls: &str) -> String {
     format!("<form method=post action={action}>{controls}<button>Go</button></form>")
 }
 
 /// Adds a row unless it exists, without a lock.
-async fn add_once(process: &Process, table: &str, values: &[(&str, &str)]) -> Response {
+pub(crate) async fn add_once(process: &Process, table: &str, values: &[(&str, &str)]) -> Response {
     if process.database().find(table, values).is_some() {
         return Response::html(422, "<p>That exists already.</p>");
     }

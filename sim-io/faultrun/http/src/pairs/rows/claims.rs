@@ -42,6 +42,8 @@ pub(super) enum Claim {
         table: String,
         growth: isize,
         outcomes: BTreeSet<Row>,
+        /// It counts only if a repetition replaces the rows. Otherwise they are the record of an edit or a delete.
+        needs_replacement: bool,
     },
     /// A number moves at most so many times if the write is repeated.
     Moved {
@@ -54,8 +56,12 @@ pub(super) enum Claim {
 /// The claims of a write with this `effect`, those about its main table first.
 pub(super) fn of(effect: &Effect, sent: &SentValues) -> Vec<Claim> {
     let mut claims = Vec::new();
-    for written in effect.changed() {
-        for claim in of_row(written, effect, sent) {
+    for written in &effect.rows {
+        let once = once(effect, &written.id.table).filter(|_| written.is_inserted());
+        let is_changed = written.now() != written.base.as_ref();
+        let others = if is_changed { of_row(written, effect, sent) } else { Vec::new() };
+
+        for claim in once.into_iter().chain(others) {
             if !claims.contains(&claim) {
                 claims.push(claim);
             }
@@ -77,11 +83,15 @@ pub(super) fn of(effect: &Effect, sent: &SentValues) -> Vec<Claim> {
     // The rows that an edit or a delete adds only record it.
     let is_edit =
         claims.iter().any(|claim| matches!(claim, Claim::Updated { .. } | Claim::MarkedDeleted { .. }));
-    if is_edit || sent.is_delete {
-        claims.retain(|claim| !matches!(claim, Claim::Once { .. }));
+    for claim in &mut claims {
+        if let Claim::Once { needs_replacement, .. } = claim {
+            *needs_replacement |= is_edit || sent.is_delete;
+        }
     }
 
-    let is_claimed = |row: &&WrittenRow| claims.iter().any(|claim| claim.table() == row.id.table);
+    let is_claimed = |row: &&WrittenRow| {
+        claims.iter().any(|claim| claim.table() == row.id.table && !claim.needs_replacement())
+    };
     let main = main_table(effect.changed().filter(is_claimed));
 
     // A row that belongs to no other, and goes together with an item, is an entry of a cache.
@@ -94,6 +104,19 @@ pub(super) fn of(effect: &Effect, sent: &SentValues) -> Vec<Claim> {
     claims
 }
 
+/// The claim that `table` grows no more than by `effect`. `None` unless that has inserted a row with contents.
+pub(super) fn once(effect: &Effect, table: &str) -> Option<Claim> {
+    let new_rows = || effect.inserted(table).filter_map(|row| Some((row, row.now()?)));
+    let growth = effect.growth(table);
+
+    new_rows().any(|(written, new)| !is_mere_stamp(written, new)).then(|| Claim::Once {
+        table: table.to_owned(),
+        growth,
+        outcomes: new_rows().map(|(_, new)| outcome_of(new)).collect(),
+        needs_replacement: growth <= 0,
+    })
+}
+
 fn has_references(written: &WrittenRow) -> bool {
     let mut columns = written.base.iter().flat_map(Row::keys);
     !written.table.references.is_empty() || columns.any(|it| it.ends_with("_id") || it.ends_with("Id"))
@@ -101,7 +124,6 @@ fn has_references(written: &WrittenRow) -> bool {
 
 fn of_row(written: &WrittenRow, effect: &Effect, sent: &SentValues) -> Vec<Claim> {
     let table = &written.id.table;
-    let growth = effect.growth(table);
 
     match (&written.base, written.now()) {
         // Many edits delete the children of their item, and insert them again.
@@ -115,19 +137,10 @@ fn of_row(written: &WrittenRow, effect: &Effect, sent: &SentValues) -> Vec<Claim
             claims.insert(0, Claim::Deleted { row: written.id.clone(), markers: markers_of(base) });
             claims
         }
-        (None, Some(new)) if is_mere_stamp(written, new) => Vec::new(),
         (None, Some(new)) => {
             let mut values = sent.markers().map(|marker| Stored::Part(marker.to_owned()));
-            let added = values
-                .find(|value| has(new, value))
-                .map(|value| Claim::Added { table: table.clone(), value });
-            let new_rows = rows_of(effect, table).filter(|row| row.is_added()).filter_map(WrittenRow::now);
-            let once = (growth > 0).then(|| Claim::Once {
-                table: table.clone(),
-                growth,
-                outcomes: new_rows.map(outcome_of).collect(),
-            });
-            once.into_iter().chain(added).collect()
+            let value = values.find(|value| has(new, value));
+            Vec::from_iter(value.map(|value| Claim::Added { table: table.clone(), value }))
         }
         _ => {
             let claim = |(name, old, new): (&str, Option<&str>, Option<&str>)| {
@@ -156,6 +169,10 @@ impl Claim {
     /// Whether only the same write can break it.
     pub(super) fn is_about_repeats(&self) -> bool {
         matches!(self, Self::Once { .. } | Self::Moved { .. })
+    }
+
+    pub(super) fn needs_replacement(&self) -> bool {
+        matches!(self, Self::Once { needs_replacement: true, .. })
     }
 
     /// The text that it is about, with the best [`SentValues::fit`] of its cells.
@@ -207,14 +224,14 @@ impl Claim {
             Self::Added { value, .. } => {
                 is_in_table && written.versions.iter().flatten().any(|row| has(row, value))
             }
-            Self::Once { .. } => is_in_table && written.is_added(),
+            Self::Once { .. } => is_in_table && written.is_inserted(),
         }
     }
 
     pub(super) fn holds(&self, effect: &Effect) -> bool {
         let mut finals = effect.rows.iter().filter(|row| self.concerns(row)).map(WrittenRow::now).peekable();
         match self {
-            Self::Once { table, growth: most, outcomes } => {
+            Self::Once { table, growth: most, outcomes, .. } => {
                 let refusals = finals.flatten().filter(|row| !outcomes.contains(&outcome_of(row))).count();
                 effect.growth(table) - refusals as isize <= *most
             }

@@ -11,6 +11,7 @@ use std::time::Duration;
 use sim_runtime::check::Reason;
 
 use super::claims::Claim;
+use super::growth::{self, Usual};
 use super::repeats::Repeat;
 use super::replies::Head;
 use super::trials::{Alone, Timing, Trial, Trials};
@@ -44,10 +45,14 @@ pub(super) struct RowContest<'a, 'b> {
     /// The latest trial of each order.
     in_series: Vec<Trial>,
     fails_in_series: bool,
+    /// Whether the second of two equal requests is refused in series. It is only learned if a table needs that.
+    refuses_repeat: bool,
     /// Whether its trials wait for late jobs.
     is_patient: bool,
     /// Whether a request that wrote nothing has told its user so, or has left the write to a job.
     handles_conflicts: bool,
+    /// Whether the suspicion of its score is about such a request.
+    suspects_unwritten: bool,
     repairs: u32,
     is_open: bool,
     score: Score,
@@ -106,8 +111,10 @@ impl<'a, 'b> RowContest<'a, 'b> {
             claims: Vec::new(),
             in_series: Vec::new(),
             fails_in_series: false,
+            refuses_repeat: false,
             is_patient: false,
             handles_conflicts: false,
+            suspects_unwritten: false,
             repairs: 0,
             is_open: true,
             score: Score::default(),
@@ -147,11 +154,21 @@ impl<'a, 'b> RowContest<'a, 'b> {
 
         if let Some(stored) = self.trials.context().pairs.as_ref().and_then(proof::failed_pair) {
             self.try_in_series(None).await?;
-            let present = self.as_failed();
+            let present = if self.updates_in_place() { stored.clone() } else { self.as_failed() };
             let lost = stored.guarantees.iter().find(|needed| !present.guarantees.contains(needed));
             guarantees::compare(Some(&stored), &present, lost.copied());
         }
         Some(())
+    }
+
+    /// Whether a write that has duplicated a row by deleting and inserting it now updates that row. It then makes other claims.
+    fn updates_in_place(&self) -> bool {
+        let wanted = self.trials.context().pairs.as_ref().and_then(|plan| plan.only.as_ref());
+        self.claims.iter().any(|(_, claim)| {
+            matches!(claim, Claim::Updated { .. })
+                && wanted == Some(&findings::shape_of_duplicate(claim.table()))
+                && self.in_series.iter().all(|trial| trial.effect.inserted(claim.table()).next().is_none())
+        })
     }
 
     fn orders(&self) -> &'static [Order] {
@@ -170,8 +187,8 @@ impl<'a, 'b> RowContest<'a, 'b> {
 
     async fn race(&mut self) -> Option<()> {
         // Most creates may be repeated. Learning that first is cheaper than the wait for jobs after a broken claim.
-        let may_repeat = self.claims.iter().any(|(_, claim)| claim.is_about_repeats());
-        if self.in_series.is_empty() && (may_repeat || self.score.tries == TRIES_BEFORE_SERIES) {
+        let is_due = self.has_alike_requests() || self.score.tries == TRIES_BEFORE_SERIES;
+        if self.in_series.is_empty() && is_due {
             self.try_in_series(None).await?;
         }
 
@@ -201,12 +218,32 @@ impl<'a, 'b> RowContest<'a, 'b> {
         let mut broken = self.broken_claims(&trial).await;
         if broken.is_empty() {
             self.judge_differences(&trial);
-            self.judge_unwritten(&trial, delays).await?;
+            match self.usual().broken_by(&trial).filter(|_| self.score.suspicion.is_none()) {
+                Some(claim) => self.judge_growth(&claim, &trial).await?,
+                None => self.judge_unwritten(&trial, delays).await?,
+            }
         } else {
             let (settled, _) = self.trials.settled(&trial).await?;
             broken.retain(|(_, claim)| !claim.holds(&settled.effect));
             self.repairs += u32::from(broken.is_empty());
             self.judge_broken(broken, &settled).await?;
+        }
+        Some(())
+    }
+
+    fn usual(&self) -> Usual<'_> {
+        Usual { alone: &self.alone, in_series: &self.in_series, refuses_repeat: self.refuses_repeat }
+    }
+
+    /// The table of `suspect` has grown more than in series. Nothing shows that its rows must not repeat, so that is no failure.
+    async fn judge_growth(&mut self, suspect: &Claim, trial: &Trial) -> Option<()> {
+        let (settled, _) = self.trials.settled(trial).await?;
+        let was_patient = self.is_patient;
+        self.try_in_series(Some(suspect)).await?;
+
+        match self.usual().broken_by(&settled).filter(|_| was_patient == self.is_patient) {
+            Some(claim) => self.score.suspicion = Some(findings::excess(&claim, &self.name, &settled)),
+            None => self.repairs += 1,
         }
         Some(())
     }
@@ -226,9 +263,10 @@ impl<'a, 'b> RowContest<'a, 'b> {
         if self.has_complaint(&again, side).await || claim.holds(&self.trials.settled(&again).await?.0.effect)
         {
             self.handles_conflicts = true;
-            self.score.suspicion = None;
-        } else {
+            self.score.suspicion.take_if(|_| std::mem::take(&mut self.suspects_unwritten));
+        } else if self.score.suspicion.is_none() {
             let fact = findings::fact(claim, &self.name, &self.trials.writes[self.pair[side]].name, &again);
+            self.suspects_unwritten = true;
             self.score.suspicion =
                 Some(format!("table `{}`: {fact}. No page says that it was refused", claim.table()));
         }
@@ -333,8 +371,9 @@ impl<'a, 'b> RowContest<'a, 'b> {
 
             if let Some(claim) = suspect {
                 let (settled, lag) = self.trials.settled(&trial).await?;
-                let writes =
-                    |it: &Trial| it.effect.changes.iter().filter(|it| it.table.name == claim.table()).count();
+                let writes = |it: &Trial| {
+                    it.whole_effect.changes.iter().filter(|it| it.table.name == claim.table()).count()
+                };
                 if writes(&settled) > writes(&trial) {
                     self.trials.raise_lags(&self.pair, lag);
                     self.is_patient = true;
@@ -382,7 +421,15 @@ impl<'a, 'b> RowContest<'a, 'b> {
         self.claims.retain(|(_, claim)| repeat.keeps(claim));
 
         let needs_refusal = self.claims.iter().any(|(_, claim)| repeat.needs_refusal(claim));
-        if needs_refusal && self.has_usual_head(trial, 1) && !self.has_complaint(trial, 1).await {
+        let claims = self.claims.iter().map(|(_, claim)| *claim);
+        let has_other_rows =
+            self.has_alike_requests() && growth::has_unclaimed_rows(&alone.trial.whole_effect, claims);
+        if !needs_refusal && !has_other_rows {
+            return;
+        }
+
+        self.refuses_repeat = !self.has_usual_head(trial, 1) || self.has_complaint(trial, 1).await;
+        if !self.refuses_repeat {
             self.claims.retain(|(_, claim)| !repeat.needs_refusal(claim));
         }
     }

@@ -14,9 +14,11 @@ use sim_runtime::words::{counted, shortened};
 
 use super::claims::Claim;
 use super::meeting::{main_table, shared_rows};
+use super::sent::SentValues;
 use super::statements::without_texts;
 use super::trials::Trial;
 use crate::client::call::Call;
+use crate::client::filling::IDENTIFYING;
 use crate::client::masks::hide;
 use crate::context::database::{Row, RowChange, Table};
 use crate::plan::markers::has_marker;
@@ -24,18 +26,41 @@ use crate::plan::{has_word, is_secret};
 use crate::writes::effect::{Effect, RowId, WrittenRow, is_time};
 
 const MOST_ROWS: usize = 4;
-const MOST_COLUMNS: usize = 5;
+/// A row shows so many columns, or more if they have the values of the request. Any of those may be the one that must not repeat.
+const USUAL_COLUMNS: usize = 5;
+const MOST_COLUMNS: usize = 16;
 const VALUE_CHARS: usize = 60;
 const STATEMENT_CHARS: usize = 160;
+
+/// Decides which columns of a row are shown.
+struct Focus<'a> {
+    claim: &'a Claim,
+    sent: &'a [SentValues],
+}
 
 pub(super) fn shape_of_claim(claim: &Claim) -> String {
     let harm = match claim {
         Claim::Deleted { .. } | Claim::MarkedDeleted { .. } => "a deleted row is back",
         Claim::Updated { .. } | Claim::Added { .. } => "a sent value is lost",
-        Claim::Once { .. } => "a row is duplicated",
+        Claim::Once { table, .. } => return shape_of_duplicate(table),
         Claim::Moved { .. } => "an action takes effect twice",
     };
     format!("table `{}`: {harm}", claim.table())
+}
+
+pub(super) fn shape_of_duplicate(table: &str) -> String {
+    format!("table `{table}`: a row is duplicated")
+}
+
+/// Describes the rows that the `pair` has added beyond the bound of `claim`.
+pub(super) fn excess(claim: &Claim, pair: &str, at_once: &Trial) -> String {
+    let table = claim.table();
+    let sent = Vec::from_iter(at_once.calls.iter().map(|call| SentValues::of(&call.shown)));
+    let focus = &Focus { claim, sent: &sent };
+
+    let rows = at_once.whole_effect.inserted(table).take(MOST_ROWS);
+    let rows = Vec::from_iter(rows.filter_map(|row| Some(row_in_words(&row.table, row.now()?, None, focus))));
+    format!("table `{table}`: {pair} at once leaves more rows than any order in series: {}", rows.join("; "))
 }
 
 /// `alone` has the effect of each write by itself.
@@ -58,6 +83,10 @@ pub(super) fn shape_of_error(alone: [&Effect; 2], is_one_write: bool, call: &Cal
 /// Says how the `pair` has broken the claim of the `write`.
 pub(super) fn fact(claim: &Claim, pair: &str, write: &str, at_once: &Trial) -> String {
     match claim {
+        Claim::Once { table, growth: usual, .. } if *usual <= 0 => {
+            let excess = counted(at_once.effect.growth(table).abs_diff(*usual) as u64, "more row");
+            format!("{pair} at once leaves {excess} than one after the other")
+        }
         Claim::Once { table, growth: usual, .. } => {
             let added = counted(at_once.effect.growth(table).unsigned_abs() as u64, "row");
             format!("{pair} at once adds {added}; one after the other, at most {usual}")
@@ -81,12 +110,17 @@ pub(super) fn fact(claim: &Claim, pair: &str, write: &str, at_once: &Trial) -> S
 
 /// The rows of `claim` after both trials, and the writes that have led to those at once.
 pub(super) fn evidence(claim: &Claim, at_once: &Trial, in_series: &Trial) -> Vec<String> {
+    let sent = Vec::from_iter(at_once.calls.iter().map(|call| SentValues::of(&call.shown)));
+    let focus = &Focus { claim, sent: &sent };
+
     let mut notes = Vec::new();
     for (label, trial) in [("at once", at_once), ("one after the other", in_series)] {
         let rows = trial.effect.rows.iter().filter(|row| claim.concerns(row)).take(MOST_ROWS);
         let shown = |row: &WrittenRow| match row.now() {
-            Some(values) => row_in_words(&row.table, values, row.base.as_ref(), claim),
-            None => format!("deleted: {}", row_in_words(&row.table, &row.id.key, None, claim)),
+            Some(values) => {
+                row_in_words(&row.table, values, row.base.as_ref().filter(|_| !row.is_inserted()), focus)
+            }
+            None => format!("deleted: {}", row_in_words(&row.table, &row.id.key, None, focus)),
         };
         notes.push(listed(&format!("rows of `{}`, {label}", claim.table()), rows.map(shown)));
     }
@@ -96,7 +130,7 @@ pub(super) fn evidence(claim: &Claim, at_once: &Trial, in_series: &Trial) -> Vec
         ids.any(|id| at_once.effect.row(&id).is_some_and(|row| claim.concerns(row)))
     };
     let changes = at_once.effect.changes.iter().filter(is_concerned).take(MOST_ROWS);
-    notes.push(listed("their writes, at once", changes.map(|change| change_in_words(change, claim))));
+    notes.push(listed("their writes, at once", changes.map(|change| change_in_words(change, focus))));
     notes
 }
 
@@ -105,13 +139,13 @@ fn listed(title: &str, lines: impl Iterator<Item = String>) -> String {
     format!("{title}:{}", if lines.is_empty() { " none" } else { &lines })
 }
 
-fn change_in_words(change: &RowChange, claim: &Claim) -> String {
+fn change_in_words(change: &RowChange, focus: &Focus<'_>) -> String {
     let RowChange { table, before, after, statement } = change;
     let summary = match (before, after) {
-        (None, Some(new)) => format!("insert {}", row_in_words(table, new, None, claim)),
-        (Some(old), Some(new)) => format!("update {}", row_in_words(table, new, Some(old), claim)),
+        (None, Some(new)) => format!("insert {}", row_in_words(table, new, None, focus)),
+        (Some(old), Some(new)) => format!("update {}", row_in_words(table, new, Some(old), focus)),
         (Some(old), None) => {
-            format!("delete {}", row_in_words(table, &RowId::of(table, old).key, None, claim))
+            format!("delete {}", row_in_words(table, &RowId::of(table, old).key, None, focus))
         }
         (None, None) => String::new(),
     };
@@ -123,24 +157,30 @@ fn change_in_words(change: &RowChange, claim: &Claim) -> String {
 }
 
 /// The key of `row`, and the columns that say most.
-fn row_in_words(table: &Table, row: &Row, earlier: Option<&Row>, claim: &Claim) -> String {
+fn row_in_words(table: &Table, row: &Row, earlier: Option<&Row>, focus: &Focus<'_>) -> String {
     let rank = |name: &String, value: &Option<String>| {
-        let is_claimed = matches!(claim, Claim::Updated { column, .. } | Claim::MarkedDeleted { column, .. } if column == name);
+        let is_claimed = matches!(focus.claim, Claim::Updated { column, .. } | Claim::MarkedDeleted { column, .. } if column == name);
         let is_new =
             !is_time(name) && earlier.map_or(value.is_some(), |earlier| earlier.get(name) != Some(value));
-        let is_own = value.as_deref().is_some_and(has_marker);
+        let text = value.as_deref().filter(|text| is_new && !text.is_empty());
 
-        let reasons =
-            [table.key.contains(name), is_claimed, is_new && is_own, is_new && has_word(name, "id"), is_new];
-        reasons.iter().position(|holds| *holds)
+        let is_own = text.is_some_and(|text| has_marker(&text.to_lowercase()));
+        let is_sent = text
+            .is_some_and(|text| focus.sent.iter().any(|it| it.stored_in(name, None, Some(text)).is_some()));
+        let identifies = text.is_some() && has_word(name, IDENTIFYING);
+
+        let needed = [table.key.contains(name), is_claimed, identifies, is_own, is_sent];
+        let place =
+            needed.into_iter().chain([is_new && has_word(name, "id"), is_new]).position(|holds| holds)?;
+        Some((place, place < needed.len()))
     };
 
     let mut cells =
         Vec::from_iter(row.iter().filter_map(|(name, value)| Some((rank(name, value)?, name, value))));
     cells.sort();
-    let cells =
-        cells.into_iter().take(MOST_COLUMNS).map(|(_, name, value)| cell_in_words(name, value.as_deref()));
-    Vec::from_iter(cells).join(", ")
+    let needed = cells.iter().filter(|((_, is_needed), ..)| *is_needed).count();
+    cells.truncate(needed.clamp(USUAL_COLUMNS, MOST_COLUMNS));
+    Vec::from_iter(cells.into_iter().map(|(_, name, value)| cell_in_words(name, value.as_deref()))).join(", ")
 }
 
 fn cell_in_words(column: &str, value: Option<&str>) -> String {

@@ -13,6 +13,7 @@
 //! | `repeats` | whether a write may take effect only once |
 //! | `replies` | whether an answer is like that of a success |
 //! | `trials` | sends writes from the base, and reads their effect |
+//! | `growth` | rows that no order in series adds |
 //! | `differences` | outcomes that differ from those in series without being failures |
 //! | `statements` | SQL without its texts |
 //! | `findings` | what is wrong, in words |
@@ -28,6 +29,7 @@ mod claims;
 mod repeats;
 mod replies;
 mod trials;
+mod growth;
 mod differences;
 mod statements;
 mod findings;

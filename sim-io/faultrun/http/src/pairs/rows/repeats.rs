@@ -18,6 +18,8 @@ impl Repeat<'_> {
         let is_stored_again =
             |it: &Claim| matches!(it, Claim::Added { table, .. } if self.adds_to(Some(table)));
         match claim {
+            Claim::Once { table, .. } if self.replaces(table) => true,
+            Claim::Once { needs_replacement: true, .. } => false,
             Claim::Once { table, .. } => {
                 !self.adds_to(Some(table)) && !self.claims.iter().any(is_stored_again)
             }
@@ -32,7 +34,7 @@ impl Repeat<'_> {
     /// unless that is worth something.
     pub(super) fn needs_refusal(&self, claim: &Claim) -> bool {
         let is_ignored = !self.adds_to(None) && !sets_state(self.once);
-        matches!(claim, Claim::Once { table, .. } if !is_ignored && !is_valuable(table))
+        matches!(claim, Claim::Once { table, .. } if !is_ignored && !is_valuable(table) && !self.replaces(table))
     }
 
     /// The table and the column of an amount that the same requests have moved too seldom `at_once`.
@@ -50,6 +52,11 @@ impl Repeat<'_> {
             inserts.filter(|change| table.is_none_or(|table| table == change.table.name)).count()
         };
         inserts(self.twice) > inserts(self.once)
+    }
+
+    /// Whether the second request deletes the rows that the first has inserted into `table`, and inserts as many.
+    fn replaces(&self, table: &str) -> bool {
+        self.adds_to(Some(table)) && self.twice.inserted(table).count() == self.once.inserted(table).count()
     }
 }
 

@@ -18,6 +18,7 @@ use crate::context::waiting::Waiting;
 use crate::pairs::attempt::has_failed;
 use crate::plan::request::Request;
 use crate::writes::bench::Bench;
+use crate::writes::bookkeeping;
 use crate::writes::effect::Effect;
 use crate::writes::write::Write;
 
@@ -60,6 +61,8 @@ pub(super) struct Trial {
     /// Whether more has changed than with a mere view of a page, or with no request at all.
     pub(super) has_written: bool,
     pub(super) is_at_once: bool,
+    /// The places of its writes.
+    places: Vec<usize>,
 }
 
 impl Trial {
@@ -72,7 +75,7 @@ impl Trial {
 
 #[derive(Copy, Clone)]
 pub(super) enum Timing {
-    /// These sides are sent, each after the answer to the one before.
+    /// These sides are sent, each after the answer to the one before, and after its jobs.
     InSeries(&'static [usize]),
     /// Each side is sent after its delay. The `follower` loads its next page right after its answer, as a browser does.
     AtOnce { delays: [Duration; 2], follower: Option<usize> },
@@ -175,15 +178,17 @@ impl<'a, 'b> Trials<'a, 'b> {
         let writes = Vec::from_iter(places.iter().map(|place| &self.writes[*place]));
         let requests = self.bench.prepare(&writes).await.map_err(|why| self.break_down(why)).ok()??;
 
-        let calls = self.exchange(&requests, timing).await;
+        let lag = places.iter().map(|place| self.lags[*place].get()).max().unwrap_or_default();
+        let calls = self.exchange(&requests, timing, lag).await;
 
         // Any write may have a job that does nothing now, as after a delete, but would find the restored rows of the next trial.
         let own_lag = places.iter().map(|place| self.lags[*place].get()).sum();
         sleep(self.writes.iter().map(|write| write.lag).fold(own_lag, Duration::max)).await;
-        self.read(calls, matches!(timing, Timing::AtOnce { .. })).await
+        self.read(places, calls, matches!(timing, Timing::AtOnce { .. })).await
     }
 
-    async fn exchange(&self, requests: &[Request], timing: Timing) -> Vec<Rc<Call>> {
+    /// In series, the jobs of a request get `lag` before the next one.
+    async fn exchange(&self, requests: &[Request], timing: Timing, lag: Duration) -> Vec<Rc<Call>> {
         self.followed.take();
         let send = async |side: usize, delay| {
             sleep(delay).await;
@@ -201,23 +206,25 @@ impl<'a, 'b> Trials<'a, 'b> {
             Timing::InSeries(sides) => {
                 let mut calls = Vec::new();
                 for &side in sides {
-                    calls.insert(side.min(calls.len()), send(side, Duration::ZERO).await);
+                    let pause = if calls.is_empty() { Duration::ZERO } else { lag };
+                    calls.insert(side.min(calls.len()), send(side, pause).await);
                 }
                 calls
             }
         }
     }
 
-    async fn read(&self, calls: Vec<Rc<Call>>, is_at_once: bool) -> Option<Trial> {
+    async fn read(&self, places: &[usize], calls: Vec<Rc<Call>>, is_at_once: bool) -> Option<Trial> {
         let changes = self.bench.database.changes().await.map_err(|why| self.break_down(why)).ok()?;
         let whole_effect = Effect::new(self.bench.without_noise(changes));
 
         let paths = Vec::from_iter(calls.iter().map(|call| call.shown.path.as_str()));
-        let effect = whole_effect.clone().without_bookkeeping(&paths);
+        let data_tables = places.iter().flat_map(|place| self.writes[*place].data_tables.clone()).collect();
+        let effect = bookkeeping::without(&whole_effect, &paths, &data_tables);
 
         // The second request of a toggle undoes the first.
         let has_written = effect.changes.iter().any(|change| Effect::new(vec![change.clone()]).is_write());
-        Some(Trial { calls, effect, whole_effect, has_written, is_at_once })
+        Some(Trial { calls, effect, whole_effect, has_written, is_at_once, places: places.to_vec() })
     }
 
     /// The latest `trial` again, when jobs have had their time. Also returns that time.
@@ -226,7 +233,7 @@ impl<'a, 'b> Trials<'a, 'b> {
         let waiting = Waiting::new(self.context(), least, most);
         while waiting.pause().await {}
 
-        Some((self.read(trial.calls.clone(), trial.is_at_once).await?, waiting.elapsed()))
+        Some((self.read(&trial.places, trial.calls.clone(), trial.is_at_once).await?, waiting.elapsed()))
     }
 
     /// Makes later trials of these writes wait for `lag`, unless they do already.

@@ -34,3 +34,8 @@ pub(super) fn delays(pair: &str, are_alike: bool, latencies: [Duration; 2], numb
     };
     [-offset, offset].map(|delay| Duration::from_secs_f64(delay.max(0.0)))
 }
+
+/// The delay of a third request, which begins while the first is under way.
+pub(super) fn delay_of_third(latency: Duration, number: u32) -> Duration {
+    latency.mul_f64((f64::from(number) * GOLDEN_RATIO).fract())
+}

@@ -47,6 +47,11 @@ pub(super) fn failed_pair(plan: &Pairs) -> Option<FailedPair> {
     Some(plan.failed.clone().unwrap_or_else(|| frozen::failed_pair(kind)))
 }
 
+/// Whether the attempt with this `number` checks a fix, since the failure has needed fewer.
+pub(super) fn is_beyond_failure(plan: &Pairs, number: u32) -> bool {
+    plan.only.is_some() && number >= plan.showed_within.unwrap_or(0).max(LEAST_WITHIN)
+}
+
 pub fn with_attempts(plan: &Pairs, tries: u32) -> Pairs {
     Pairs { tries, calls: ANY_CALLS, ..plan.clone() }
 }

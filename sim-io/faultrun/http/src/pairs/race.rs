@@ -176,12 +176,14 @@ impl Overlap<'_> {
         at_once.sort_by_key(|call| call.sent_ns);
 
         let before = self.before.iter().map(|call| format!("before, {}", call.note()));
-        let during = ["first", "second"]
+        let during = ["first", "second", "third"]
             .into_iter()
             .zip(&at_once)
             .map(|(nth, call)| format!("{nth}, {}", call.note()));
+        let commands =
+            if at_once.len() > 2 { "the three commands" } else { "the first and the second command" };
         let recipe = format!(
-            "to try it on a real server, run the first and the second command at once, as in `curl ... & curl ... & wait`. \
+            "to try it on a real server, run {commands} at once, as in `curl ... & curl ... & wait`. \
              Repeat that with new items; here it took {}",
             counted(self.tries.into(), "attempt")
         );

@@ -139,3 +139,30 @@ fn a_duplicate_shows_each_column_that_may_have_to_be_unique() {
     let ended = site("<input name=name><input type=number name=week required>", submit).run();
     ended.expect(1, &["identifier = \"FRQ", "week = 1"]);
 }
+
+#[test]
+fn a_guard_that_a_third_request_passes_is_no_fix() {
+    #[derive(Copy, Clone, PartialEq, Eq)]
+    enum Guard {
+        None,
+        ReleasedByLoser,
+        Right,
+    }
+
+    let rooms = |guard| {
+        site("<input name=name>", async move |process: &Process, request: &Request| {
+            let is_busy = process.in_memory::<bool>();
+            if guard != Guard::None && is_busy.replace(true) {
+                is_busy.replace(guard == Guard::Right);
+                return Response::empty(409);
+            }
+            let answer = add_once(process, "rooms", &[("name", &request.field("name"))]).await;
+            is_busy.replace(false);
+            answer
+        })
+    };
+
+    let broken = rooms(Guard::None).run();
+    rooms(Guard::ReleasedByLoser).check_fix_of(&broken).expect(1, &[DUPLICATE, "third, "]);
+    rooms(Guard::Right).check_fix_of(&broken).expect(0, &[]);
+}

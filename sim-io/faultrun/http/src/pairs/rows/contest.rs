@@ -185,6 +185,20 @@ impl<'a, 'b> RowContest<'a, 'b> {
         sides.map(|side| delays[side])
     }
 
+    /// A guard that is right for two requests may not be for three, as when the refused one releases it. So every second attempt in
+    /// the check of a fix has a third request.
+    fn timing(&self, delays: [Duration; 2]) -> Timing {
+        let number = self.score.tries;
+        let plan = self.trials.context().pairs.as_ref();
+        let checks_fix = plan.is_some_and(|plan| proof::is_beyond_failure(plan, number));
+        if !checks_fix || !self.has_alike_requests() || number % 2 == 1 {
+            return Timing::AtOnce { delays, follower: None };
+        }
+
+        let third = offsets::delay_of_third(self.alone[0].trial.calls[0].latency, number);
+        Timing::Thrice { delays: [delays[0], delays[1], third] }
+    }
+
     async fn race(&mut self) -> Option<()> {
         // Most creates may be repeated. Learning that first is cheaper than the wait for jobs after a broken claim.
         let is_due = self.has_alike_requests() || self.score.tries == TRIES_BEFORE_SERIES;
@@ -194,7 +208,7 @@ impl<'a, 'b> RowContest<'a, 'b> {
 
         let delays = self.delays();
         let earlier_output = self.trials.output();
-        let trial = self.trials.send(&self.pair, Timing::AtOnce { delays, follower: None }).await?;
+        let trial = self.trials.send(&self.pair, self.timing(delays)).await?;
         self.score.tries += 1;
 
         if let Some(side) = trial.calls.iter().position(|call| has_failed(call)) {
@@ -216,7 +230,9 @@ impl<'a, 'b> RowContest<'a, 'b> {
 
     async fn judge_rows(&mut self, trial: Trial, delays: [Duration; 2]) -> Option<()> {
         let mut broken = self.broken_claims(&trial).await;
-        if broken.is_empty() {
+        if broken.is_empty() && trial.calls.len() > self.pair.len() {
+            // The outcomes in series are those of two requests.
+        } else if broken.is_empty() {
             self.judge_differences(&trial);
             match self.usual().broken_by(&trial).filter(|_| self.score.suspicion.is_none()) {
                 Some(claim) => self.judge_growth(&claim, &trial).await?,

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
-use futures::future::join;
+use futures::future::{join, join3};
 use sim_io::time::sleep;
 use sim_runtime::check::Why;
 
@@ -53,7 +53,7 @@ pub(super) struct Alone {
 }
 
 pub(super) struct Trial {
-    /// One for each side of the pair, whichever was sent first.
+    /// One for each side of the pair, whichever was sent first. A third request comes last.
     pub(super) calls: Vec<Rc<Call>>,
     /// Without bookkeeping.
     pub(super) effect: Effect,
@@ -79,6 +79,8 @@ pub(super) enum Timing {
     InSeries(&'static [usize]),
     /// Each side is sent after its delay. The `follower` loads its next page right after its answer, as a browser does.
     AtOnce { delays: [Duration; 2], follower: Option<usize> },
+    /// The same without a follower, but the second side is sent once more after the last delay.
+    Thrice { delays: [Duration; 3] },
 }
 
 impl<'a, 'b> Trials<'a, 'b> {
@@ -184,7 +186,7 @@ impl<'a, 'b> Trials<'a, 'b> {
         // Any write may have a job that does nothing now, as after a delete, but would find the restored rows of the next trial.
         let own_lag = places.iter().map(|place| self.lags[*place].get()).sum();
         sleep(self.writes.iter().map(|write| write.lag).fold(own_lag, Duration::max)).await;
-        self.read(places, calls, matches!(timing, Timing::AtOnce { .. })).await
+        self.read(places, calls, !matches!(timing, Timing::InSeries(_))).await
     }
 
     /// In series, the jobs of a request get `lag` before the next one.
@@ -202,6 +204,9 @@ impl<'a, 'b> Trials<'a, 'b> {
         match timing {
             Timing::AtOnce { delays: [first, second], .. } => {
                 <[_; 2]>::from(join(send(0, first), send(1, second)).await).into()
+            }
+            Timing::Thrice { delays: [first, second, third] } => {
+                <[_; 3]>::from(join3(send(0, first), send(1, second), send(1, third)).await).into()
             }
             Timing::InSeries(sides) => {
                 let mut calls = Vec::new();

@@ -6,6 +6,7 @@ use serde_json::{Map, Value};
 
 use super::form::{Control, Form, Kind};
 use super::markup::{Element, Markup, boundary_before};
+use super::scripts::scripting_of;
 use crate::plan::has_word;
 use crate::plan::request::{Method, text_of};
 
@@ -85,7 +86,9 @@ impl<'a> Reader<'a> {
         let elements = || self.markup.elements.iter().enumerate();
         let tags = || elements().filter(|(_, it)| it.name() == "form");
         let by_id = BTreeMap::from_iter(tags().map(|(position, it)| (it.text("id"), position)));
-        let mut forms = BTreeMap::from_iter(tags().map(|(position, it)| (position, self.form(it))));
+        let form =
+            |position, element| Form { scripting: scripting_of(self.markup, position), ..self.form(element) };
+        let mut forms = BTreeMap::from_iter(tags().map(|(position, it)| (position, form(position, it))));
 
         for (position, element) in elements() {
             let owner = element.get("form").map_or(element.form, |id| by_id.get(id).copied());

@@ -115,6 +115,24 @@ impl Filling {
         self.fields(form) != sent
     }
 
+    /// Whether a browser lets its user send these values.
+    pub(crate) fn is_possible_in_browser(&self, form: &Form) -> bool {
+        let sent = self.fields(form);
+        let is_sent =
+            |control: &Control| sent.iter().any(|it| it.name == control.name && !it.value.is_empty());
+
+        form.controls.iter().zip(self.chosen(form)).all(|(control, rank)| match control.kind {
+            // A browser sends an empty part for no file, and its user chooses one of a fitting type.
+            Kind::File => false,
+            Kind::Choice if control.options.is_empty() => false,
+            Kind::Submit => true,
+            _ if control.is_required && !is_sent(control) => false,
+            Kind::Text | Kind::TextArea | Kind::Choice | Kind::Checkbox | Kind::Password => true,
+            // Later proposals are for servers that expect another format than the type of the control.
+            _ => rank.is_none_or(|rank| rank == 0),
+        })
+    }
+
     /// For each control that changes, the position of its proposal.
     fn chosen(&self, form: &Form) -> Vec<Option<usize>> {
         let edited = edited_control(form).filter(|_| self.edits);
@@ -152,6 +170,11 @@ impl Filling {
 pub(crate) fn is_blank(form: &Form) -> bool {
     let is_text = |it: &&Control| is_free_text(it) || it.kind.is_typed() && kind_of(it) == Kind::Email;
     form.controls.iter().filter(|it| !it.is_fixed).filter(is_text).all(Control::is_empty)
+}
+
+/// Whether `form` has an empty hidden field, which only a script can fill.
+pub(crate) fn has_scripted_value(form: &Form) -> bool {
+    form.controls.iter().any(|control| control.kind == Kind::Hidden && is_open(form, control))
 }
 
 /// Whether a user or a script may change `control`. Of several with one name, that is the first visible one.

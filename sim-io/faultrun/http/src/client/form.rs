@@ -21,6 +21,18 @@ pub(crate) struct Form {
     pub(crate) headers: Headers,
     /// The text in it, and shortly before it. Emphasised words stand in backquotes.
     pub(crate) text: String,
+    pub(crate) scripting: Scripting,
+}
+
+/// How far scripts may change the request of a form.
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
+pub(crate) enum Scripting {
+    /// Its page has no script.
+    Absent,
+    /// Its page has scripts, but nothing shows that they concern the form.
+    Possible,
+    #[default]
+    Likely,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]

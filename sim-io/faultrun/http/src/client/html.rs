@@ -3,6 +3,7 @@
 use super::controls::{Reader, is_about_error, method_of_link};
 use super::form::Form;
 use super::markup::Markup;
+use super::scripts::is_plain_link;
 use crate::plan::request::Field;
 use crate::plan::words_of;
 
@@ -11,6 +12,8 @@ pub(crate) struct Html {
     pub(crate) links: Vec<String>,
     /// The text of each of the `links`.
     pub(crate) link_texts: Vec<String>,
+    /// Those of the `links` that a script may load in another way.
+    pub(crate) scripted_links: Vec<String>,
     /// The link to the next page of a list.
     pub(crate) next: Option<String>,
     /// What scripts and frames load, and where forms lead that only open a page.
@@ -37,6 +40,7 @@ impl Html {
                 "a" if element.has("href") && method_of_link(element).is_none() => {
                     html.links.extend(owned("href"));
                     html.link_texts.push(markup.text_of(element));
+                    html.scripted_links.extend(owned("href").filter(|_| !is_plain_link(element)));
                 }
                 "turbo-frame" | "iframe" | "frame" => html.parts.extend(owned("src")),
                 _ => {}

@@ -25,7 +25,7 @@ pub(super) struct Element {
     pub(super) form: Option<usize>,
     /// Its part of the text of the page.
     pub(super) span: Range<usize>,
-    /// The content of a text area.
+    /// The content of a text area or a script.
     pub(super) content: String,
 }
 
@@ -40,6 +40,12 @@ impl Element {
 
     pub(super) fn get(&self, attribute: &str) -> Option<&str> {
         str::from_utf8(self.tag.attributes.get(attribute.as_bytes())?).ok()
+    }
+
+    /// Each name with its value.
+    pub(super) fn attributes(&self) -> impl Iterator<Item = (&str, &str)> {
+        let attributes = self.tag.attributes.iter();
+        attributes.filter_map(|(name, value)| Some((str::from_utf8(name).ok()?, str::from_utf8(value).ok()?)))
     }
 
     pub(super) fn has(&self, attribute: &str) -> bool {
@@ -75,8 +81,10 @@ impl Markup {
                 Token::String(text) => {
                     let text = String::from_utf8_lossy(&text);
                     match open.last().map(|it| &mut markup.elements[*it]) {
-                        Some(element) if matches!(element.name(), "script" | "style") => {}
-                        Some(element) if element.name() == "textarea" => element.content += &text,
+                        Some(element) if element.name() == "style" => {}
+                        Some(element) if matches!(element.name(), "textarea" | "script") => {
+                            element.content += &text
+                        }
                         _ => markup.text.extend([&text, " "]),
                     }
                 }

@@ -3,6 +3,7 @@
 pub(crate) mod wire;
 mod markup;
 pub(crate) mod form;
+mod scripts;
 mod controls;
 pub(crate) mod html;
 pub(crate) mod contents;

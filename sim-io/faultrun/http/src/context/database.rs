@@ -21,6 +21,11 @@ pub trait Database {
 
     /// Brings the rows of the base back. Later rows may or may not get the ids of those that it removes.
     fn restore(&self) -> Pending<'_, ()>;
+
+    /// The number of the application's connections that it has closed at its opening, since their open transactions were in its way.
+    fn closed_connections(&self) -> usize {
+        0
+    }
 }
 
 #[derive(PartialEq, Eq, Debug)]

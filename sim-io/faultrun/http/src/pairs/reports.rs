@@ -14,6 +14,7 @@ use super::race::Race;
 use crate::checks::scope;
 use crate::client::call::Call;
 use crate::context::Context;
+use crate::context::world::note;
 use crate::plan::pairs::{FailedPair, Guarantee, Pairs};
 
 /// The name of the check, and the property of its failures.
@@ -35,10 +36,6 @@ pub(crate) fn check() -> CheckHandle {
 #[derive(Default)]
 struct MereErrors(RefCell<Vec<String>>);
 
-/// The shapes of the errors whose pairs have later left wrong data.
-#[derive(Default)]
-struct Superseded(RefCell<Vec<String>>);
-
 /// The pair that is being sent, and the number of its attempt.
 #[derive(Default)]
 struct CurrentPair(RefCell<Option<(FailedPair, u32)>>);
@@ -59,17 +56,20 @@ pub(super) fn note_current(context: &Context, attempt: Option<(FailedPair, u32)>
     context.shared::<Unconfirmed>().0.take();
 }
 
-/// Reports a `race` that has taken so many `tries`.
-pub(super) fn add(context: &Context, pair: FailedPair, race: &Race, tries: u32) {
+/// Reports a `race` that has taken so many `tries`. Without a `pair`, only its whole seed shows it again.
+pub(super) fn add(context: &Context, pair: Option<FailedPair>, race: &Race, tries: u32) {
     context.shared::<Unconfirmed>().0.take();
 
     // A race that needs the other pairs too gets no plan of its own, which would have the guarantees.
     let log = TestLog::of(&Handle::current());
-    for guarantee in &pair.guarantees {
-        log.needs_part(&race.shape, &name_of_part(&pair.name, *guarantee));
+    if let Some(pair) = &pair {
+        for guarantee in &pair.guarantees {
+            log.needs_part(&race.shape, &name_of_part(&pair.name, *guarantee));
+        }
     }
 
     let opening = match context.has_holds {
+        _ if race.details.overlap_from_ns.is_none() => "no fault and no race is needed",
         false => "no fault is needed: the two requests only overlap",
         true => {
             "no fault is needed: the two requests overlap, and threads may have been held for some milliseconds"
@@ -77,7 +77,7 @@ pub(super) fn add(context: &Context, pair: FailedPair, race: &Race, tries: u32) 
     };
     let mut details = race.details.clone();
     details.notes.insert(0, opening.to_owned());
-    details.simpler_parameters = with_one_pair(context, pair, &race.shape, tries);
+    details.simpler_parameters = pair.and_then(|pair| with_one_pair(context, pair, &race.shape, tries));
 
     let failure = Failure {
         category: Category::Invariant,
@@ -96,9 +96,10 @@ pub(super) fn add(context: &Context, pair: FailedPair, race: &Race, tries: u32) 
     }
 }
 
-/// Leaves `error` out of the final report, which has a graver race with the same cause.
-pub(super) fn supersede(context: &Context, error: &Race) {
-    context.shared::<Superseded>().0.borrow_mut().push(error.shape.clone());
+/// Reports a `race` that is no failure.
+pub(super) fn warn(race: &Race) {
+    let details = &race.details;
+    note(&format!("warning: {}\n{}", details.sentence, details.notes.join("\n")));
 }
 
 /// The parameters, as JSON, of a run that only looks for the failure with this `shape`.
@@ -110,9 +111,6 @@ fn with_one_pair(context: &Context, pair: FailedPair, shape: &str, tries: u32) -
 pub fn conclude(context: &Context, exited: &str, found: &mut Findings) {
     let Some(plan) = &context.pairs else { return };
     propose_for_exit(context, exited, found);
-
-    let superseded = context.shared::<Superseded>().0.take();
-    found.failures.retain(|failure| plan.only.is_some() || !superseded.contains(&failure.shape));
     put_in_order(context, plan, found);
 }
 

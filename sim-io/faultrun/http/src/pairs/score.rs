@@ -64,7 +64,7 @@ impl Score {
 
     /// The run gets each result at once, since the server may exit at the next request.
     pub(super) fn confirm(&mut self, context: &Context, pair: FailedPair, race: Race) {
-        reports::add(context, pair, &race, self.tries);
+        reports::add(context, Some(pair), &race, self.tries);
         self.races.push(race);
     }
 

@@ -17,7 +17,7 @@ use super::effect::Effect;
 use super::jobs::Jobs;
 use super::look::{Look, is_unauthorized};
 use super::offer::{as_browser, is_logout, local, may_stop_server};
-use super::omissions::{Omission, Omissions};
+use super::omissions::{LoneError, Omission, Omissions};
 use super::paths::Ids;
 use super::write::{Recipe, Write};
 use crate::client::call::Call;
@@ -42,6 +42,9 @@ pub(crate) struct Bench<'a, 'b> {
     pub(crate) database: Box<dyn Database>,
     pub(super) jobs: Jobs,
     pub(super) omissions: RefCell<Omissions>,
+    pub(crate) lone_errors: RefCell<Vec<LoneError>>,
+    /// For each kind of page that has worked for the user, a path.
+    pub(crate) working_pages: RefCell<Vec<(String, String)>>,
     /// The tables that a view of a page has changed.
     pub(super) viewed_tables: RefCell<BTreeSet<String>>,
     /// A page that tells the user from a visitor, and how it looks to the user.
@@ -53,6 +56,8 @@ pub(crate) struct Bench<'a, 'b> {
     /// A write uses up its token, or replaces that of the session.
     pub(super) spends_tokens: Cell<bool>,
     is_rate_limited: Cell<bool>,
+    /// The number of requests that have failed in the search for writes.
+    outages: Cell<usize>,
     /// Tokens from before this time are not trusted.
     valid_since: Cell<Instant>,
     token_lifetime: Cell<Duration>,
@@ -108,12 +113,15 @@ impl<'a, 'b> Bench<'a, 'b> {
             database,
             jobs: Jobs::default(),
             omissions: RefCell::default(),
+            lone_errors: RefCell::default(),
+            working_pages: RefCell::default(),
             viewed_tables: RefCell::default(),
             private_page: RefCell::default(),
             uses_replica: Cell::new(true),
             second_browser: RefCell::default(),
             spends_tokens: Cell::new(false),
             is_rate_limited: Cell::new(false),
+            outages: Cell::new(0),
             valid_since: Cell::new(Instant::now()),
             token_lifetime: Cell::new(TOKEN_LIFETIME),
             attempt: RefCell::default(),
@@ -248,6 +256,7 @@ impl<'a, 'b> Bench<'a, 'b> {
         let sender = self.sender(visitor);
         let request = self.sessions[0].signed(request, &sender.cookies, sender.is_user);
         let call = self.sessions[0].send_signed(&request).await;
+        self.outages.update(|count| count + usize::from(call.is_outage()));
         if !call.is_throttled() {
             return call;
         }
@@ -258,6 +267,27 @@ impl<'a, 'b> Bench<'a, 'b> {
 
     pub(super) async fn get(&self, path: &str, visitor: Option<&Cookies>) -> Call {
         self.exchange(as_browser(Request::get(path), "/"), visitor).await
+    }
+
+    /// Why an error may be the fault of faultrun, and not of the server.
+    pub(crate) fn excuse_for_errors(&self) -> Option<Why> {
+        (self.database.closed_connections() > 0).then(|| {
+            Why::with_help(
+                "requests fail since faultrun has closed a connection to the database, whose open transaction had locked a table",
+                "let the application commit after it reads, as with `autocommit=True`, or let it connect again after an error",
+            )
+        })
+    }
+
+    /// Whether more requests have failed than one for each connection that was closed.
+    pub(crate) fn keeps_failing(&self) -> bool {
+        self.outages.get() > self.database.closed_connections()
+    }
+
+    /// Loads the first page that has worked, which no write should break.
+    pub(crate) async fn load_entrance(&self) -> Option<Call> {
+        let (_, path) = self.working_pages.borrow().first()?.clone();
+        Some(self.get(&path, None).await)
     }
 
     /// Sends `request` as the user, and waits for its jobs. The caller keeps or restores the rows.

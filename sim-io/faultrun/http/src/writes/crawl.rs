@@ -22,7 +22,7 @@ use crate::client::answer::Answer;
 use crate::client::call::Call;
 use crate::client::cookies::Cookies;
 use crate::plan::has_word;
-use crate::plan::request::Body;
+use crate::plan::request::{Body, Method};
 
 /// The markers of forms lie apart from those of collections.
 const FIRST_MARKER: u64 = 60_000;
@@ -107,7 +107,7 @@ impl<'a, 'b, 'c> Crawl<'a, 'b, 'c> {
         self.frontier = Frontier::new(variant);
         for path in entrances.iter().chain(&self.welcome_pages).filter(|path| self.bench.may_request(path)) {
             self.frontier.add_first(
-                Link { path: path.clone(), from: "/".to_owned(), depth: 0 },
+                Link { path: path.clone(), from: "/".to_owned(), depth: 0, is_plain: false },
                 false,
                 &self.ids,
             );
@@ -127,6 +127,12 @@ impl<'a, 'b, 'c> Crawl<'a, 'b, 'c> {
                 return Ok(true);
             }
             call = bench.get(&link.path, None).await;
+        }
+        if link.is_plain {
+            match bench.examine_page(&kind, call, self.visitor.as_ref()).await {
+                Some(last) => call = last,
+                None => return bench.restore().await.map(|()| true),
+            }
         }
 
         // A page may count its views, or store a token. A link that acts must not change the base.
@@ -152,6 +158,9 @@ impl<'a, 'b, 'c> Crawl<'a, 'b, 'c> {
 
         let known = self.found.len();
         if let Some(page) = call.success() {
+            if self.visitor.is_none() {
+                bench.working_pages.borrow_mut().push((kind.clone(), link.path.clone()));
+            }
             self.compare_with_visitor(&call).await?;
             self.add_links(page, &link);
             self.try_forms(page, &link).await?;
@@ -173,7 +182,9 @@ impl<'a, 'b, 'c> Crawl<'a, 'b, 'c> {
 
     fn follow(&mut self, call: &Call, link: &Link, has_changed: bool) {
         if let Some(path) = self.bench.redirect(0, call).filter(|path| self.bench.may_request(path)) {
-            self.frontier.add_first(Link { path, ..link.clone() }, has_changed, &self.ids);
+            // Only a form that has worked is known to have had the values of a user.
+            let is_plain = has_changed || link.is_plain && call.shown.method == Method::Get;
+            self.frontier.add_first(Link { path, is_plain, ..link.clone() }, has_changed, &self.ids);
         }
     }
 
@@ -208,11 +219,9 @@ impl<'a, 'b, 'c> Crawl<'a, 'b, 'c> {
 
             let leads_in = || [&path, text].iter().any(|it| is_signup(it) || is_login(it));
             if (self.visitor.is_none() || leads_in()) && !is_logout(text) && self.bench.may_request(&path) {
-                self.frontier.add(
-                    Link { path, from: link.path.clone(), depth: link.depth + 1 },
-                    text,
-                    &self.ids,
-                );
+                let is_plain = html.links.contains(target) && !html.scripted_links.contains(target);
+                let next = Link { path, from: link.path.clone(), depth: link.depth + 1, is_plain };
+                self.frontier.add(next, text, &self.ids);
             }
         }
     }
@@ -284,7 +293,7 @@ impl<'a, 'b, 'c> Crawl<'a, 'b, 'c> {
         }
 
         let mut recipe = recipe_of(offer.clone());
-        let trial = self.submitter.find_values(&mut recipe).await?;
+        let trial = self.submitter.find_values(&kind.0, &mut recipe).await?;
         if trial.has_effect() {
             let status = self.adopt(&kind, &offer, recipe, &trial, link).await?;
             self.forms.insert(kind, status);
@@ -305,7 +314,7 @@ impl<'a, 'b, 'c> Crawl<'a, 'b, 'c> {
             self.bench.keep().await?;
             self.kept_items += 1;
             self.frontier.note_new_rows(link, &["cart", "basket", "checkout"]);
-        } else {
+        } else if !self.bench.has_error_of(&kind.0) {
             self.bench.omit(Omission::of(&trial.call), &kind.0, Some(&trial.call));
         }
         self.follow(&trial.call, link, is_step);

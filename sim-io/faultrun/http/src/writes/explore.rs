@@ -85,7 +85,9 @@ impl Bench<'_, '_> {
 
         crawl.begin(entrances, variant, None);
         while crawl.step().await? {
-            let has_wanted = wanted.iter().all(|name| crawl.found.iter().any(|it| it.name == *name));
+            let is_found =
+                |name: &String| self.has_error_of(name) || crawl.found.iter().any(|it| it.name == *name);
+            let has_wanted = wanted.iter().all(is_found);
             // Two different writes may find the item that they share only on a later page.
             if has_wanted && matches!(wanted, [first, second] if first == second) {
                 break;

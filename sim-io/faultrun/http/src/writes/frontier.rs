@@ -37,6 +37,8 @@ pub(super) struct Link {
     /// The page that has it.
     pub(super) from: String,
     pub(super) depth: i64,
+    /// Whether a browser loads it in the same way, after a click or a redirect.
+    pub(super) is_plain: bool,
 }
 
 struct Entry {

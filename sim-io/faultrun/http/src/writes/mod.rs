@@ -11,6 +11,7 @@
 //! | `look` | whether the user is logged in |
 //! | `jobs` | the rows that change after an answer |
 //! | `bench` | a server with its database |
+//! | `lone_errors` | the requests that get 5xx by themselves |
 //! | `frontier` | the order of the pages |
 //! | `submission` | the values with which a form works |
 //! | `crawl` | tries the forms of each page |
@@ -25,10 +26,11 @@ pub(crate) mod bookkeeping;
 mod paths;
 mod offer;
 pub(crate) mod write;
-mod omissions;
+pub(crate) mod omissions;
 mod look;
 mod jobs;
 pub(crate) mod bench;
+pub(crate) mod lone_errors;
 mod frontier;
 mod submission;
 mod crawl;

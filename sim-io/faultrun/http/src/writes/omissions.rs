@@ -7,6 +7,7 @@ use sim_runtime::check::Why;
 
 use crate::checks::scope::some;
 use crate::client::call::Call;
+use crate::context::testbed::Exception;
 use crate::context::world::leave_out;
 
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -47,6 +48,17 @@ impl Omission {
             }
         }
     }
+}
+
+/// A request that has twice got an error, each time from the base.
+pub(crate) struct LoneError {
+    /// That of its write, or the kind of its page.
+    pub(crate) name: String,
+    pub(crate) is_of_page: bool,
+    pub(crate) call: Call,
+    pub(crate) exception: Option<Exception>,
+    /// A browser may send another request.
+    pub(crate) is_doubtful: bool,
 }
 
 /// For each cause, the names with their answers.

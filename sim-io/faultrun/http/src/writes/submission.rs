@@ -79,9 +79,9 @@ impl<'a, 'b, 'c> Submitter<'a, 'b, 'c> {
     }
 
     /// Returns the trial that has had an effect, whose rows are still there, or else the first one.
-    pub(super) async fn find_values(&self, recipe: &mut Recipe) -> Result<Trial, Why> {
+    pub(super) async fn find_values(&self, name: &str, recipe: &mut Recipe) -> Result<Trial, Why> {
         let mut doubtful = None;
-        let trial = self.try_fillings(recipe, &mut doubtful).await?;
+        let trial = self.try_fillings(name, recipe, &mut doubtful).await?;
         let is_certain = trial.has_effect() && !trial.is_doubtful();
 
         match doubtful.zip(recipe.offer()).filter(|_| !is_certain) {
@@ -99,6 +99,7 @@ impl<'a, 'b, 'c> Submitter<'a, 'b, 'c> {
     /// The same, but it goes on after an effect that is `doubtful`, and keeps the best filling with one.
     async fn try_fillings(
         &self,
+        name: &str,
         recipe: &mut Recipe,
         doubtful: &mut Option<DoubtfulFilling>,
     ) -> Result<Trial, Why> {
@@ -128,6 +129,7 @@ impl<'a, 'b, 'c> Submitter<'a, 'b, 'c> {
                 None
             };
             self.bench.restore().await?;
+            self.bench.examine_form(name, recipe, &trial.call).await?;
             if first.is_none() && is_unauthorized(&trial.call) {
                 self.bench.revive_session(false).await?;
                 self.bench.reload(recipe).await?;

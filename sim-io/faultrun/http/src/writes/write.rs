@@ -10,6 +10,7 @@ use super::effect::Effect;
 use super::offer::Offer;
 use super::paths::is_of_admin;
 use crate::client::cookies::Cookies;
+use crate::client::filling::has_scripted_value;
 use crate::plan::request::Request;
 
 pub(crate) struct Write {
@@ -28,6 +29,11 @@ pub(crate) struct Write {
 }
 
 impl Write {
+    /// Whether a script may give it other values each time, such as a key against repeats.
+    pub(crate) fn has_scripted_value(&self) -> bool {
+        self.recipes[0].borrow_mut().offer().is_some_and(|offer| has_scripted_value(&offer.form))
+    }
+
     pub(crate) fn is_of_admin(&self) -> bool {
         is_of_admin(&self.name)
     }

@@ -73,7 +73,8 @@ fn forms_that_are_not_raced_are_listed_by_cause() {
     let serve = |process: &Process, request: &Request| match request.route()[..] {
         ["GET"] => {
             let actions = ["/idle", "/broken", "/once", "/shutdown", "/logout", "/skipped"];
-            Response::html(200, &actions.map(|action| form(action, "<input name=name>")).concat())
+            let controls = "<input name=name><input type=hidden name=zone>";
+            Response::html(200, &actions.map(|action| form(action, controls)).concat())
         }
         ["POST", "idle"] => Response::html(200, "<p>Menu</p><p class=error>We are closed.</p>"),
         ["POST", "broken"] => Response::empty(500),
@@ -222,24 +223,6 @@ fn an_installer_is_found_on_a_declared_page_and_not_by_an_echo() {
         _ => panic!("no password may be guessed"),
     };
     assert!(Campaign::new(echo).seeds(0).run().plan.sites[0].account.is_none());
-}
-
-#[test]
-fn a_pair_with_an_error_and_wrong_rows_has_one_finding() {
-    let serve = async |process: &Process, request: &Request| {
-        let ["POST", "tags"] = request.route()[..] else {
-            return Response::html(200, &form("/tags", "<input name=name>"));
-        };
-
-        let tag = [("name", &*request.field("name"))];
-        let answer = add_once(process, "tags", &tag).await;
-        let is_doubled = process.database().select("tags", &tag).len() > 1;
-        if is_doubled && !process.in_memory::<bool>().replace(true) { Response::empty(500) } else { answer }
-    };
-    let after = |tries| Campaign::of_async(serve).database().seeds(0).pairs(tries).run();
-
-    after(1).expect(1, &["gets status 500"]);
-    assert_eq!(after(4).expect(1, &["a row is duplicated"]).failures.len(), 1);
 }
 
 #[test]

@@ -9,6 +9,7 @@ mod app;
 mod bodies;
 mod campaigns;
 mod discovery;
+mod errors;
 mod evidence;
 mod forms;
 mod layers;

@@ -6,6 +6,7 @@
 //! after that wait.
 
 use std::collections::BTreeSet;
+use std::rc::Rc;
 use std::time::Duration;
 
 use sim_runtime::check::Reason;
@@ -16,12 +17,12 @@ use super::repeats::Repeat;
 use super::replies::Head;
 use super::trials::{Alone, Timing, Trial, Trials};
 use super::{differences, findings};
-use crate::client::advice;
+use crate::client::call::Call;
 use crate::context::world::note;
 use crate::pairs::attempt::has_failed;
 use crate::pairs::race::{Overlap, Race};
 use crate::pairs::score::{Contender, Score};
-use crate::pairs::serial::{BOTH_ORDERS, CONTROLS, Order};
+use crate::pairs::serial::{BOTH_ORDERS, Order};
 use crate::pairs::{guarantees, offsets, proof, reports};
 use crate::plan::pairs::FailedPair;
 
@@ -34,17 +35,20 @@ const MOST_REPAIRS: u32 = 3;
 type Owned<'c> = (usize, &'c Claim);
 
 pub(super) struct RowContest<'a, 'b> {
-    trials: &'b Trials<'a, 'b>,
+    pub(super) trials: &'b Trials<'a, 'b>,
     /// The places of its writes.
-    pair: [usize; 2],
-    name: String,
+    pub(super) pair: [usize; 2],
+    pub(super) name: String,
     /// One for each side, from the first attempt on.
-    alone: Vec<&'b Alone>,
+    pub(super) alone: Vec<&'b Alone>,
     /// Those that no trial in series has broken.
     claims: Vec<Owned<'b>>,
     /// The latest trial of each order.
-    in_series: Vec<Trial>,
-    fails_in_series: bool,
+    pub(super) in_series: Vec<Trial>,
+    /// The orders in which the second request keeps failing.
+    pub(super) failing_orders: Vec<Order>,
+    /// A request that has failed since the latest attempt at once, although it works otherwise.
+    pub(super) later_error: Option<Rc<Call>>,
     /// Whether the second of two equal requests is refused in series. It is only learned if a table needs that.
     refuses_repeat: bool,
     /// Whether its trials wait for late jobs.
@@ -55,7 +59,7 @@ pub(super) struct RowContest<'a, 'b> {
     suspects_unwritten: bool,
     repairs: u32,
     is_open: bool,
-    score: Score,
+    pub(super) score: Score,
 }
 
 impl Contender for RowContest<'_, '_> {
@@ -110,7 +114,8 @@ impl<'a, 'b> RowContest<'a, 'b> {
             alone: Vec::new(),
             claims: Vec::new(),
             in_series: Vec::new(),
-            fails_in_series: false,
+            failing_orders: Vec::new(),
+            later_error: None,
             refuses_repeat: false,
             is_patient: false,
             handles_conflicts: false,
@@ -207,13 +212,11 @@ impl<'a, 'b> RowContest<'a, 'b> {
         }
 
         let delays = self.delays();
-        let earlier_output = self.trials.output();
         let trial = self.trials.send(&self.pair, self.timing(delays)).await?;
         self.score.tries += 1;
 
-        if let Some(side) = trial.calls.iter().position(|call| has_failed(call)) {
-            let output = self.trials.output().filter(|lines| Some(lines) != earlier_output.as_ref());
-            return self.judge_error(&trial, side, output).await;
+        if let Some(number) = trial.calls.iter().position(|call| has_failed(call)) {
+            return self.judge_error(&trial, number, delays).await;
         }
         if !trial.has_written || self.score.has_wrong_data() {
             return Some(());
@@ -221,25 +224,25 @@ impl<'a, 'b> RowContest<'a, 'b> {
 
         // A request that was turned away may have met no other, so only wrong rows say something.
         let is_limited = trial.calls.iter().any(|call| call.is_outage() || call.is_throttled());
-        self.judge_rows(trial, delays).await?;
+        self.judge_rows(&trial, delays).await?;
         if !is_limited || self.score.has_wrong_data() {
             self.score.count_verdict();
         }
         Some(())
     }
 
-    async fn judge_rows(&mut self, trial: Trial, delays: [Duration; 2]) -> Option<()> {
-        let mut broken = self.broken_claims(&trial).await;
+    pub(super) async fn judge_rows(&mut self, trial: &Trial, delays: [Duration; 2]) -> Option<()> {
+        let mut broken = self.broken_claims(trial).await;
         if broken.is_empty() && trial.calls.len() > self.pair.len() {
             // The outcomes in series are those of two requests.
         } else if broken.is_empty() {
-            self.judge_differences(&trial);
-            match self.usual().broken_by(&trial).filter(|_| self.score.suspicion.is_none()) {
-                Some(claim) => self.judge_growth(&claim, &trial).await?,
-                None => self.judge_unwritten(&trial, delays).await?,
+            self.judge_differences(trial);
+            match self.usual().broken_by(trial).filter(|_| self.score.suspicion.is_none()) {
+                Some(claim) => self.judge_growth(&claim, trial).await?,
+                None => self.judge_unwritten(trial, delays).await?,
             }
         } else {
-            let (settled, _) = self.trials.settled(&trial).await?;
+            let (settled, _) = self.trials.settled(trial).await?;
             broken.retain(|(_, claim)| !claim.holds(&settled.effect));
             self.repairs += u32::from(broken.is_empty());
             self.judge_broken(broken, &settled).await?;
@@ -325,59 +328,15 @@ impl<'a, 'b> RowContest<'a, 'b> {
         Some(())
     }
 
-    /// `output` is what the server has printed meanwhile.
-    async fn judge_error(&mut self, trial: &Trial, side: usize, output: Option<String>) -> Option<()> {
-        let effects = [0, 1].map(|side| &self.alone[side].trial.effect);
-        let shape = findings::shape_of_error(effects, self.has_alike_requests(), &trial.calls[side]);
-        let context = self.trials.context();
-
-        let is_new = !self.trials.causes.borrow().contains(&shape);
-        let fact = format!("{} at once; one after the other, neither fails", self.name);
-        let race = Race { has_wrong_data: false, ..self.overlap(trial).race(shape, &fact, output) };
-        reports::note_unconfirmed(context, &race, &trial.calls);
-
-        let controls = if is_new { CONTROLS } else { usize::from(self.in_series.is_empty()) };
-        for _ in 0..controls {
-            if self.fails_in_series {
-                break;
-            }
-            let is_sent = self.try_in_series(None).await.is_some();
-            if (!is_sent || self.fails_in_series) && self.has_left_server_broken().await {
-                self.confirm(race);
-                return None;
-            }
-            is_sent.then_some(())?;
-        }
-
-        if self.fails_in_series {
-            note(&format!("a request gets 5xx also one after the other: {}", self.name));
-            return Some(());
-        }
-        if !self.is_known_cause(&race.shape) {
-            self.confirm(race);
-        }
-        self.score.count_verdict();
-        Some(())
-    }
-
-    /// Whether a write that has worked alone now fails alone. No further pair can then be judged.
-    async fn has_left_server_broken(&self) -> bool {
-        let trial = self.trials.send(&self.pair[..1], Timing::InSeries(&[0])).await;
-        let Some(call) = trial.as_ref().map(|trial| &trial.calls[0]).filter(|call| has_failed(call)) else {
-            return false;
-        };
-
-        let fact = format!("the server keeps failing after {}", self.name);
-        self.trials.break_down(advice::shown_by(&fact, call, advice::for_call(call, true)));
-        true
-    }
-
     /// Sends each order, and drops the claims that one of them breaks. With a `suspect`, it also waits for jobs.
-    async fn try_in_series(&mut self, suspect: Option<&Claim>) -> Option<()> {
+    pub(super) async fn try_in_series(&mut self, suspect: Option<&Claim>) -> Option<()> {
         let mut trials = Vec::new();
         for order in self.orders() {
             let mut trial = self.trials.send(&self.pair, Timing::InSeries(order)).await?;
-            self.fails_in_series |= trial.calls.iter().any(|call| has_failed(call));
+            if trial.calls.iter().any(|call| has_failed(call)) && !self.failing_orders.contains(order) {
+                self.judge_error_in_series(order, &trial).await?;
+                trial = self.trials.send(&self.pair, Timing::InSeries(order)).await?;
+            }
 
             // Refused requests keep every claim, and prove nothing.
             let is_limited = trial.calls.iter().any(|call| call.is_throttled());
@@ -485,7 +444,7 @@ impl<'a, 'b> RowContest<'a, 'b> {
     }
 
     /// Whether the run has a race with this `shape`. If that is of another pair, a note names this one too.
-    fn is_known_cause(&self, shape: &str) -> bool {
+    pub(super) fn is_known_cause(&self, shape: &str) -> bool {
         let is_known = self.trials.causes.borrow().contains(shape);
         if is_known && self.score.races.iter().all(|race| race.shape != shape) {
             note(&format!("{shape}, also after {}", self.name));
@@ -493,18 +452,14 @@ impl<'a, 'b> RowContest<'a, 'b> {
         is_known
     }
 
-    fn overlap<'c>(&self, trial: &'c Trial) -> Overlap<'c> {
+    pub(super) fn overlap<'c>(&self, trial: &'c Trial) -> Overlap<'c> {
         Overlap { server: self.trials.server(), before: None, calls: &trial.calls, tries: self.score.tries }
     }
 
-    fn confirm(&mut self, mut race: Race) {
-        if self.trials.has_two_logins() {
+    pub(super) fn confirm(&mut self, mut race: Race) {
+        if self.trials.has_two_logins() && race.details.overlap_from_ns.is_some() {
             let advice = "give each request its own login, since two requests of one session may not overlap";
             race.details = race.details.advice([advice.to_owned()]);
-        }
-
-        for error in self.score.races.iter().filter(|_| race.has_wrong_data) {
-            reports::supersede(self.trials.context(), error);
         }
 
         self.trials.causes.borrow_mut().insert(race.shape.clone());

@@ -80,6 +80,11 @@ pub(super) fn shape_of_error(alone: [&Effect; 2], is_one_write: bool, call: &Cal
     format!("table `{}`: a request gets {} while another {deed}", table.name, call.result())
 }
 
+/// Whether [`shape_of_error`] has made `shape`.
+pub(super) fn is_shape_of_error(shape: &str) -> bool {
+    shape.contains("`: a request gets ")
+}
+
 /// Says how the `pair` has broken the claim of the `write`.
 pub(super) fn fact(claim: &Claim, pair: &str, write: &str, at_once: &Trial) -> String {
     match claim {
@@ -113,7 +118,7 @@ pub(super) fn evidence(claim: &Claim, at_once: &Trial, in_series: &Trial) -> Vec
     let sent = Vec::from_iter(at_once.calls.iter().map(|call| SentValues::of(&call.shown)));
     let focus = &Focus { claim, sent: &sent };
 
-    let mut notes = Vec::new();
+    let mut notes = Vec::from_iter(at_once.cause.clone());
     for (label, trial) in [("at once", at_once), ("one after the other", in_series)] {
         let rows = trial.effect.rows.iter().filter(|row| claim.concerns(row)).take(MOST_ROWS);
         let shown = |row: &WrittenRow| match row.now() {

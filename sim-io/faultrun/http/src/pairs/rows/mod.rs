@@ -17,10 +17,12 @@
 //! | `differences` | outcomes that differ from those in series without being failures |
 //! | `statements` | SQL without its texts |
 //! | `findings` | what is wrong, in words |
-//! | `contest` | the verdict for one pair |
+//! | `contest` | the verdict on the rows of one pair |
+//! | `errors` | the verdict on its errors |
+//! | `lone_errors` | the requests that fail without a second one |
 //!
 //! Invariant: only a deleted row that is back, a sent value that is lost, a second row or a second change of an amount that the
-//! server refuses in series, and an error are failures. Most other differences do no harm, such as a repeated row of history.
+//! server refuses in series, and an error that does harm are failures. Most other differences do none, such as a repeated row of history.
 
 mod sent;
 mod meeting;
@@ -34,10 +36,11 @@ mod differences;
 mod statements;
 mod findings;
 mod contest;
+mod errors;
+mod lone_errors;
 
 use std::rc::Rc;
 
-use sim_runtime::Handle;
 use sim_runtime::check::{Need, Reason, Why};
 
 use super::score::Contender;
@@ -45,12 +48,15 @@ use super::{proof, reports, schedule};
 use crate::checks::scope;
 use crate::client::session::Session;
 use crate::context::Context;
-use crate::context::world::{leave_out, note};
+use crate::context::world::note;
 use crate::plan::learned::Site;
 use crate::plan::pairs::Pairs;
 use crate::writes::bench::Bench;
 use contest::RowContest;
 use trials::Trials;
+
+const NO_ROWS: &str = "faultrun must read and restore the rows of the database: let the application commit its transactions, \
+    and give faultrun an account that may create triggers";
 
 /// Tries the writes of each site with a database. Returns whether any pair was judged, or why the pair of a timeline was not.
 pub(super) async fn run(context: &Context, sessions: &[Rc<Session<'_>>], plan: &Pairs) -> Result<bool, Why> {
@@ -69,7 +75,10 @@ pub(super) async fn run(context: &Context, sessions: &[Rc<Session<'_>>], plan: &
         match try_site(site, [session, replica], &plan).await {
             Ok(is_judged) => has_judged |= is_judged,
             Err(why) if plan.only.is_some() => obstacle = Some(why),
-            Err(why) => leave_out(&Handle::current(), scope::ROWS, why),
+            Err(Why { text, help }) => {
+                let why = Why::with_help(text, help.unwrap_or_else(|| NO_ROWS.to_owned()));
+                reports::check().undecided(Reason::Refused, why);
+            }
         }
     }
     obstacle.filter(|_| !has_judged).map_or(Ok(has_judged), Err)
@@ -80,7 +89,15 @@ async fn try_site<'a>(site: &Site, sessions: [&Session<'a>; 2], plan: &Pairs) ->
     let wanted = proof::failed_pair(plan).map(|pair| pair.writes).unwrap_or_default();
 
     let bench = Bench::new(sessions, context.open_database(site.server.node).await?);
-    let writes = bench.explore(&site.sources, plan.variant, &wanted).await?;
+    let writes = bench.explore(&site.sources, plan.variant, &wanted).await;
+    if lone_errors::report(&bench, &wanted) && !wanted.is_empty() {
+        return Ok(false);
+    }
+
+    let writes = writes?;
+    if let Some(why) = bench.excuse_for_errors().filter(|_| writes.is_empty() || bench.keeps_failing()) {
+        return Err(why);
+    }
     let trials = Trials::new(&bench, &writes);
 
     if wanted.is_empty() && !writes.is_empty() {

@@ -7,25 +7,30 @@ use std::time::Duration;
 
 use futures::future::{join, join3};
 use sim_io::time::sleep;
-use sim_runtime::check::Why;
+use sim_runtime::check::{Reason, Why};
 
 use super::claims::{self, Claim};
 use super::replies::{Head, Wording};
 use super::sent::SentValues;
+use crate::client::advice;
 use crate::client::call::Call;
 use crate::context::Context;
 use crate::context::waiting::Waiting;
 use crate::pairs::attempt::has_failed;
+use crate::pairs::reports;
 use crate::plan::request::Request;
 use crate::writes::bench::Bench;
 use crate::writes::bookkeeping;
 use crate::writes::effect::Effect;
+use crate::writes::lone_errors::RECOVERY;
 use crate::writes::write::Write;
 
 /// Before a failure, jobs get the first time to change or repair the rows, and the second while that is cheap.
 const JOBS: [Duration; 2] = [Duration::from_secs(15), Duration::from_secs(130)];
 /// Many sites refuse a second post of one user within up to a minute, and keep that time outside the database.
 const COOLDOWN: Duration = Duration::from_secs(61);
+/// Some servers print their exception within this time after their answer.
+const LOGGING: Duration = Duration::from_millis(50);
 
 pub(super) struct Trials<'a, 'b> {
     bench: &'b Bench<'a, 'b>,
@@ -42,6 +47,8 @@ pub(super) struct Trials<'a, 'b> {
     breakdown: OnceCell<Why>,
     /// The shapes of the races so far. Further pairs with one of them have the same cause.
     pub(super) causes: RefCell<BTreeSet<String>>,
+    /// The same for the errors that are no failures.
+    pub(super) warnings: RefCell<BTreeSet<String>>,
 }
 
 /// What a write does when no other is sent.
@@ -61,6 +68,8 @@ pub(super) struct Trial {
     /// Whether more has changed than with a mere view of a page, or with no request at all.
     pub(super) has_written: bool,
     pub(super) is_at_once: bool,
+    /// A note with what the server has printed, if a request has failed.
+    pub(super) cause: Option<String>,
     /// The places of its writes.
     places: Vec<usize>,
 }
@@ -94,6 +103,7 @@ impl<'a, 'b> Trials<'a, 'b> {
             followed: Cell::new(None),
             breakdown: OnceCell::new(),
             causes: RefCell::default(),
+            warnings: RefCell::default(),
         }
     }
 
@@ -105,8 +115,16 @@ impl<'a, 'b> Trials<'a, 'b> {
         self.bench.sessions[0].server.node
     }
 
-    pub(super) fn output(&self) -> Option<String> {
-        self.context().last_lines(self.server())
+    pub(super) async fn load_entrance(&self) -> Option<Call> {
+        self.bench.load_entrance().await
+    }
+
+    pub(super) fn is_own_error(&self, call: &Call) -> bool {
+        self.bench.is_own_error(call)
+    }
+
+    pub(super) fn excuse_for_errors(&self) -> Option<Why> {
+        self.bench.excuse_for_errors()
     }
 
     pub(super) fn has_two_logins(&self) -> bool {
@@ -140,8 +158,18 @@ impl<'a, 'b> Trials<'a, 'b> {
     }
 
     async fn learn_alone(&self, write: usize) -> Option<Alone> {
-        let trial = self.send(&[write], Timing::InSeries(&[0])).await?;
+        let mut trial = self.send(&[write], Timing::InSeries(&[0])).await?;
+        if has_failed(&trial.calls[0]) {
+            sleep(RECOVERY).await;
+            trial = self.send(&[write], Timing::InSeries(&[0])).await?;
+        }
+
         let call = &trial.calls[0];
+        if has_failed(call) {
+            let fact = "a write that has worked now fails alone";
+            reports::check()
+                .undecided(Reason::Refused, advice::shown_by(fact, call, advice::for_call(call, true)));
+        }
         if !call.is_accepted() || !trial.effect.is_write() {
             return None;
         }
@@ -180,13 +208,21 @@ impl<'a, 'b> Trials<'a, 'b> {
         let writes = Vec::from_iter(places.iter().map(|place| &self.writes[*place]));
         let requests = self.bench.prepare(&writes).await.map_err(|why| self.break_down(why)).ok()??;
 
+        let earlier_output = self.context().last_lines(self.server());
         let lag = places.iter().map(|place| self.lags[*place].get()).max().unwrap_or_default();
         let calls = self.exchange(&requests, timing, lag).await;
 
         // Any write may have a job that does nothing now, as after a delete, but would find the restored rows of the next trial.
         let own_lag = places.iter().map(|place| self.lags[*place].get()).sum();
         sleep(self.writes.iter().map(|write| write.lag).fold(own_lag, Duration::max)).await;
-        self.read(places, calls, !matches!(timing, Timing::InSeries(_))).await
+        let trial = self.read(places, calls, !matches!(timing, Timing::InSeries(_))).await?;
+
+        let Some(failed) = trial.calls.iter().find(|call| has_failed(call)) else { return Some(trial) };
+        sleep(LOGGING).await;
+        let exception = self.bench.sessions[0].exception_after(failed).map(|it| it.note());
+        let output =
+            || self.context().last_lines(self.server()).filter(|it| Some(it) != earlier_output.as_ref());
+        Some(Trial { cause: exception.or_else(output), ..trial })
     }
 
     /// In series, the jobs of a request get `lag` before the next one.
@@ -229,7 +265,15 @@ impl<'a, 'b> Trials<'a, 'b> {
 
         // The second request of a toggle undoes the first.
         let has_written = effect.changes.iter().any(|change| Effect::new(vec![change.clone()]).is_write());
-        Some(Trial { calls, effect, whole_effect, has_written, is_at_once, places: places.to_vec() })
+        Some(Trial {
+            calls,
+            effect,
+            whole_effect,
+            has_written,
+            is_at_once,
+            cause: None,
+            places: places.to_vec(),
+        })
     }
 
     /// The latest `trial` again, when jobs have had their time. Also returns that time.
@@ -238,7 +282,8 @@ impl<'a, 'b> Trials<'a, 'b> {
         let waiting = Waiting::new(self.context(), least, most);
         while waiting.pause().await {}
 
-        Some((self.read(&trial.places, trial.calls.clone(), trial.is_at_once).await?, waiting.elapsed()))
+        let settled = self.read(&trial.places, trial.calls.clone(), trial.is_at_once).await?;
+        Some((Trial { cause: trial.cause.clone(), ..settled }, waiting.elapsed()))
     }
 
     /// Makes later trials of these writes wait for `lag`, unless they do already.

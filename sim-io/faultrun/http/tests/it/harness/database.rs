@@ -30,9 +30,15 @@ pub(super) struct Contents {
     /// The rows of the base, for each table that has changed since.
     base: BTreeMap<String, Vec<Record>>,
     changes: Vec<RowChange>,
+    is_locked: bool,
 }
 
 impl FakeDatabase {
+    /// Lets each restore fail.
+    pub(crate) fn lock(&self) {
+        self.0.borrow_mut().is_locked = true;
+    }
+
     pub(crate) fn select(&self, table: &str, filter: Columns<'_>) -> Vec<Record> {
         let contents = self.0.borrow();
         contents.rows.get(table).into_iter().flatten().filter(|row| matches(row, filter)).cloned().collect()
@@ -115,7 +121,10 @@ impl Database for FakeDatabase {
 
     fn restore(&self) -> Pending<'_, ()> {
         Box::pin(async {
-            let Contents { rows, base, changes, .. } = &mut *self.0.borrow_mut();
+            let Contents { rows, base, changes, is_locked, .. } = &mut *self.0.borrow_mut();
+            if *is_locked {
+                return Err("the database is locked".into());
+            }
             rows.append(base);
             changes.clear();
             Ok(())

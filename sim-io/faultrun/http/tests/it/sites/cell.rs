@@ -70,6 +70,10 @@ impl Case for Cell {
             // A real campaign would pass with its other seeds.
             (_, 3) if ended.checks.get(pairs::PROPERTY).is_none() => Some("has no seed with pairs"),
             (_, 3) => None,
+            (Some(defect), 0) if defect.is_harmless() => {
+                (!ended.to_string().contains("warning: ")).then_some("passes without a warning")
+            }
+            (Some(defect), 1) if defect.is_harmless() => Some("fails for a harmless error"),
             (Some(_), 1) => (ended.failures.len() > 1).then_some("has several findings for one cause"),
             (Some(_), 0) => Some("passes with a defect"),
             (None, 0) => omission(Site::default(), ended),

@@ -100,7 +100,7 @@ fn only_a_guard_fixes_a_duplicate() {
 #[test]
 #[ignore = "the long suite `sites`"]
 fn only_a_guard_fixes_any_defect() {
-    Defect::ALL.into_iter().for_each(check_fixes);
+    Defect::ALL.into_iter().filter(|defect| !defect.is_harmless()).for_each(check_fixes);
 }
 
 #[test]

@@ -82,6 +82,11 @@ impl Defect {
         Self::CommentFails,
     ];
 
+    /// Whether only the loser of a race gets an error, which is no failure.
+    pub(super) fn is_harmless(self) -> bool {
+        matches!(self, Self::CreateFails | Self::CommentFails)
+    }
+
     /// The forms that lack their guard.
     pub(super) fn forms(self) -> &'static [Form] {
         match self {

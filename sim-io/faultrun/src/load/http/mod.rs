@@ -80,7 +80,10 @@ impl Steps for Requester<'_> {
 pub(crate) fn watch(context: Context, world: &mut World) {
     if context.run.parameters().pairs.is_some() {
         let of_client = context.for_http();
+        let closings = context.services.run.shared::<database::Closings>();
+        let handle = world.handle();
         world.attach(AtEnd(pairs::PROPERTY, move |found: &mut Findings| {
+            closings.excuse(&handle, found);
             pairs::conclude(&of_client, EXITED, found)
         }));
     }

@@ -12,6 +12,7 @@
 //! | `session` | a client program on a host |
 //! | `schema` | tables and columns |
 //! | `log` | the entries of a log table, and what undoes them |
+//! | `closings` | the connections of the application that were in the way |
 //! | `store` | one database: the steps that all products share |
 //! | `files`, `logins` | the files of a host, and the accounts that a project sets |
 //! | `postgres` | PostgreSQL |
@@ -25,6 +26,7 @@ mod value;
 mod session;
 mod schema;
 mod log;
+mod closings;
 mod store;
 mod files;
 mod logins;
@@ -45,6 +47,7 @@ use sim_io::sync::Mutex;
 use sim_runtime::check::Why;
 
 use crate::services::Services;
+pub(super) use closings::Closings;
 use store::Store;
 
 /// The name of the databases of `server`.
@@ -65,21 +68,29 @@ pub(super) async fn open(services: &Services, server: NodeId) -> Result<Box<dyn 
         found => found?,
     };
 
+    let closings = services.run.shared::<Closings>();
     let mut names = BTreeSet::new();
     for store in &mut stores {
-        store.begin(&mut names).await?;
+        store.begin(&mut names, &closings).await?;
     }
-    Ok(Box::new(Stores(Mutex::new(stores))))
+    Ok(Box::new(Stores { all: Mutex::new(stores), closed_connections: closings.count() }))
 }
 
 /// An application can spread its tables over several databases.
-struct Stores(Mutex<Vec<Store>>);
+struct Stores {
+    all: Mutex<Vec<Store>>,
+    closed_connections: usize,
+}
 
 impl Database for Stores {
+    fn closed_connections(&self) -> usize {
+        self.closed_connections
+    }
+
     fn changes(&self) -> Pending<'_, Vec<RowChange>> {
         Box::pin(async {
             let mut changes = Vec::new();
-            for store in self.0.lock().await.iter() {
+            for store in self.all.lock().await.iter() {
                 changes.extend(store.changes().await?);
             }
             Ok(changes)
@@ -88,7 +99,7 @@ impl Database for Stores {
 
     fn keep(&self) -> Pending<'_, ()> {
         Box::pin(async {
-            for store in self.0.lock().await.iter() {
+            for store in self.all.lock().await.iter() {
                 store.keep().await?;
             }
             Ok(())
@@ -97,7 +108,7 @@ impl Database for Stores {
 
     fn restore(&self) -> Pending<'_, ()> {
         Box::pin(async {
-            for store in self.0.lock().await.iter() {
+            for store in self.all.lock().await.iter() {
                 store.restore().await?;
             }
             Ok(())

@@ -163,6 +163,22 @@ impl Dialect for MySql {
         calls
     }
 
+    /// A transaction that has only read a table blocks its triggers. Drivers such as PyMySQL leave one open by default.
+    fn lock_holders(&self, error: &Why) -> Vec<String> {
+        const LOCK_WAIT_TIMEOUT: &str = "ERROR 1205";
+        const IDLE: &str = "from information_schema.processlist where command = 'Sleep' and db = database()";
+
+        if !error.text.contains(LOCK_WAIT_TIMEOUT) {
+            return Vec::new();
+        }
+        let transactions = "select trx_mysql_thread_id from information_schema.innodb_trx";
+        vec![
+            format!("select concat('n', id) {IDLE} and id in ({transactions})"),
+            // That list needs the privilege `PROCESS`. A single idle connection must be the one.
+            format!("select concat('n', min(id)) {IDLE} having count(*) = 1"),
+        ]
+    }
+
     fn read(&self) -> String {
         let logs = joined(self.engines().iter().map(|it| format!("select * from {LOG}_{it}")), " union all ");
         format!(

@@ -11,6 +11,7 @@ use faultrun_http::context::database::{RowChange, Table};
 use sim_io::time::sleep;
 use sim_runtime::check::Why;
 
+use super::closings::Closings;
 use super::log::{Entry, Log, MAX_CHANGES, MAX_LINES};
 use super::schema::Layout;
 use super::session::Session;
@@ -19,6 +20,8 @@ use super::value::{Value, Values};
 /// The pause doubles, so the attempts span ten seconds.
 const RESTORE_ATTEMPTS: u32 = 10;
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
+/// An application that opens a new transaction each time is given up after so many rounds.
+const MOST_CLOSINGS: usize = 3;
 
 /// The SQL of one product, for the tables of one database.
 pub(super) trait Dialect {
@@ -26,6 +29,12 @@ pub(super) trait Dialect {
 
     /// Creates the log table and the triggers. Each list of statements runs only if those before it have succeeded.
     fn install(&self) -> Vec<Vec<String>>;
+
+    /// If `error` says that a statement of [`Self::install`] has waited for a lock in vain: queries for the ids of the idle
+    /// connections that hold it, of which the first with a result counts. `kill` closes a connection.
+    fn lock_holders(&self, _error: &Why) -> Vec<String> {
+        Vec::new()
+    }
 
     /// Selects the first [`MAX_LINES`] of the log. Each begins with its id.
     fn read(&self) -> String;
@@ -66,7 +75,11 @@ impl Store {
     }
 
     /// Begins to record. `taken` has the names of the tables of other databases, and gets those of this one.
-    pub(super) async fn begin(&mut self, taken: &mut BTreeSet<String>) -> Result<(), Why> {
+    pub(super) async fn begin(
+        &mut self,
+        taken: &mut BTreeSet<String>,
+        closings: &Closings,
+    ) -> Result<(), Why> {
         let layouts = self.dialect.layouts();
         let mut prefix = String::new();
         while layouts.iter().any(|layout| taken.contains(&format!("{prefix}{}", layout.name))) {
@@ -75,11 +88,34 @@ impl Store {
         self.tables = layouts.iter().map(|layout| Rc::new(layout.table(&prefix))).collect();
         taken.extend(self.tables.iter().map(|table| table.name.clone()));
 
+        let mut rounds = 0;
         for statements in self.dialect.install() {
-            self.session.run(&statements).await?;
+            while let Err(error) = self.session.run(&statements).await {
+                rounds += 1;
+                if rounds > MOST_CLOSINGS || !self.close_lock_holders(&error, closings).await {
+                    return Err(error);
+                }
+            }
         }
         // A job may have written while only some tables had their triggers.
         self.keep().await
+    }
+
+    /// Returns whether it has closed a connection.
+    async fn close_lock_holders(&self, error: &Why, closings: &Closings) -> bool {
+        let mut has_closed = false;
+        for query in self.dialect.lock_holders(error) {
+            // The account may lack the right for one query, or for one connection.
+            let ids = self.session.query(&query).await.unwrap_or_default();
+            for id in ids.iter().flatten().filter_map(Value::number::<u64>) {
+                closings.add();
+                has_closed |= self.session.query(&format!("kill {id}")).await.is_ok();
+            }
+            if has_closed {
+                break;
+            }
+        }
+        has_closed
     }
 
     pub(super) async fn changes(&self) -> Result<Vec<RowChange>, Why> {

@@ -74,7 +74,7 @@ fn slow_the_python_of_an_image_opens_its_database() {
 #[test]
 #[ignore = "slow"]
 fn slow_a_database_that_cannot_be_read_or_restored_is_a_gap() {
-    sqlite("bulk rows=6000").run("replay 3").expect(0, &["more than 5000 rows have changed"]);
+    sqlite("bulk rows=6000").run("replay 3").expect(3, &["more than 5000 rows have changed"]);
     sqlite("racy tables=300").run("campaign --seeds 1..2").expect(0, &["it has more than 250 tables"]);
 
     let project = sqlite("racy").edited("command: ", "environment: {PATH: /nowhere}\n    command: /usr/bin/");
@@ -107,6 +107,19 @@ fn slow_the_rows_of_postgres_are_judged_and_restored() {
 #[ignore = "needs mariadb-server: `.ci/long sql`"]
 fn long_the_rows_of_mariadb_are_judged_and_restored() {
     assert_judges(include_str!("mysql.yaml"));
+}
+
+#[test]
+#[ignore = "needs mariadb-server: `.ci/long sql`"]
+fn long_an_open_read_in_mariadb_hides_no_race() {
+    let grant = "grant all on shop.* to app;";
+    let project = site(include_str!("mysql.yaml"), "racy reads=1")
+        .edited(grant, &format!("{grant}\n      grant process on *.* to app;"));
+    project.run("replay 3").expect(1, &[DUPLICATE]);
+
+    // The site exits without its connection.
+    let project = project.edited("racy reads=1", "locked reads=2");
+    project.run("replay 3").expect(3, &["faultrun has closed its connection"]);
 }
 
 #[test]

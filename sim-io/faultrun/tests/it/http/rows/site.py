@@ -1,4 +1,5 @@
 """A site of forms. Its arguments are a database (`sqlite`, `postgres` or `mysql`), a style, and perhaps `rows=N` and `tables=N`.
+With `reads=1`, a second connection reads the teams, and never commits. With `reads=2`, its only connection does.
 
 racy       checks that the name of a team is free, and then stores it
 locked     does that under a lock
@@ -129,6 +130,12 @@ if style == "awkward":
         SCHEMA, CHANGES, DUMP = file.read().split("\n----\n")
 if not os.path.exists("/data/installed"):
     install()
+if sizes.get("reads") == 2:
+    sql("begin; select count(*) from teams")
+elif sizes.get("reads"):
+    reader = Popen(CLIENTS[product].split(), stdin=PIPE, stdout=PIPE, encoding="latin1")
+    print("begin; select count(*) from teams;", file=reader.stdin, flush=True)
+    reader.stdout.readline()
 listener = _socket.socket()
 listener.setsockopt(_socket.SOL_SOCKET, _socket.SO_REUSEADDR, 1)
 listener.bind(("", 8000))

@@ -95,6 +95,20 @@ fn an_error_in_series_fails() {
 }
 
 #[test]
+fn an_error_in_series_that_does_not_repeat_is_no_pass() {
+    let submit = async |process: &Process, request: &Request| {
+        let db = process.database();
+        let room = [("name", &*request.field("name"))];
+        if db.find("rooms", &room).is_none() {
+            db.insert("rooms", &room);
+            return Response::redirect("/");
+        }
+        if process.in_memory::<bool>().replace(true) { Response::empty(422) } else { crash(process) }
+    };
+    site(NAME, submit).run().expect(3, &["POST /book gets status 500 once"]);
+}
+
+#[test]
 fn an_error_alone_fails_if_a_browser_sends_the_request() {
     let failing = |controls, exception: &'static str| {
         site(controls, async move |process: &Process, _: &Request| {

@@ -101,6 +101,12 @@ impl Contender for RowContest<'_, '_> {
     async fn attempt(&mut self) {
         let is_ready = !self.alone.is_empty() || self.begin().await.is_some();
         self.is_open = is_ready && self.race().await.is_some();
+
+        // No error at once has preceded it, and it has not occurred again.
+        if let Some(call) = self.later_error.take() {
+            let fact = format!("after {}, {} once, without a second request", self.name, call.sentence());
+            self.score.suspicion.get_or_insert(fact);
+        }
     }
 }
 

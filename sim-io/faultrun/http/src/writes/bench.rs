@@ -310,6 +310,10 @@ impl<'a, 'b> Bench<'a, 'b> {
         self.jobs.without_noise(changes)
     }
 
+    pub(crate) fn is_noisy(&self, table: &str, column: &str) -> bool {
+        self.jobs.is_noisy(table, column)
+    }
+
     pub(super) async fn keep(&self) -> Result<(), Why> {
         self.database.keep().await
     }

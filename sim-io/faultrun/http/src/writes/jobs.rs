@@ -95,15 +95,18 @@ impl Jobs {
         }
     }
 
+    /// Whether the column also changes without a write.
+    pub(super) fn is_noisy(&self, table: &str, column: &str) -> bool {
+        self.noisy_columns.borrow().contains(&(table.to_owned(), column.to_owned()))
+    }
+
     fn is_noise(&self, change: &RowChange) -> bool {
         let (Some(before), Some(after)) = (&change.before, &change.after) else {
             let mut values = change.before.iter().chain(&change.after).flat_map(|row| row.values().flatten());
             return self.noisy_tables.borrow().contains(&change.table.name)
                 && !values.any(|it| has_marker(it));
         };
-        let is_noisy = |column: &String| {
-            self.noisy_columns.borrow().contains(&(change.table.name.clone(), column.clone()))
-        };
+        let is_noisy = |column: &String| self.is_noisy(&change.table.name, column);
 
         let changed = || after.keys().filter(|column| before.get(*column) != after.get(*column));
         // A heartbeat may write the values that its row has already. A form that does so can undo another, so it must count.

@@ -4,7 +4,9 @@
 //! refuses the second request in series, or if the table holds the data of a write.
 
 use super::claims::{self, Claim};
+use super::sent::Stored;
 use super::trials::{Alone, Trial};
+use crate::plan::markers::has_marker;
 use crate::writes::effect::Effect;
 
 /// What a pair does without a race.
@@ -26,7 +28,7 @@ impl Usual<'_> {
                 // The server may refuse both requests.
                 *growth = effects.iter().map(|effect| effect.growth(table)).fold(0, isize::max);
             }
-            (self.refuses_repeat || holds_data(alone, table)).then_some(claim)
+            (self.refuses_repeat && !removes_address(alone) || holds_data(alone, table)).then_some(claim)
         };
 
         let mut bounds = self.alone.iter().flat_map(|alone| {
@@ -43,6 +45,15 @@ pub(super) fn has_unclaimed_rows<'a>(
 ) -> bool {
     let is_claimed = |table| claims.clone().any(|it| matches!(it, Claim::Once { .. }) && it.table() == table);
     whole.rows.iter().any(|row| row.is_inserted() && !is_claimed(row.id.table.as_str()))
+}
+
+/// Whether the write deletes or renames its item. A repetition then only misses that item, and no rule refuses it.
+fn removes_address(alone: &Alone) -> bool {
+    alone.claims.iter().any(|claim| match claim {
+        Claim::Deleted { .. } | Claim::MarkedDeleted { .. } => true,
+        Claim::Updated { value: Stored::Part(text), .. } => has_marker(text),
+        _ => false,
+    })
 }
 
 fn holds_data(alone: &Alone, table: &str) -> bool {

@@ -11,13 +11,14 @@ use sim_runtime::check::{Reason, Why};
 
 use super::claims::{self, Claim};
 use super::replies::{Head, Wording};
-use super::sent::SentValues;
+use super::sent::{SentValues, Stored};
 use crate::client::advice;
 use crate::client::call::Call;
 use crate::context::Context;
 use crate::context::waiting::Waiting;
 use crate::pairs::attempt::has_failed;
 use crate::pairs::reports;
+use crate::plan::markers::has_marker;
 use crate::plan::request::Request;
 use crate::writes::bench::Bench;
 use crate::writes::bookkeeping;
@@ -174,8 +175,16 @@ impl<'a, 'b> Trials<'a, 'b> {
             return None;
         }
 
+        // A column that each request sets, such as the last path of a user, can have a sent word by chance.
+        let is_chance = |claim: &Claim| {
+            matches!(claim, Claim::Updated { row, column, value: Stored::Part(word) }
+                if !has_marker(word) && self.bench.is_noisy(&row.table, column))
+        };
+        let mut claims = claims::of(&trial.effect, &SentValues::of(&call.shown));
+        claims.retain(|claim| !is_chance(claim));
+
         Some(Alone {
-            claims: claims::of(&trial.effect, &SentValues::of(&call.shown)),
+            claims,
             head: Head::of(call, &trial.effect),
             wording: self.wording(&trial, 0).await,
             trial,

@@ -203,7 +203,9 @@ fn results(test: &str, variables: &[(&str, &str)]) -> (Vec<String>, String) {
     fs::write(folder.path().join("fixture"), "bytes").unwrap();
 
     let text = output_in(folder.path(), &format!("ordinary_calls::{test}"), variables, true);
-    (text.lines().filter(|line| line.starts_with("result of")).map(str::to_owned).collect(), text)
+    // On one core, the harness prints the name of the test before its first line.
+    let results = text.lines().filter_map(|line| Some(line[line.find("result of")?..].to_owned()));
+    (results.collect(), text)
 }
 
 #[test]

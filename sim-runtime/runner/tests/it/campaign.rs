@@ -123,6 +123,9 @@ fn a_later_hang_erases_no_failure() {
             let is_second = runs.fetch_add(1, Ordering::Relaxed) > 0;
             let release = of_run.clone();
             let mut world = context.world(seed, Options::default());
+            if let Some(listener) = context.interim_listener() {
+                world.handle().report_interim_to(Box::new(move |report| listener(report)));
+            }
             world.run(async move {
                 if is_second && sequel == Sequel::NodeOfSecondRunHangs {
                     return Handle::current().fail(Category::Hung, "a task never yields", "", String::new());

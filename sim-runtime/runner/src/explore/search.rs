@@ -97,7 +97,8 @@ impl Default for Settings {
             most_steps: 20_000_000,
             stops_at_first: false,
             deadline: None,
-            hung_after: crate::isolation::hung_after().max(Duration::from_secs(60)),
+            // A command reads these defaults for its help, before it reports an invalid variable.
+            hung_after: crate::variables::hung_after().unwrap_or_default().max(Duration::from_secs(60)),
             stop: Arc::default(),
         }
     }

@@ -40,7 +40,16 @@ pub(super) fn creates(offered: &[Request], item: &Value) -> Vec<Request> {
             None => by_media_type.push(vec![request.clone()]),
         }
     }
-    let frames = Vec::from_iter(by_media_type.iter().filter_map(|requests| Frame::new(requests, item)));
+
+    // Names in common can mislead: a guessed body has a `name`, and so have the `properties` within an item of GeoJSON.
+    let aligned = by_media_type.iter().filter_map(|requests| Frame::new(requests, item));
+    let whole = by_media_type.iter().filter_map(|requests| Frame::whole(requests, item));
+    unknown([marked_copies(aligned), marked_copies(whole)].concat(), offered)
+}
+
+/// The item of each of the `frames`, with our word in its texts.
+fn marked_copies<'a>(frames: impl Iterator<Item = Frame<'a>>) -> Vec<Request> {
+    let frames = Vec::from_iter(frames);
     let examples = frames.iter().flat_map(|it| [(it, it.described()), (it, it.without_identity())]);
 
     let mut variants = Vec::new();
@@ -62,7 +71,7 @@ pub(super) fn creates(offered: &[Request], item: &Value) -> Vec<Request> {
         variants.extend(bodies.enumerate().map(|(rank, body)| ((rank, shape), frame.request(body))));
     }
     variants.retain(|(_, request)| request.has(MARKER) || request.has(VALUE));
-    in_order(variants, offered)
+    in_order(variants)
 }
 
 /// Updates like the `offered` ones that change one text, in the body of `create` or in the item as the `samples` show it.
@@ -93,15 +102,19 @@ pub(super) fn updates(offered: &[Request], create: &Request, samples: &[Sample])
             }
         }
     }
-    in_order(variants, offered)
+    unknown(in_order(variants), offered)
 }
 
-/// The distinct requests that are not `known`, by their ranks.
-fn in_order(mut variants: Vec<((usize, usize), Request)>, known: &[Request]) -> Vec<Request> {
+/// The requests by their ranks.
+fn in_order(mut variants: Vec<((usize, usize), Request)>) -> Vec<Request> {
     variants.sort_by_key(|(rank, _)| *rank);
+    variants.into_iter().map(|(_, request)| request).collect()
+}
 
+/// The distinct ones among `variants` that are not `known`.
+fn unknown(variants: Vec<Request>, known: &[Request]) -> Vec<Request> {
     let mut requests = Vec::new();
-    for (_, request) in variants {
+    for request in variants {
         if !known.contains(&request) && !requests.contains(&request) {
             requests.push(request);
         }
@@ -121,12 +134,26 @@ struct Frame<'a> {
 
 impl<'a> Frame<'a> {
     fn new(offered: &'a [Request], shown: &Value) -> Option<Self> {
+        Self::placed(offered, shown, |body| alignment(body, shown))
+    }
+
+    /// Takes neither the body nor the item to have an envelope.
+    fn whole(offered: &'a [Request], shown: &Value) -> Option<Self> {
+        Self::placed(offered, shown, |_| Some(Default::default()))
+    }
+
+    /// `place` returns the pointers of the item in a body and in `shown`.
+    fn placed(
+        offered: &'a [Request],
+        shown: &Value,
+        place: impl FnOnce(&Value) -> Option<(String, String)>,
+    ) -> Option<Self> {
         let (request, body) = offered.iter().find_map(|request| Some((request, json_of(&request.body)?)))?;
         if shown.to_string().len() > MAX_ITEM_BYTES {
             return None;
         }
 
-        let (pointer, in_shown) = alignment(&body, shown)?;
+        let (pointer, in_shown) = place(&body)?;
         let bodies = offered.iter().rev().filter_map(|request| json_of(&request.body));
         let members =
             Map::from_iter(bodies.filter_map(|it| it.pointer(&pointer)?.as_object().cloned()).flatten());

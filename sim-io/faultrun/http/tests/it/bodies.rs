@@ -159,6 +159,20 @@ fn a_listed_item_is_copied_in_each_media_type() {
 }
 
 #[test]
+fn a_listed_item_is_copied_whole_if_only_a_part_has_the_guessed_names() {
+    let server = Server {
+        post: takes(&[JSON], json!({})),
+        decode_post: |it| Some(it.json()).filter(|it| it["geometry"].is_array()).ok_or(400),
+        ..Server::plain()
+    };
+    let add_first = |process: &Process| {
+        let first = json!({"id": 0, "geometry": [3, 4], "properties": {"name": "well"}});
+        process.stored::<Notes>().borrow_mut().by_id.insert("0".to_owned(), first);
+    };
+    server.campaign().at_boot(add_first).run().collection("POST /notes");
+}
+
+#[test]
 fn each_media_type_is_tried() {
     let decoders: [Decoder; 3] = [
         form,

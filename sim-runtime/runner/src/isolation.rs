@@ -16,10 +16,9 @@ use std::cell::Cell;
 use std::io::Write;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
-use std::thread;
-use std::time::Duration;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::thread::{self, Thread};
+use std::time::{Duration, Instant};
 
 use sim_runtime::monitor::RunMonitor;
 use sim_runtime::observer::RunContext;
@@ -66,9 +65,7 @@ pub fn isolated<R: Send>(run: impl FnOnce(RunContext) -> R + Send) -> R {
     let hung_after = hung_after();
     let limit = Limit::of(1);
     let progress = Arc::new(RunMonitor::with_limit(hung_after));
-    on_new_thread(&progress, run, &mut |ended| {
-        end_process_if_hung(&progress, hung_after, limit.as_ref(), ended)
-    })
+    on_new_thread(&progress, run, &mut |end| end_process_if_hung(&progress, hung_after, limit.as_ref(), end))
 }
 
 /// The same, where the caller has a watchdog that looks at `progress`.
@@ -82,7 +79,7 @@ pub(crate) fn isolated_with<R: Send>(
 fn on_new_thread<R: Send>(
     progress: &Arc<RunMonitor>,
     run: impl FnOnce(RunContext) -> R + Send,
-    watch: &mut dyn FnMut(&Receiver<()>),
+    watch: &mut dyn FnMut(&End),
 ) -> R {
     let mut result = None;
     run_on_new_thread(progress, Box::new(|context| result = Some(run(context))), watch);
@@ -93,15 +90,15 @@ fn on_new_thread<R: Send>(
 fn run_on_new_thread(
     progress: &Arc<RunMonitor>,
     run: Box<dyn FnOnce(RunContext) + Send + '_>,
-    watch: &mut dyn FnMut(&Receiver<()>),
+    watch: &mut dyn FnMut(&End),
 ) {
     let is_repeat = is_repeat();
     // The caller may be a run itself.
     outside(|| {
+        let end = &End { has_come: AtomicBool::new(false), caller: thread::current() };
         thread::scope(|scope| {
-            let (running, ended) = channel::<()>();
             let work = move || {
-                let _channel = running;
+                let _running = EndOnDrop(end);
                 Running::begin_on_this_thread(progress.clone());
                 IS_REPEAT.set(is_repeat);
                 run(RunContext::default().with_progress(progress.clone()))
@@ -111,25 +108,46 @@ fn run_on_new_thread(
             let starting = Running::begin(progress.clone());
             let thread = builder.spawn_scoped(scope, work).expect("the system can start a thread");
             drop(starting);
-            watch(&ended);
+            watch(end);
             thread.join().unwrap_or_else(|payload| resume_unwind(payload))
         })
     })
 }
 
+/// The end of a run. A channel would wake the caller while it holds a lock, which costs a short run two more context switches.
+struct End {
+    has_come: AtomicBool,
+    caller: Thread,
+}
+
+impl End {
+    fn comes_within(&self, limit: Duration) -> bool {
+        let began = Instant::now();
+        while !self.has_come.load(Ordering::Acquire) {
+            let Some(rest) = limit.checked_sub(began.elapsed()) else { return false };
+            thread::park_timeout(rest);
+        }
+        true
+    }
+}
+
+struct EndOnDrop<'a>(&'a End);
+
+impl Drop for EndOnDrop<'_> {
+    fn drop(&mut self) {
+        self.0.has_come.store(true, Ordering::Release);
+        self.0.caller.unpark();
+    }
+}
+
 /// Returns when the run has ended.
-fn end_process_if_hung(
-    progress: &Arc<RunMonitor>,
-    hung_after: Duration,
-    limit: Option<&Limit>,
-    ended: &Receiver<()>,
-) {
+fn end_process_if_hung(progress: &Arc<RunMonitor>, hung_after: Duration, limit: Option<&Limit>, end: &End) {
     // Checks are counted, not seconds: a process that was stopped, as by a debugger, is not hung.
     const EVERY: Duration = Duration::from_millis(500);
     let most = hung_after.as_millis() / EVERY.as_millis();
     let (mut last, mut unchanged) = (0, 0);
     let mut age = Duration::ZERO;
-    while ended.recv_timeout(EVERY) == Err(RecvTimeoutError::Timeout) {
+    while !end.comes_within(EVERY) {
         interruption::act_if_overdue();
         age += EVERY;
         if let Some(limit) = limit {

@@ -12,7 +12,7 @@ use std::rc::Rc;
 use sim_io::Category;
 use sim_io::time::sleep;
 use sim_runtime::Handle;
-use sim_runtime::check::Reason;
+use sim_runtime::check::{Reason, Why};
 use sim_runtime::details::Details;
 use sim_runtime::rng::Stream;
 
@@ -117,7 +117,9 @@ impl<'a> Client<'a> {
 
     pub fn leave_pairs_to_other_seeds(&self) {
         if self.context.has_pairs() {
-            pairs::check().not_applicable(scope::left_to_others("other seeds send them"));
+            // A campaign also shows this if its seeds with pairs have found no write that works.
+            let help = "only some seeds have this check, and it needs a write that works alone";
+            pairs::check().not_applicable(Why::with_help("no pair was judged", help));
         }
     }
 

@@ -47,7 +47,7 @@ pub(super) fn method_of_link(link: &Element) -> Option<&str> {
 
 /// The name of the field that a custom element adds to its form, with the prefix of its attributes.
 fn custom_field(element: &Element) -> Option<(&str, &'static str)> {
-    if !element.is_custom() || has_word(element.name(), "icon emoji avatar frame tab slot") {
+    if !element.is_custom_control() {
         return None;
     }
     let named = |prefix: &'static str| Some((element.get(&format!("{prefix}name"))?, prefix));

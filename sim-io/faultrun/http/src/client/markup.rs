@@ -4,6 +4,8 @@ use std::ops::Range;
 
 use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
 
+use crate::plan::has_word;
+
 const WITHOUT_CONTENT: &str = "area base br col embed hr img input link meta source track wbr";
 /// A start tag of one of these ends the previous element of its name.
 const NEVER_NESTED: [&str; 6] = ["option", "li", "p", "td", "tr", "a"];
@@ -36,6 +38,11 @@ impl Element {
 
     pub(super) fn is_custom(&self) -> bool {
         self.tag.name.contains(&b'-')
+    }
+
+    /// Whether it is a custom element that may take part in a request, unlike an icon.
+    pub(super) fn is_custom_control(&self) -> bool {
+        self.is_custom() && !has_word(self.name(), "icon emoji avatar frame tab slot")
     }
 
     pub(super) fn get(&self, attribute: &str) -> Option<&str> {

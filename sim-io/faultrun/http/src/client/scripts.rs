@@ -13,7 +13,7 @@ const ABOUT_FORMS: [&str; 5] = ["submit", "formdata", ".forms", "'form", "\"form
 pub(super) fn scripting_of(markup: &Markup, position: usize) -> Scripting {
     let form = &markup.elements[position];
     let own = || markup.elements.iter().filter(|it| it.form == Some(position));
-    if own().any(|it| it.is_custom() || has_hook(it)) {
+    if own().any(|it| it.is_custom_control() || has_hook(it)) {
         return Scripting::Likely;
     }
 

@@ -17,7 +17,7 @@ use super::effect::Effect;
 use super::jobs::Jobs;
 use super::look::{Look, is_unauthorized};
 use super::offer::{as_browser, is_logout, local, may_stop_server};
-use super::omissions::{LoneError, Omission, Omissions};
+use super::omissions::{LoneError, Omission, Omissions, answer_of};
 use super::paths::Ids;
 use super::write::{Recipe, Write};
 use crate::client::call::Call;
@@ -328,7 +328,11 @@ impl<'a, 'b> Bench<'a, 'b> {
     }
 
     pub(super) fn omit(&self, omission: Omission, name: &str, call: Option<&Call>) {
-        self.omissions.borrow_mut().add(omission, name, call);
+        let answer = call.map(|call| {
+            let exception = self.sessions[0].exception_after(call).filter(|_| call.is_outage());
+            answer_of(call) + &exception.map(|it| format!("; {}", it.note())).unwrap_or_default()
+        });
+        self.omissions.borrow_mut().add(omission, name, answer);
     }
 
     pub(super) fn is_stale(&self, recipe: &Recipe) -> bool {

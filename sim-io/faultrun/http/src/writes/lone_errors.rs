@@ -30,10 +30,29 @@ pub(crate) const RECOVERY: Duration = Duration::from_secs(30);
 const ABOUT_SERVICES: [&str; 4] = ["refused", "unreachable", "getaddrinfo", "smtp"];
 /// One with these says that the request lacks a field.
 const ABOUT_FIELDS: [&str; 7] = ["keyerror", "missing", "undefined", "nonetype", "nil", "null", "required"];
+/// Unless it has one of these, which say that the program lacks something.
+const ABOUT_CODE: [&str; 9] = [
+    "nameerror",
+    "referenceerror",
+    "importerror",
+    "modulenotfound",
+    "undefined function",
+    "undefined constant",
+    "undefinedtable",
+    "undefinedcolumn",
+    "missingtemplate",
+];
 
+/// Names in snake case do not count, such as `refused_at`. The program has chosen them.
 fn mentions(exception: &Exception, words: &[&str]) -> bool {
-    let line = exception.line.to_lowercase();
-    words.iter().any(|word| line.contains(word))
+    let is_name = |part: &str| part.contains('_') && !part.contains(char::is_uppercase);
+    let parts = exception.line.split(|it: char| !it.is_alphanumeric() && it != '_');
+    let text = Vec::from_iter(parts.filter(|it| !is_name(it))).join(" ").to_lowercase();
+    words.iter().any(|word| text.contains(word))
+}
+
+fn is_about_field(exception: &Exception) -> bool {
+    mentions(exception, &ABOUT_FIELDS) && !mentions(exception, &ABOUT_CODE)
 }
 
 impl Bench<'_, '_> {
@@ -66,8 +85,7 @@ impl Bench<'_, '_> {
 
         let exception = self.sessions[0].exception_after(&call);
         let may_be_incomplete = scripting == Scripting::Possible;
-        let lacks_field =
-            may_be_incomplete && exception.as_ref().is_some_and(|it| mentions(it, &ABOUT_FIELDS));
+        let lacks_field = may_be_incomplete && exception.as_ref().is_some_and(is_about_field);
         if self.is_own_error(&call) && !lacks_field {
             let is_doubtful = may_be_incomplete && exception.is_none();
             let error = LoneError { name: name.to_owned(), is_of_page: false, call, exception, is_doubtful };

@@ -66,10 +66,10 @@ pub(crate) struct LoneError {
 pub(super) struct Omissions(BTreeMap<Omission, Vec<(String, Option<String>)>>);
 
 impl Omissions {
-    pub(super) fn add(&mut self, omission: Omission, name: &str, call: Option<&Call>) {
+    pub(super) fn add(&mut self, omission: Omission, name: &str, answer: Option<String>) {
         let known = self.0.entry(omission).or_default();
         if known.iter().all(|(other, _)| other != name) {
-            known.push((name.to_owned(), call.map(answer_of)));
+            known.push((name.to_owned(), answer));
         }
     }
 

@@ -127,12 +127,21 @@ fn an_error_alone_fails_if_a_browser_sends_the_request() {
         (with_script, "ZeroDivisionError", 1),
         (with_script, "KeyError: 'tags'", 0),
         (with_script, "", 3),
+        (with_script, "AttributeError: 'NoneType' object has no attribute 'split'", 0),
+        (with_script, "NameError: name 'missing' is not defined", 1),
+        (with_script, "Error: Call to undefined function slug()", 1),
+        (with_script, "OperationalError: no such column: is_required", 1),
+        (NAME, "OperationalError: no such column: refused_at", 1),
+        ("<input name=name><ion-icon name=save></ion-icon>", "ValueError", 1),
         ("<input name=name><input type=hidden name=tags>", "ValueError", 0),
         ("<input name=name><tag-picker></tag-picker>", "ValueError", 0),
         ("<input name=name><script>document.forms[0].append(tags)</script>", "ValueError", 0),
     ] {
         failing(controls, exception).seeds(1).run().expect(status, &["POST /book gets status 500"]);
     }
+
+    let excused = failing(with_script, "KeyError: 'tags'").seeds(1).run();
+    excused.expect(0, &["web printed: KeyError", "no pair"]);
 
     let broken = failing(NAME, "IntegrityError").run();
     failing(NAME, "IntegrityError").check_fix_of(&broken).expect(1, &["by itself", EXCEPTION]);
@@ -161,5 +170,5 @@ fn a_database_that_cannot_be_restored_is_no_pass() {
         add_once(process, "rooms", &[("name", &request.field("name"))]).await
     };
     let ended = site(NAME, submit).at_boot(|process| process.database().lock()).seeds(1).run();
-    ended.expect(3, &["the database is locked", "commit its transactions"]).lacks(&["other seeds send them"]);
+    ended.expect(3, &["the database is locked", "commit its transactions"]).lacks(&["no pair"]);
 }

@@ -59,6 +59,43 @@ fn a_growth_that_a_refusal_prevents_in_series_is_no_pass() {
     site("", submit).at_boot(add_doctor).run().expect(3, &["table `events`", "more rows than any order"]);
 }
 
+#[test]
+fn a_growth_beside_a_wrong_counter_is_no_pass_although_no_request_is_refused() {
+    for (is_atomic, status) in [(false, 3), (true, 0)] {
+        let submit = async move |process: &Process, _: &Request| {
+            let db = process.database();
+            if db.find("events", &[("slot", "9")]).is_none() {
+                if !is_atomic {
+                    sleep(Duration::from_millis(10)).await;
+                }
+                db.insert("events", &[("slot", "9")]);
+                let booked = db.find("rooms", &[]).unwrap()["booked"].parse::<u32>().unwrap() + 1;
+                db.update("rooms", &[], &[("booked", &booked.to_string())]);
+            }
+            Response::redirect("/")
+        };
+        let add_room = |process: &Process| _ = process.database().insert("rooms", &[("booked", "0")]);
+        site("", submit)
+            .at_boot(add_room)
+            .run()
+            .expect(status, &["table `events`"][..usize::from(!is_atomic)]);
+    }
+}
+
+#[test]
+fn the_only_form_of_a_site_may_have_a_password() {
+    for controls in [
+        "<input name=name><input type=password name=bind value=Zebra-9>",
+        "<input name=title><input type=password name=bind>",
+    ] {
+        let submit = async |process: &Process, request: &Request| {
+            let label = request.field("name") + &request.field("title");
+            add_once(process, "directories", &[("label", &label)]).await
+        };
+        site(controls, submit).run().expect(1, &[DUPLICATE]).lacks(&["Zebra"]);
+    }
+}
+
 #[derive(Copy, Clone, PartialEq, Eq)]
 enum Saving {
     Racy,

@@ -1,9 +1,10 @@
 //! Finds a table that gains more rows at once than in any order in series, although no claim is broken.
 //!
 //! Two requests that both succeed may rightly leave more history, whatever its table is called. The growth is suspicious if the server
-//! refuses the second request in series, or if the table holds the data of a write.
+//! refuses the second request in series, if the table holds the data of a write, or if other data differs too.
 
 use super::claims::{self, Claim};
+use super::differences;
 use super::sent::Stored;
 use super::trials::{Alone, Trial};
 use crate::plan::markers::has_marker;
@@ -22,13 +23,19 @@ impl Usual<'_> {
         let trials = self.alone.iter().map(|alone| &alone.trial).chain(self.in_series);
         let effects = Vec::from_iter(trials.map(|trial| &trial.whole_effect));
 
+        // A server can ignore a repetition without a sign. A counter beside the table then shows that it has not.
+        let in_series = Vec::from_iter(self.in_series.iter().map(|trial| &trial.effect));
+        let changes_data = !differences::tables(&at_once.effect, &in_series).is_empty()
+            && self.alone.iter().all(|alone| !is_edit(alone));
+
         let bound = |alone: &Alone, table: &str| {
             let mut claim = claims::once(&alone.trial.whole_effect, table)?;
             if let Claim::Once { growth, .. } = &mut claim {
                 // The server may refuse both requests.
                 *growth = effects.iter().map(|effect| effect.growth(table)).fold(0, isize::max);
             }
-            (self.refuses_repeat && !removes_address(alone) || holds_data(alone, table)).then_some(claim)
+            let has_rule = (self.refuses_repeat || changes_data) && !removes_address(alone);
+            (has_rule || holds_data(alone, table)).then_some(claim)
         };
 
         let mut bounds = self.alone.iter().flat_map(|alone| {
@@ -56,8 +63,11 @@ fn removes_address(alone: &Alone) -> bool {
     })
 }
 
+fn is_edit(alone: &Alone) -> bool {
+    alone.claims.iter().any(|claim| matches!(claim, Claim::Updated { .. }))
+}
+
 fn holds_data(alone: &Alone, table: &str) -> bool {
-    let is_edit = alone.claims.iter().any(|claim| matches!(claim, Claim::Updated { .. }));
     let has_item = alone.claims.iter().any(|it| matches!(it, Claim::Added { .. }) && it.table() == table);
-    has_item && !is_edit || alone.trial.effect.replaces_rows(table)
+    has_item && !is_edit(alone) || alone.trial.effect.replaces_rows(table)
 }

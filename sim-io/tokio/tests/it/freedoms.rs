@@ -211,6 +211,7 @@ async fn sell_seats() {
 
 #[sim_tokio::test(flavor = "multi_thread", worker_threads = 2, seeds = 200)]
 #[should_panic(expected = "a seat was sold twice")]
+#[cfg_attr(not(target_arch = "x86_64"), ignore = "switches between instructions need x86-64")]
 async fn threads_switch_within_a_poll() {
     sell_seats().await;
 }
@@ -218,6 +219,7 @@ async fn threads_switch_within_a_poll() {
 /// `send` reserves a place and then fills it. A receiver that is dropped in between leaves the message in the channel.
 #[sim_tokio::test(flavor = "multi_thread", worker_threads = 2, seeds = 1_000)]
 #[should_panic(expected = "a request is neither answered nor dropped")]
+#[cfg_attr(not(target_arch = "x86_64"), ignore = "switches between instructions need x86-64")]
 async fn threads_switch_within_an_operation_of_tokio() {
     for _ in 0..8 {
         let (sender, receiver) = tokio::sync::mpsc::channel(1);
@@ -238,6 +240,7 @@ async fn threads_do_not_switch_in_a_body_that_keeps_its_order() {
 }
 
 #[sim_tokio::test]
+#[cfg_attr(not(target_arch = "x86_64"), ignore = "switches between instructions need x86-64")]
 fn switches_are_shrunk_to_a_few() {
     let runtime = || Builder::new_multi_thread().worker_threads(2).build().unwrap();
     let simulation = Simulation::new("seats")

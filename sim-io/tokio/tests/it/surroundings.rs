@@ -244,7 +244,9 @@ mod user {
     async fn backtrace() {
         let stack = Backtrace::force_capture().to_string();
         tokio::fs::write("after the backtrace", "").await.unwrap();
-        panic!("the first frame is {}", stack.lines().nth(1).unwrap().trim());
+        // On AArch64, std also shows the frames that take the backtrace.
+        let mut places = stack.lines().map(str::trim).filter(|line| line.starts_with("at "));
+        panic!("the first frame is {}", places.find(|place| !place.contains("/library/std/")).unwrap());
     }
 
     fn days_since_1970() -> u64 {

@@ -121,6 +121,7 @@ struct End {
 }
 
 impl End {
+    #[expect(clippy::disallowed_methods, reason = "the watchdog counts real time")]
     fn comes_within(&self, limit: Duration) -> bool {
         let began = Instant::now();
         while !self.has_come.load(Ordering::Acquire) {

@@ -84,9 +84,9 @@ fn has_writing_form(session: &Session<'_>, page: &Answer) -> bool {
     actions.any(|path| !session.skips(&path) && !has_word(&path, WORDS))
 }
 
-/// A password can also belong to an item, such as the connection to a mail server. A page may then show it, and asks for other texts.
+/// Whether `form` looks like a login or a sign-up. Other forms have passwords too, such as the settings of a mail server.
 fn is_about_account(form: &Form) -> bool {
-    const NAMES: &str = "user username uname login account email mail name id identifier phone log";
+    const NAMES: &str = "user username uname login account email mail identifier phone log";
     let mut texts =
         form.controls.iter().filter(|it| it.kind != Kind::Password && it.kind.is_typed()).peekable();
 

@@ -37,6 +37,14 @@ fn a_table_with_the_data_of_a_write_is_judged_whatever_its_name() {
 }
 
 #[test]
+fn a_duplicate_in_a_cache_is_neither_a_failure_nor_a_pass() {
+    let submit = async |process: &Process, request: &Request| {
+        add_once(process, "search_cache", &[("words", &request.field("name"))]).await
+    };
+    site("<input name=name>", submit).run().expect(3, &[&format!("table `search_cache`: {DUPLICATE}")]);
+}
+
+#[test]
 fn the_log_of_a_refusal_is_not_taken_for_its_effect() {
     let submit = async |process: &Process, request: &Request| {
         if request.field("place").is_empty() {
@@ -87,6 +95,7 @@ fn the_only_form_of_a_site_may_have_a_password() {
     for controls in [
         "<input name=name><input type=password name=bind value=Zebra-9>",
         "<input name=title><input type=password name=bind>",
+        "<input name=name><input type=password name=bind>",
     ] {
         let submit = async |process: &Process, request: &Request| {
             let label = request.field("name") + &request.field("title");

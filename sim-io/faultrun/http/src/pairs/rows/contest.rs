@@ -24,6 +24,7 @@ use crate::pairs::race::{Overlap, Race};
 use crate::pairs::score::{Contender, Score};
 use crate::pairs::serial::{BOTH_ORDERS, Order};
 use crate::pairs::{guarantees, offsets, proof, reports};
+use crate::plan::has_word;
 use crate::plan::pairs::FailedPair;
 
 /// A pair that gets so many attempts can afford those in series, which the notes about other differences need.
@@ -329,6 +330,14 @@ impl<'a, 'b> RowContest<'a, 'b> {
         };
 
         let fact = findings::fact(claim, &self.name, &self.trials.writes[self.pair[side]].name, trial);
+
+        // A second row in a cache is mostly harmless, even if no other table has the data of the write.
+        if matches!(claim, Claim::Once { .. }) && has_word(claim.table(), "cache") {
+            self.score.suspicion = Some(format!("{}; {fact}", findings::shape_of_claim(claim)));
+            self.claims.retain(|(_, other)| *other != claim);
+            return Some(());
+        }
+
         let evidence = findings::evidence(claim, trial, &self.in_series[side]);
         self.confirm(self.overlap(trial).race(findings::shape_of_claim(claim), &fact, evidence));
         Some(())

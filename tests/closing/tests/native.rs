@@ -1,4 +1,4 @@
-//! Shows each bug of `results/unedited_tokio.md` on plain tokio, without faultrun.
+//! Shows each bug of a current crate in `results/async_bugs.md` on plain tokio, without faultrun.
 //!
 //! Each test asserts the faulty behaviour of the pinned release, so it fails once that bug is fixed.
 //! The tests force their order: they poll by hand, or act before the only thread runs a spawned task.

@@ -60,7 +60,7 @@ fn documented_commands_are_accepted() {
 fn the_readme_shows_the_output_of_its_command() {
     use crate::common::{command, folder, stdout};
 
-    let (_, block) = README.split_once("```console\n$ cargo run --release -p bin -- ").expect("an example");
+    let (_, block) = README.split_once("```console\n$ cargo run -p bin -- ").expect("an example");
     let (block, _) = block.split_once("\n```").expect("the block ends");
     let (arguments, shown) = block.split_once('\n').expect("an output");
 

@@ -1,4 +1,4 @@
-"""The file of the ledger, which has the latest entry of each long suite, figure and job of a case."""
+"""The file of the ledger, which has the latest entry of each long suite, and of each figure of the README."""
 
 import fcntl
 import json
@@ -8,7 +8,6 @@ import re
 import subprocess
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import Any
 
 from .fingerprints import ROOT, Checkout, Fingerprint
 
@@ -20,21 +19,19 @@ class Entry:
     """One measurement. results/README.md explains the fields."""
 
     name: str
-    command: str | None
+    command: str
     commit: str
     machine: str | None
-    result: str | dict[str, Any]
+    result: str
     cpu_s: float | None
     subjects: list[str]
     fingerprint: Fingerprint | None
-    page: str | None = None
     blind: bool = False
 
     def line(self) -> str:
         fields = asdict(self)
-        for optional in ("page", "blind"):
-            if not fields[optional]:
-                del fields[optional]
+        if not self.blind:
+            del fields["blind"]
         return json.dumps(fields, ensure_ascii=False) + "\n"
 
 
@@ -89,6 +86,6 @@ def processor() -> str:
     return model[1] if model else platform.machine()
 
 
-def measured(name: str, command: str | None, result: str | dict[str, Any], cpu_s: float | None, subjects: list[str]) -> Entry:
+def measured(name: str, command: str, result: str, cpu_s: float | None, subjects: list[str]) -> Entry:
     """The entry of a measurement that was just made on this checkout."""
     return Entry(name, command, commit(), processor(), result, cpu_s, subjects, Checkout().fingerprint(subjects))

@@ -21,7 +21,6 @@ SEEDS = {
     "plans of the Raft": ("raft timelines:",),
     "runs of Paxos": ("paxos:",),
     "runs of HotStuff": ("hotstuff:",),
-    "sweeps and shrinking": ("raft: sweep", "shrink:"),
     "runs with every fault": ("service: runs",),
     "plans of clusters": ("faultrun:",),
 }
@@ -45,7 +44,6 @@ SUBJECTS = {
     "raft": ("runs of the Raft", "plans of the Raft"),
     "paxos": ("runs of Paxos",),
     "hotstuff": ("runs of HotStuff",),
-    "shrinking": ("sweeps and shrinking",),
     "simulator": ("runs with every fault",),
     "cluster": ("runs with every fault", "plans of clusters"),
     "judges": ("code that judges clusters",),

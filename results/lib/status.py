@@ -2,7 +2,7 @@
 
 import re
 import textwrap
-from collections import Counter, defaultdict
+from collections import defaultdict
 from dataclasses import dataclass
 
 from .entries import Entry, LedgerError
@@ -37,11 +37,7 @@ class Status:
 
 
 def listed(names: list[str]) -> str:
-    """The cases are many, so their jobs are only counted."""
-    jobs = Counter(name.rsplit("/", 1)[1] for name in names if name.startswith("case/"))
-    words = [name for name in names if not name.startswith("case/")]
-    words += [f"case/*/{job}({count})" for job, count in sorted(jobs.items())]
-    return textwrap.fill(" ".join(words), 110, initial_indent="  ", subsequent_indent="  ", break_on_hyphens=False)
+    return textwrap.fill(" ".join(names), 110, initial_indent="  ", subsequent_indent="  ", break_on_hyphens=False)
 
 
 def reason_to_measure(entry: Entry, checkout: Checkout) -> str | None:
@@ -73,7 +69,7 @@ def status(entries: dict[str, Entry], suites: list[str], readme: str, checkout: 
         never_run=[name for name in suites if name not in entries],
         not_passed=[suite.name for suite in have_run if suite.result != PASSED],
         # A variable before the command sets the size.
-        passed_small=[suite.name for suite in have_run if suite.result == PASSED and "=" in str(suite.command)],
+        passed_small=[suite.name for suite in have_run if suite.result == PASSED and "=" in suite.command],
         stale=stale,
         stale_in_readme=[entry for entry in in_readme(readme, entries) if entry.name in stale],
         current=len(entries) - len(stale) - blind,

@@ -16,7 +16,7 @@ from .fingerprints import (
     FingerprintError,
     rust_tokens,
 )
-from .status import status
+from .status import in_readme, status
 
 DIGESTS = ["raft: campaign --seeds 8 => 01", "raft timelines: swarm => 02", "paxos: campaign => 03"]
 SOURCE = 'fn url() -> &\'static str { "http://a" } // A comment.\n'
@@ -106,8 +106,14 @@ class LedgerTest(unittest.TestCase):
     def test_each_part_exists_in_this_repository(self):
         self.assertEqual(set(Checkout().fingerprint(SUBJECTS)), set(SEEDS | CODE))
 
-    def test_each_entry_names_a_page_and_subjects_that_exist(self):
+    def test_each_entry_names_subjects_that_exist(self):
         for entry in entries.read().values():
             with self.subTest(entry.name):
                 self.assertLessEqual(set(entry.subjects), set(SUBJECTS))
-                self.assertTrue(not entry.page or (ROOT / entry.page.partition("#")[0]).is_file())
+
+    def test_the_ledger_has_only_suites_and_the_figures_of_the_readme(self):
+        recorded = entries.read()
+        named = in_readme((ROOT / "README.md").read_text(encoding="utf-8"), recorded)
+
+        figures = {name for name in recorded if not name.startswith("suite/")}
+        self.assertEqual(figures - {entry.name for entry in named}, set())

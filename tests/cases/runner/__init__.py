@@ -3,8 +3,7 @@
 manifest   reads the files `case.toml`
 software   installs packages, and names them in flags
 faultrun   runs the executable, and measures its CPU time
-measured   keeps the figures of earlier jobs
 timelines  finds a timeline with the symptom, and stores it
 jobs       one function for each job
-tables     writes the tables of results/
+tables     writes the tables of results/findings.md
 """

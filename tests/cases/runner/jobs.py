@@ -4,7 +4,7 @@ import os
 import subprocess
 from argparse import Namespace
 
-from . import measured, software, timelines
+from . import software, timelines
 from .faultrun import FAILED, NOT_A_PASS, Faultrun, Outcome, is_of_run, matches
 from .hunt import hunt
 from .loop import loop
@@ -55,7 +55,7 @@ def search(faultrun: Faultrun, options: Namespace) -> dict:
 
 
 def control(faultrun: Faultrun, options: Namespace) -> dict:
-    seeds = options.seeds or measured.of(faultrun.case, "search").get("runs", USUAL_SEEDS)
+    seeds = options.seeds or faultrun.case.found_in or USUAL_SEEDS
     outcome = faultrun.of_control().campaign(seeds)
     if outcome.status == NOT_A_PASS or outcome.data["runs"] != seeds:
         raise CaseError(f"the control is incomplete; see {outcome.folder}")
@@ -136,9 +136,8 @@ def data(faultrun: Faultrun, _options: Namespace) -> dict:
     outcome = faultrun.campaign(1, "--faults", "none")
     checked = {row["name"]: row["scope"] for row in outcome.data["checks"] if (row.get("scope") or "").startswith("created items stay")}
     has_main = f"data of {faultrun.case.summary}" in checked
-    recorded = measured.of(faultrun.case, "data")
-    if len(checked) < recorded.get("checked", 0) or recorded.get("main") == "yes" and not has_main:
-        raise CaseError(f"less data is checked than in the recorded run; see {outcome.folder}")
+    if len(checked) < faultrun.case.collections or faultrun.case.checks_main and not has_main:
+        raise CaseError(f"less data is checked than the manifest expects; see {outcome.folder}")
 
     rules = checked.get(f"data of {faultrun.case.summary}", "")
     changes = [name for name, rule in [("update", "updates are not undone"), ("delete", "deleted items stay")] if rule in rules]
@@ -185,19 +184,19 @@ def twice(faultrun: Faultrun, options: Namespace) -> dict:
 JOBS = [
     (install, lambda _: True, []),
     (replay, lambda case: case.is_found, ["--faultrun", "--seconds", "--store"]),
-    (search, lambda case: case.has_symptom, ["--faultrun", "--seconds", "--store", "--record"]),
-    (speed, lambda case: case.has_symptom, ["--faultrun", "--baseline", "--seconds", "--record"]),
-    (lap, lambda case: case.table == "web", ["--faultrun", "--record"]),
-    (control, lambda case: case.control, ["--faultrun", "--seeds", "--record"]),
-    (fix, lambda case: case.still_broken, ["--faultrun", "--record"]),
+    (search, lambda case: case.has_symptom, ["--faultrun", "--seconds", "--store"]),
+    (speed, lambda case: case.has_symptom, ["--faultrun", "--baseline", "--seconds"]),
+    (lap, lambda case: case.table == "web", ["--faultrun"]),
+    (control, lambda case: case.control, ["--faultrun", "--seeds"]),
+    (fix, lambda case: case.still_broken, ["--faultrun"]),
     (shrink, lambda case: case.is_found, ["--faultrun", "--seconds", "--store"]),
     (native, lambda case: case.native, ["--faultrun", "--seconds"]),
-    (survey, lambda case: case.seeds, ["--faultrun", "--seeds", "--record"]),
-    (hunt, lambda case: case.table in ("hunt", "clocks"), ["--faultrun", "--seconds", "--record"]),
-    (data, lambda case: case.table in ("documents", "main-items", "frameworks"), ["--faultrun", "--record"]),
-    (races, lambda case: case.table in ("web", "documents", "frameworks"), ["--faultrun", "--seconds", "--record"]),
-    (rows, lambda case: case.table == "rows", ["--faultrun", "--seconds", "--record"]),
+    (survey, lambda case: case.seeds, ["--faultrun", "--seeds"]),
+    (hunt, lambda case: case.table in ("hunt", "clocks"), ["--faultrun", "--seconds"]),
+    (data, lambda case: case.table in ("documents", "main-items", "frameworks"), ["--faultrun"]),
+    (races, lambda case: case.table in ("web", "documents", "frameworks"), ["--faultrun", "--seconds"]),
+    (rows, lambda case: case.table == "rows", ["--faultrun", "--seconds"]),
     (first_race, lambda case: case.table in ("web", "documents", "frameworks"), ["--faultrun"]),
     (loop, lambda case: case.fixes, ["--faultrun"]),
-    (twice, lambda case: case.table == "twice", ["--faultrun", "--seeds", "--record"]),
+    (twice, lambda case: case.table == "twice", ["--faultrun", "--seeds"]),
 ]

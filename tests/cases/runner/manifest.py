@@ -41,14 +41,16 @@ class Case:
     sweep: str = ""
     seeds: int = 0
     strikes: int = 0
-    # Its row in the results.
+    # What earlier jobs have found.
+    found_in: int = 0
+    collections: int = 0
+    checks_main: bool = False
+    # Its description.
     table: str = ""
     software: str = ""
-    language: str = ""
     source: str = ""
     summary: str = ""
     promise: str = ""
-    remark: str = ""
 
     @property
     def folder(self) -> Path:
@@ -78,7 +80,7 @@ def read(manifest: Path) -> list[Case]:
     further = keys.pop("cases", {})
     first = Case(manifest.parent.name, manifest.with_name("timeline.json"), **keys)
     cases = [first]
-    shared = first.changed(table="", seeds=0, strikes=0)
+    shared = first.changed(table="", seeds=0, strikes=0, found_in=0, collections=0, checks_main=False)
     for name, keys in further.items():
         cases.append(shared.changed(name=f"{first.name}-{name}", timeline=manifest.with_name(f"{name}.json"), **keys))
     for case in cases:

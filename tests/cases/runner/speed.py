@@ -6,7 +6,7 @@ from argparse import Namespace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from . import measured, stopwatch, timelines
+from . import stopwatch, timelines
 from .faultrun import Faultrun
 from .manifest import CaseError
 
@@ -26,7 +26,7 @@ def from_empty_cache(faultrun: Faultrun, first_seed: int, limit_cpu_s: int) -> d
 
 
 def speed(faultrun: Faultrun, options: Namespace) -> dict:
-    """The two executables take turns. Without a baseline, its recorded figures stay."""
+    """The two executables take turns."""
     executables = {"searches": faultrun.executable}
     if options.baseline:
         executables["baseline"] = Path(options.baseline).absolute()
@@ -35,7 +35,7 @@ def speed(faultrun: Faultrun, options: Namespace) -> dict:
         for side, executable in executables.items():
             faultrun.executable = executable
             figures[side].append(from_empty_cache(faultrun, first_seed, options.seconds))
-    return {"baseline": measured.of(faultrun.case, "speed").get("baseline", [])} | figures
+    return figures
 
 
 def seed_with_rounds(faultrun: Faultrun, turn: int) -> int:

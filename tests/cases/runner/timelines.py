@@ -4,7 +4,7 @@ import json
 from collections.abc import Iterator
 from pathlib import Path
 
-from . import measured, software
+from . import software
 from .faultrun import Faultrun, matches
 from .manifest import ROOT, CaseError
 
@@ -67,9 +67,8 @@ def candidates(faultrun: Faultrun, limit_cpu_s: int) -> Iterator[tuple[str, dict
         yield "stored", stored
     if not limit_cpu_s:
         return
-    earlier = measured.of(case, "search")
-    if earlier.get("found") and not case.sweep:
-        yield "recorded seed", of_seed(faultrun, earlier["runs"])
+    if case.found_in and not case.sweep:
+        yield "recorded seed", of_seed(faultrun, case.found_in)
     if stored:
         yield from (("nearby", timeline) for timeline in failing_nearby(faultrun, stored, limit_cpu_s))
     if found := search(faultrun, limit_cpu_s)[0]:

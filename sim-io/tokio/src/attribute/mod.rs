@@ -40,6 +40,9 @@ use self::stage::{Ending, Reason, Stage};
 const STAGE: &str = "SIM_TOKIO_STAGE";
 const USES_RUNTIME: &str = "SIM_TOKIO_USES_RUNTIME";
 
+/// Tells the crate `sim-calls`, which links none of ours, that the body's clock and tasks are simulated.
+const IN_NODE: &str = "SIM_TOKIO_IN_NODE";
+
 const CRASH_IS_UNEXPLAINED: &str = "not a pass: the test crashes in a task node, but in no process
   note: an error in unsafe code can depend on the layout of memory, or on statics that earlier seeds have used
   help: `SIM_TOKIO=task` repeats the crash, also in a debugger, and `SIM_TOKIO=process` runs only processes";
@@ -144,6 +147,11 @@ impl Attempt<'_> {
             let make = move || of_runs.clone().without_runtime().boxed_local();
             return testing::run_main_seeds(test, Box::new(make), body.place, &supervision);
         };
+        #[allow(unsafe_code, reason = "a body inherits the variables of its process")]
+        // SAFETY: this process has only one test, whose first run has not begun.
+        unsafe {
+            env::set_var(IN_NODE, "1");
+        }
         if node == TokioNode::Task && *may_move {
             let note = note_of_processes(test, "a task node has crashed");
             alone::start_again_after_crash(&note, &self.variables(&Stage::AfterCrash.name()));

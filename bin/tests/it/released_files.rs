@@ -19,6 +19,7 @@ use crate::common::{bin, command, folder, stderr, stdout, text};
 const EVERY_SETTING: &str = "97254d4/raft-every-setting.json";
 const FORMAT_1: [&str; 3] = [EVERY_SETTING, "97254d4/raft-shrunk.json", "97254d4/raft-corpus.json"];
 const WITH_ORDERS: &str = "c91491e9/raft-shrunk.json";
+const WITH_LOST_ENTRY: &str = "5853f0c3/raft-shrunk.json";
 pub const TIMELINES_OF_48BA09C: [&str; 4] = [
     "48ba09c/raft-shrunk.json",
     "48ba09c/raft-plan.json",
@@ -140,6 +141,7 @@ fn timelines_since_48ba09c_keep_their_bytes() {
         "89ce7dbb/raft-shrunk.json",
         "89ce7dbb/raft-plan.json",
         WITH_ORDERS,
+        WITH_LOST_ENTRY,
     ];
     for name in TIMELINES_OF_48BA09C.into_iter().chain(later) {
         assert_eq!(RAFT_SIM.stdout(&released(""), &format!("replay {name} --plan")), stored(name), "{name}");
@@ -176,13 +178,17 @@ fn a_failure_of_a_release_still_breaks_its_property() {
 
 /// Under a later simulator the run can take another course. It is then no pass either.
 #[test]
-fn a_failure_with_orders_of_tasks_replays() {
-    let output = bin(&["replay", text(&released(WITH_ORDERS))]);
-    let said = stdout(&output) + &stderr(&output);
+fn shrunk_failures_of_the_raft_replay() {
+    for (name, property) in
+        [(WITH_ORDERS, "term or vote taken back"), (WITH_LOST_ENTRY, "leader completeness")]
+    {
+        let output = bin(&["replay", text(&released(name))]);
+        let said = stdout(&output) + &stderr(&output);
 
-    let is_reproduced = output.status.code() == Some(1) && said.contains("term or vote taken back");
-    let is_explained = output.status.code() != Some(0) && said.contains("the simulator has changed");
-    assert!(is_reproduced || is_explained, "{said}");
+        let is_reproduced = output.status.code() == Some(1) && said.contains(property);
+        let is_explained = output.status.code() != Some(0) && said.contains("the simulator has changed");
+        assert!(is_reproduced || is_explained, "{name}: {said}");
+    }
 }
 
 #[test]

@@ -11,9 +11,9 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - run: cargo run --locked --release -p bin -- campaign
+      - run: cargo run --locked -p bin -- campaign
       - name: A planted defect is found
         run: |
           status=0
-          target/release/raft-sim campaign --mutant double_vote --seeds 20 --fail-fast || status=$?
+          target/debug/raft-sim campaign --mutant double_vote --seeds 20 --fail-fast || status=$?
           test "$status" = 1

@@ -2,6 +2,7 @@
 
 mod ambient;
 mod blocking;
+mod calls;
 mod cancel_safety;
 mod checks;
 mod dropping;

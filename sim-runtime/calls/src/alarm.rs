@@ -1,0 +1,118 @@
+//! The rules that a sequence can break.
+
+use std::panic::resume_unwind;
+
+/// A check that needs no model, and is on by default. [`Search::without`](crate::Search::without) switches one off.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Oracle {
+    /// At rest, one more poll ends no call that nobody has woken.
+    LostWakeUp,
+    /// If a call waits for ever, the same call anew waits too, or ends together with it.
+    SecondCall,
+    /// Each poll returns, and calls and tasks stop waking each other.
+    Rest,
+    /// No call, task or destructor panics.
+    Panic,
+    /// No [`Token`](crate::Token) is dropped twice, leaked, or destroyed by the cancellation of another call.
+    Tokens,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Rule {
+    LostWakeUp,
+    SecondCall,
+    NoRest,
+    Hung,
+    Panic,
+    Crash,
+    DroppedTwice,
+    Leaked,
+    LostToken,
+    NeverEnds,
+    Limit,
+    Check,
+    Order,
+    /// The declaration or the text to replay is wrong. That is no failure of the object.
+    Invalid,
+}
+
+/// Each rule with its name, which users' patterns match, and the oracle that switches it off.
+const RULES: [(Rule, &str, Option<Oracle>); 14] = [
+    (Rule::LostWakeUp, "lost wake-up", Some(Oracle::LostWakeUp)),
+    (Rule::SecondCall, "second call", Some(Oracle::SecondCall)),
+    (Rule::NoRest, "no rest", Some(Oracle::Rest)),
+    (Rule::Hung, "hung", Some(Oracle::Rest)),
+    (Rule::Panic, "panic", Some(Oracle::Panic)),
+    (Rule::Crash, "crash", None),
+    (Rule::DroppedTwice, "token dropped twice", Some(Oracle::Tokens)),
+    (Rule::Leaked, "token leaked", Some(Oracle::Tokens)),
+    (Rule::LostToken, "token lost", Some(Oracle::Tokens)),
+    (Rule::NeverEnds, "never ends", None),
+    (Rule::Limit, "too many holders", None),
+    (Rule::Check, "check", None),
+    (Rule::Order, "no sequential order", None),
+    (Rule::Invalid, "error", None),
+];
+
+impl Rule {
+    pub(crate) fn name(self) -> &'static str {
+        RULES[self as usize].1
+    }
+
+    pub(crate) fn named(name: &str) -> Option<Self> {
+        RULES.iter().find(|row| row.1 == name).map(|row| row.0)
+    }
+
+    pub(crate) fn oracle(self) -> Option<Oracle> {
+        RULES[self as usize].2
+    }
+
+    /// Whether it says that something never happens, which another thread or a real timer could still disprove.
+    pub(crate) fn needs_rest(self) -> bool {
+        matches!(self, Self::LostWakeUp | Self::SecondCall | Self::NeverEnds | Self::Check | Self::Leaked)
+    }
+
+    /// Whether it ends the process that runs the sequence.
+    pub(crate) fn is_fatal(self) -> bool {
+        matches!(self, Self::Hung | Self::Crash)
+    }
+}
+
+/// A broken rule.
+#[derive(Clone, Debug)]
+pub(crate) struct Alarm {
+    pub(crate) rule: Rule,
+    /// The operation, the check or the place of a panic. It can be empty.
+    pub(crate) subject: String,
+    /// A sentence with the numbers of the calls.
+    pub(crate) evidence: String,
+}
+
+impl Alarm {
+    pub(crate) fn new(rule: Rule, subject: &str, evidence: String) -> Self {
+        Self { rule, subject: subject.to_owned(), evidence }
+    }
+
+    pub(crate) fn invalid(evidence: String) -> Self {
+        Self::new(Rule::Invalid, "", evidence)
+    }
+
+    pub(crate) fn is_like(&self, other: &Self) -> bool {
+        self.rule == other.rule && self.subject == other.subject
+    }
+
+    /// Ends the sequence from within the user's code, without the panic hook.
+    pub(crate) fn raise(self) -> ! {
+        resume_unwind(Box::new(self))
+    }
+}
+
+#[cfg(test)]
+#[test]
+fn each_rule_has_its_own_row() {
+    for (index, (rule, name, _)) in RULES.into_iter().enumerate() {
+        assert_eq!(rule as usize, index);
+        assert_eq!(Rule::named(name), Some(rule));
+    }
+}

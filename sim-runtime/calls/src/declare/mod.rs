@@ -1,0 +1,17 @@
+//! What a user writes: the handles of an object, and their operations.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `object` | [`Object`], the argument of a declaration |
+//! | `operations` | [`Operations`], which adds operations to a kind of handle |
+//! | `call` | [`Call`], the argument of an operation |
+//! | `token` | [`Token`], a value that counts its copies |
+//! | `shared` | the handles, the story and the random numbers, which all of these change |
+//! | `choice` | chooses a value, by the seed or by the text of a sequence |
+
+pub(crate) mod object;
+pub(crate) mod operations;
+pub(crate) mod call;
+pub(crate) mod token;
+pub(crate) mod shared;
+mod choice;

@@ -1,0 +1,92 @@
+//! The state that a declaration, its calls and the steps of a sequence all change.
+//!
+//! Invariant: no borrow of it lasts while the user's code runs.
+
+use std::any::{Any, TypeId, type_name};
+use std::cell::RefCell;
+use std::rc::Rc;
+
+use super::token::Ledger;
+use crate::alarm::Alarm;
+use crate::random::Random;
+use crate::step::{CallId, HandleName, Origin};
+use crate::story::Story;
+use crate::text::excerpt;
+
+/// The value of a handle. A call borrows it for as long as it is open, or takes it.
+pub(crate) type Slot = Rc<RefCell<Option<Box<dyn Any>>>>;
+
+pub(crate) struct Handle {
+    pub(crate) name: HandleName,
+    pub(crate) slot: Slot,
+}
+
+/// The handles of one name.
+pub(crate) struct Kind {
+    pub(crate) name: &'static str,
+    type_id: TypeId,
+    type_name: &'static str,
+    pub(crate) handles: Vec<Handle>,
+}
+
+pub(crate) struct Shared {
+    pub(crate) kinds: RefCell<Vec<Kind>>,
+    pub(crate) story: RefCell<Story>,
+    /// `None` in a replay.
+    pub(crate) random: RefCell<Option<Random>>,
+    pub(crate) ledger: &'static Ledger,
+    /// Only a replay needs valid names. Each search makes one before its seeds, which so save a tenth of their time.
+    pub(crate) checks_names: bool,
+}
+
+impl Shared {
+    /// Returns the index of the kind, which is new unless it has been named before.
+    pub(super) fn kind<T: 'static>(&self, name: &'static str) -> usize {
+        self.kind_of_type(name, TypeId::of::<T>(), type_name::<T>())
+    }
+
+    fn kind_of_type(&self, name: &'static str, type_id: TypeId, type_name: &'static str) -> usize {
+        let mut kinds = self.kinds.borrow_mut();
+        let Some(index) = kinds.iter().position(|kind| kind.name == name) else {
+            if self.checks_names {
+                check_name(name, ".@(/");
+            }
+            kinds.push(Kind { name, type_id, type_name, handles: Vec::new() });
+            return kinds.len() - 1;
+        };
+
+        if kinds[index].type_id != type_id {
+            let declared = kinds[index].type_name;
+            Alarm::invalid(format!("a handle `{name}` has the type `{type_name}`: expected `{declared}`"))
+                .raise();
+        }
+        index
+    }
+
+    /// `kept` has the handles that `call` has made so far, and gets this one.
+    pub(super) fn add_handle(
+        &self,
+        kind: usize,
+        value: Box<dyn Any>,
+        call: CallId,
+        kept: &mut Vec<HandleName>,
+    ) {
+        let kind = &mut self.kinds.borrow_mut()[kind];
+        let earlier = kept.iter().filter(|handle| handle.kind == kind.name).count() as u32;
+        let name = HandleName { kind: kind.name.into(), origin: Origin { call, earlier } };
+        kind.handles.push(Handle { name: name.clone(), slot: Rc::new(RefCell::new(Some(value))) });
+        kept.push(name);
+    }
+}
+
+/// Refuses a name that the text of a step could not hold.
+pub(super) fn check_name(name: &str, forbidden: &str) {
+    let is_plain = |letter: char| !letter.is_control() && !forbidden.contains(letter);
+    if name.is_empty() || name.trim() != name || !name.chars().all(is_plain) {
+        let name = excerpt(name, 100);
+        Alarm::invalid(format!(
+            "invalid name `{name}`: expected words on one line, without any of `{forbidden}`"
+        ))
+        .raise();
+    }
+}

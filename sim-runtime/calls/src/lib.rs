@@ -1,0 +1,57 @@
+//! Finds the bugs of async objects for which nobody wrote a test.
+//!
+//! You list the operations of a channel, lock, pool, limiter, actor or client. Each seed then generates a *sequence*: calls, polls, new
+//! wakers, cancellations, released guards, new and dropped handles, and time that passes. [Oracles](Oracle) that need no model of the
+//! object judge it, and a failure is shrunk to a few steps.
+//!
+//! # Example
+//!
+//! ```
+//! use sim_calls::{Object, Search};
+//! use tokio::sync::mpsc;
+//!
+//! async fn channel(object: &mut Object) {
+//!     let (tx, rx) = mpsc::channel(object.choose("capacity", 1..=3));
+//!     object
+//!         .handle("tx", tx)
+//!         .cloned()
+//!         .op("send", async |tx, call| tx.send(call.token()).await)
+//!         .op("reserve", async |tx, call| call.hold(tx.reserve().await).await);
+//!     object.handle("rx", rx).op_mut("recv", async |rx, _| rx.recv().await);
+//! }
+//!
+//! // In a `#[test]`:
+//! Search::new(channel).sequences(1_000).run();
+//! ```
+//!
+//! An object that uses tokio's timers or spawns tasks needs the feature `tokio`. The manual has a tutorial (`start/calls.md`), and a
+//! reference with each step and oracle (`reference/calls.md`).
+
+// For contributors, the modules:
+//
+// | module | contents |
+// |---|---|
+// | `declare` | what a user writes |
+// | `step`, `story` | the steps of a sequence, their text, and what came of them |
+// | `sequence` | runs and judges one sequence |
+// | `alarm`, `counts` | its results |
+// | `search` | runs many, shrinks their failures, and reports |
+// | `text`, `random`, `park` | small tools, since this crate needs no other |
+
+mod declare;
+mod step;
+mod story;
+mod sequence;
+mod alarm;
+mod counts;
+mod search;
+mod text;
+mod random;
+mod park;
+
+pub use self::alarm::Oracle;
+pub use self::declare::call::Call;
+pub use self::declare::object::Object;
+pub use self::declare::operations::Operations;
+pub use self::declare::token::Token;
+pub use self::search::Search;

@@ -1,0 +1,178 @@
+//! Runs the seeds of a search or its replay, and shrinks, confirms and groups their failures.
+//!
+//! Invariant: a failing sequence counts as known only if it has the steps of a known story, or has been shrunk to one.
+
+use std::ops::RangeInclusive;
+
+use super::failure::{Certainty, Failure};
+use super::runner::{Budget, Runner};
+use super::shrink::{MOST_TRIES, Shrinker};
+use crate::alarm::{Alarm, Rule};
+use crate::counts::Counts;
+use crate::sequence::{Attempt, Care, Plan};
+use crate::step::Step;
+
+/// Once the test fails anyway, further sequences with one alarm are only counted. Shrinking costs as much as a few hundred seeds.
+const MOST_SHRUNK_OF_ALARM: usize = 8;
+
+/// Once the test fails anyway, the search ends after so many processes have died.
+const MOST_DEATHS: usize = 10;
+
+/// An object with `select!` can need several runs of a replay to fail.
+const REPLAYS: usize = 20;
+
+pub(super) struct Campaign<'a> {
+    runner: Runner<'a>,
+    known: &'a [String],
+    /// With `Oracle::Rest` off, a hang only ends its sequence.
+    checks_hangs: bool,
+    pub(super) counts: Counts,
+    pub(super) failures: Vec<Failure>,
+    /// One for each sequence that was shrunk.
+    shrunk: Vec<Alarm>,
+    deaths: usize,
+}
+
+impl<'a> Campaign<'a> {
+    pub(super) fn new(runner: Runner<'a>, known: &'a [String], checks_hangs: bool) -> Self {
+        let counts = Counts::default();
+        Self { runner, known, checks_hangs, counts, failures: Vec::new(), shrunk: Vec::new(), deaths: 0 }
+    }
+
+    pub(super) fn pattern_of(&self, failure: &Failure) -> Option<&'a str> {
+        self.known.iter().map(String::as_str).find(|pattern| failure.matches(pattern))
+    }
+
+    pub(super) fn known(&self) -> &'a [String] {
+        self.known
+    }
+
+    fn has_new_failure(&self) -> bool {
+        self.failures.iter().any(|failure| self.pattern_of(failure).is_none())
+    }
+
+    /// The error is that of a wrong declaration.
+    pub(super) async fn search(&mut self, mut seeds: RangeInclusive<u64>) -> Result<(), String> {
+        // This checks the names.
+        valid(&self.runner.replay(&[]).await)?;
+
+        while !seeds.is_empty() && self.runner.has(Budget::Search) {
+            for (seed, attempt) in self.runner.search(&mut seeds, &mut self.counts).await {
+                self.add(seed, attempt).await?;
+            }
+            // The sequences of a simulated seed share their runtime, which a failure may have left with tasks that panic or spin.
+            let is_enough = self.deaths > MOST_DEATHS || self.runner.is_simulated();
+            if is_enough && self.has_new_failure() {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the last run.
+    pub(super) async fn replay(&mut self, steps: &[Step]) -> Result<Attempt, String> {
+        let mut attempt = self.runner.confirm(steps, Care::AllTimers, &mut self.counts).await;
+        let replays = if self.runner.is_simulated() { 1 } else { REPLAYS };
+        for _ in 1..replays {
+            if attempt.alarm.is_some() {
+                break;
+            }
+            attempt = self.runner.replay(steps).await;
+        }
+        valid(&attempt)?;
+
+        if let Some(alarm) = attempt.alarm.clone() {
+            let (confirmed, certainty) = self.confirm(attempt.clone(), &alarm).await;
+            if alarm.rule != Rule::Hung || certainty == Certainty::Confirmed {
+                self.failures.push(Failure::new(None, confirmed, certainty));
+            }
+        }
+        Ok(attempt)
+    }
+
+    async fn add(&mut self, seed: u64, mut attempt: Attempt) -> Result<(), String> {
+        loop {
+            valid(&attempt)?;
+            let Some(alarm) = attempt.alarm.clone() else { return Ok(()) };
+            if alarm.rule == Rule::Hung && !self.checks_hangs {
+                self.counts.cut_short += 1;
+                return Ok(());
+            }
+            self.deaths += usize::from(alarm.rule.is_fatal());
+            if let Some(index) = self.failure_for(&attempt, &alarm) {
+                self.failures[index].sequences += 1;
+                return Ok(());
+            }
+
+            let failure = self.shrink(seed, attempt, &alarm).await;
+            let was_only_slow = alarm.rule == Rule::Hung && failure.certainty != Certainty::Confirmed;
+            if was_only_slow && self.runner.allow_more_time() {
+                attempt = self.runner.run(Plan::Seed(seed), &mut Counts::default()).await;
+                continue;
+            }
+
+            match self.failures.iter_mut().find(|old| old.kind == failure.kind) {
+                Some(old) => old.merge(failure),
+                None => self.failures.push(failure),
+            }
+            return Ok(());
+        }
+    }
+
+    /// The failure under which `attempt` is counted without shrinking.
+    fn failure_for(&self, attempt: &Attempt, alarm: &Alarm) -> Option<usize> {
+        let explained = self.failures.iter().position(|failure| failure.explains(attempt));
+        if explained.is_some()
+            || self.shrunk.iter().filter(|it| it.is_like(alarm)).count() < MOST_SHRUNK_OF_ALARM
+        {
+            return explained;
+        }
+        self.failures
+            .iter()
+            .position(|failure| failure.alarm.is_like(alarm) && self.pattern_of(failure).is_none())
+    }
+
+    async fn shrink(&mut self, seed: u64, attempt: Attempt, alarm: &Alarm) -> Failure {
+        self.shrunk.push(alarm.clone());
+        let (shrunk, has_repeated) = Shrinker::shrink(&mut self.runner, attempt, alarm).await;
+        if !has_repeated {
+            let is_doubtful = alarm.rule.needs_rest() && !self.runner.is_simulated();
+            return Failure::new(
+                Some(seed),
+                shrunk,
+                if is_doubtful { Certainty::Doubtful } else { Certainty::NotRepeated },
+            );
+        }
+
+        // Only a story that will be shown is worth a new process and real time.
+        let failure = Failure::new(Some(seed), shrunk, Certainty::Confirmed);
+        if self.failures.iter().any(|old| old.kind == failure.kind && old.rank() <= failure.rank()) {
+            return failure;
+        }
+        let (confirmed, certainty) = self.confirm(failure.attempt, alarm).await;
+        Failure::new(Some(seed), confirmed, certainty)
+    }
+
+    async fn confirm(&mut self, attempt: Attempt, alarm: &Alarm) -> (Attempt, Certainty) {
+        if self.runner.is_simulated() {
+            return (attempt, Certainty::Confirmed);
+        }
+
+        let steps = attempt.steps();
+        let care = if alarm.rule.needs_rest() { Care::RealTime } else { Care::AllTimers };
+        for _ in 0..if alarm.rule == Rule::Hung { 2 } else { 2 * MOST_TRIES } {
+            let again = self.runner.confirm(&steps, care, &mut Counts::default()).await;
+            if again.fails_like(alarm) {
+                return (again, Certainty::Confirmed);
+            }
+        }
+        (attempt, if alarm.rule.needs_rest() { Certainty::Doubtful } else { Certainty::NotRepeated })
+    }
+}
+
+fn valid(attempt: &Attempt) -> Result<(), String> {
+    match &attempt.alarm {
+        Some(alarm) if alarm.rule == Rule::Invalid => Err(alarm.evidence.clone()),
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,106 @@
+//! A search in a plain test.
+
+use std::cell::Cell;
+use std::fs::{self, OpenOptions};
+use std::io::{self, Write};
+use std::panic::resume_unwind;
+use std::path::Path;
+use std::{env, thread};
+
+use super::campaign::Campaign;
+use super::parent::{SEARCH_NUMBER, Workers};
+use super::report::{Report, Test};
+use super::runner::Runner;
+use super::variables::Variables;
+use super::{Search, search_thread, worker};
+use crate::alarm::Rule;
+use crate::park::block_on;
+
+const SEQUENCES: u64 = 10_000;
+
+thread_local! {
+    /// Those that this test has begun.
+    static SEARCHES: Cell<usize> = const { Cell::new(0) };
+}
+
+pub(super) fn run(search: Search) {
+    let number = SEARCHES.replace(SEARCHES.get() + 1);
+    if let Some(wanted) = env::var_os(SEARCH_NUMBER) {
+        if wanted == *number.to_string() {
+            worker::serve(search.setup);
+        }
+        // The parent has run this one already.
+        return;
+    }
+
+    // The test harness names each thread after its test.
+    let name = thread::current().name().filter(|name| *name != "main").map(str::to_owned);
+    let test = Test { name, place: search.options.place };
+    let variables = Variables::read();
+    let report = thread::scope(|scope| {
+        let run = || block_on(Box::pin(run_with(&search, variables.as_ref()?, &test, number)));
+        let thread = search_thread().spawn_scoped(scope, run).expect("a thread can be started");
+        thread.join().unwrap_or_else(|panic| resume_unwind(panic))
+    });
+    let report = report.unwrap_or_else(|error| Report::of_error(&error));
+
+    let name = test.name.as_deref().unwrap_or("search");
+    print!("{}", report.summary);
+    for warning in &report.warnings {
+        // Unlike `eprintln!`, this is not captured.
+        let _ = io::stderr().write_all(format!("{name}: {warning}\n").as_bytes());
+    }
+
+    let Some(error) = report.error else { return };
+    eprintln!("{error}");
+    if let Some(file) = variables.ok().and_then(|variables| variables.summary)
+        && let Err(failure) = add_to_summary(&file, name, &error)
+    {
+        eprintln!("cannot write {}: {failure}", file.display());
+    }
+    // As a panic, but without a second copy of the report, or a backtrace of this file.
+    resume_unwind(Box::new(error))
+}
+
+async fn run_with(
+    search: &Search,
+    variables: &Variables,
+    test: &Test,
+    number: usize,
+) -> Result<Report, String> {
+    let replayed = search.check()?;
+    let name = test.name.as_deref().filter(|_| !is_debugged());
+    let runner = match name.and_then(|name| Workers::start(name, number, variables.hung_after)) {
+        Some(workers) => Runner::Workers(workers),
+        None => {
+            println!("note: the sequences run in this process, so a hang or a crash gets no report");
+            Runner::Here(&search.setup)
+        }
+    };
+
+    // One seed or story is run to look at its failure, even if that is known.
+    let is_single = variables.seed.is_some() || replayed.is_some();
+    let known = if is_single { &[][..] } else { &search.options.known };
+    let mut campaign = Campaign::new(runner, known, search.setup.checks(Rule::Hung));
+    if let Some(steps) = replayed {
+        return super::replay(&mut campaign, &steps).await;
+    }
+
+    let seeds = variables.seed.map(|seed| seed..=seed).or(variables.seeds.clone());
+    campaign.search(seeds.unwrap_or(1..=search.options.sequences.unwrap_or(SEQUENCES))).await?;
+    Ok(Report::of(&campaign, Some(test)))
+}
+
+/// A debugger would not follow the test into another process.
+fn is_debugged() -> bool {
+    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
+    status.lines().any(|line| line.strip_prefix("TracerPid:").is_some_and(|id| id.trim() != "0"))
+}
+
+/// Writes it at once, as Markdown: other tests may add theirs to the same file.
+fn add_to_summary(file: &Path, test: &str, error: &str) -> io::Result<()> {
+    let most_backticks = error.split(|letter| letter != '`').map(str::len).max().unwrap_or_default();
+    let fence = "`".repeat(most_backticks.max(2) + 1);
+    let text = format!("**`{test}` fails**\n\n{fence}text\n{error}\n{fence}\n\n");
+    OpenOptions::new().create(true).append(true).open(file)?.write_all(text.as_bytes())
+}

@@ -1,0 +1,240 @@
+//! The words of a search: its failures, or what it has done.
+
+use std::env;
+use std::fmt::Write;
+use std::panic::Location;
+
+use super::campaign::Campaign;
+use super::failure::{Certainty, Failure};
+use crate::alarm::Rule;
+use crate::counts::Counts;
+use crate::story::Line;
+use crate::text::{counted, grouped, printable};
+
+/// Further kinds get one line each.
+const MOST_STORIES: usize = 6;
+
+/// In fewer sequences, a check may judge nothing by chance.
+const FEWEST_SEQUENCES_FOR_GAPS: u64 = 10;
+
+/// Parts of tokio's panics, each with its cure.
+const CURES: [(&str, &str); 2] = [
+    ("the context of a Tokio", "enable the feature `tokio` of `sim-calls`"),
+    ("IO is disabled", "sockets need the simulator: await the search in a test with `#[sim_tokio::test]`"),
+];
+
+/// The test that runs a search.
+pub(super) struct Test {
+    /// `None` outside the test harness.
+    pub(super) name: Option<String>,
+    pub(super) place: &'static Location<'static>,
+}
+
+impl Test {
+    fn reproduce(&self, seed: u64) -> String {
+        let Some(name) = &self.name else { return format!("run this program with SIM_SEED={seed}") };
+        let package = env::var_os("CARGO_PKG_NAME").map(|name| format!(" -p {}", name.to_string_lossy()));
+        let package = package.unwrap_or_default();
+        let target = self.target().map(|target| format!(" --test {target}")).unwrap_or_default();
+        printable(format!("SIM_SEED={seed} cargo test{package}{target} {name} -- --exact --nocapture"))
+    }
+
+    /// The file or folder in `tests` after which the executable is named. It may have dashes in place of underscores.
+    fn target(&self) -> Option<&str> {
+        let executable = env::current_exe().ok()?;
+        let (stem, _hash) = executable.file_stem()?.to_str()?.rsplit_once('-')?;
+        let parts =
+            Vec::from_iter(self.place.file().split(['/', '\\']).map(|part| part.trim_end_matches(".rs")));
+        let is_target = |pair: &&[&str]| pair[0] == "tests" && pair[1].replace('-', "_") == stem;
+        parts.windows(2).find(is_target).map(|pair| pair[1])
+    }
+}
+
+pub(super) struct Report {
+    /// Why the test does not pass.
+    pub(super) error: Option<String>,
+    /// What a pass has done.
+    pub(super) summary: String,
+    /// These are shown also if the test harness captures the output.
+    pub(super) warnings: Vec<String>,
+}
+
+impl Report {
+    pub(super) fn of_error(error: &str) -> Self {
+        Self { error: Some(format!("error: {error}")), summary: String::new(), warnings: Vec::new() }
+    }
+
+    /// Without a `test`, the simulator names the seed and the command.
+    pub(super) fn of(campaign: &Campaign<'_>, test: Option<&Test>) -> Self {
+        let counts = &campaign.counts;
+        let mut new = Vec::from_iter(campaign.failures.iter().filter(|it| campaign.pattern_of(it).is_none()));
+        new.sort_by_key(|failure| failure.rank());
+        let new = with_each_alarm_first(&new);
+
+        let mut warnings = Vec::new();
+        let mut cut_short = counts.cut_short;
+        for pattern in campaign.known() {
+            let matched = Vec::from_iter(campaign.failures.iter().filter(|failure| failure.matches(pattern)));
+            let sequences = matched.iter().map(|failure| failure.sequences).sum();
+            let pattern = printable(pattern.clone());
+            match (matched.first().and_then(|failure| failure.seed), test) {
+                (Some(seed), Some(test)) => {
+                    let sequences = counted(sequences, "sequence");
+                    warnings
+                        .push(format!("known: `{pattern}` in {sequences}, as in: {}", test.reproduce(seed)));
+                }
+                (Some(_), None) => {
+                    warnings.push(format!("known: `{pattern}` in {}", counted(sequences, "sequence")))
+                }
+                // One simulated seed is only a part of its test.
+                (None, None) => {}
+                (None, Some(_)) => {
+                    warnings.push(format!("warning: the known failure `{pattern}` has not occurred"))
+                }
+            }
+            if matched.len() > 1 {
+                let kinds = Vec::from_iter(matched.iter().map(|failure| format!("`{}`", failure.kind)));
+                warnings.push(format!("warning: `{pattern}` covers several kinds: {}", kinds.join(", ")));
+            }
+        }
+        if !new.is_empty() {
+            return Self { error: Some(failures(&new, counts, test)), summary: String::new(), warnings };
+        }
+
+        cut_short += campaign.failures.iter().map(|failure| failure.sequences).sum::<u64>();
+        let mut gaps = Vec::new();
+        let has_enough = counts.sequences >= FEWEST_SEQUENCES_FOR_GAPS;
+        if has_enough && counts.operations.iter().all(|row| row.calls.started == 0) {
+            gaps.push("no operation has run: expected a handle with an operation".to_owned());
+        } else if has_enough && 2 * cut_short > counts.sequences {
+            let sequences = counted(counts.sequences, "sequence");
+            gaps.push(format!(
+                "known failures, or oracles that are off, have cut {} of {sequences} short",
+                grouped(cut_short)
+            ));
+        }
+        for row in counts.operations.iter().filter(|row| row.calls.started == 0) {
+            warnings.push(format!("warning: not covered: `{}.{}` has never run", row.kind, row.name));
+        }
+        for row in counts.checks.iter().filter(|row| row.judged == 0) {
+            if row.is_asked_for && has_enough {
+                gaps.push(format!("{} has judged no sequence", row.name));
+            } else {
+                warnings.push(format!("warning: not covered: {}", row.name));
+            }
+        }
+
+        let error = if gaps.is_empty() { None } else { Some(format!("not a pass: {}", gaps.join("; "))) };
+        Self { error, summary: summary(counts, cut_short), warnings }
+    }
+}
+
+/// Kinds with one alarm often have one cause, so each alarm gets a story before any gets its second.
+fn with_each_alarm_first<'a>(failures: &[&'a Failure]) -> Vec<&'a Failure> {
+    let mut numbered = Vec::new();
+    for (index, failure) in failures.iter().enumerate() {
+        let earlier = failures[..index].iter().filter(|other| other.alarm.is_like(&failure.alarm)).count();
+        numbered.push((earlier, *failure));
+    }
+    numbered.sort_by_key(|entry| entry.0);
+    numbered.into_iter().map(|entry| entry.1).collect()
+}
+
+fn failures(new: &[&Failure], counts: &Counts, test: Option<&Test>) -> String {
+    let mut text = String::new();
+    for (index, failure) in new.iter().enumerate() {
+        let start = match (failure.certainty, failure.seed.filter(|_| test.is_some())) {
+            (Certainty::Doubtful, _) => "not a pass".to_owned(),
+            (_, Some(seed)) => format!("seed {seed}"),
+            (_, None) => "failure".to_owned(),
+        };
+        let _ = write!(text, "{start}: {}", failure.kind);
+        if counts.sequences > 1 && test.is_some() {
+            let _ = write!(
+                text,
+                " ({} of {})",
+                grouped(failure.sequences),
+                counted(counts.sequences, "sequence")
+            );
+        }
+        text.push('\n');
+        if index < MOST_STORIES {
+            write_failure(&mut text, failure, test);
+        }
+    }
+
+    if new[0].seed.is_some() {
+        text.push_str("help: to keep a story as a test, pass its lines to `.replay(..)`\n");
+        let _ = writeln!(
+            text,
+            "help: to accept a failure and search on, add its kind, as in `.known_failure({:?})`",
+            new[0].kind
+        );
+    }
+    text.trim_end().to_owned()
+}
+
+fn write_failure(text: &mut String, failure: &Failure, test: Option<&Test>) {
+    let Failure { alarm, attempt, .. } = failure;
+    let _ = writeln!(text, "  rule: {}", alarm.evidence);
+    text.push_str(&story(&attempt.story));
+    for line in &attempt.output {
+        let _ = writeln!(text, "  output: {line}");
+    }
+
+    match failure.certainty {
+        Certainty::Confirmed => {}
+        Certainty::NotRepeated => {
+            text.push_str("  note: replays pass, so chance or an earlier sequence has a part in it\n")
+        }
+        Certainty::Doubtful => text.push_str(concat!(
+            "  note: replays with more real time pass, so the object may wait for a thread or a real timer\n",
+            "  help: `#[sim_tokio::test]` simulates those\n"
+        )),
+    }
+    for (_, cure) in
+        CURES.iter().filter(|(words, _)| alarm.rule == Rule::Panic && alarm.evidence.contains(words))
+    {
+        let _ = writeln!(text, "  help: {cure}");
+    }
+    if let Some((test, seed)) = test.zip(failure.seed) {
+        let _ = writeln!(text, "  reproduce: {}", test.reproduce(seed));
+    }
+    text.push('\n');
+}
+
+pub(super) fn story(lines: &[Line]) -> String {
+    let has_remark = |line: &&Line| !line.remark.is_empty() || line.place.is_some();
+    let widths = lines.iter().filter(has_remark).map(|line| line.first_column().chars().count());
+    let width = widths.max().unwrap_or_default();
+
+    let mut text = String::new();
+    for line in lines {
+        let _ = writeln!(text, "    {line:width$}");
+    }
+    text
+}
+
+fn summary(counts: &Counts, cut_short: u64) -> String {
+    let names = Vec::from_iter(counts.operations.iter().map(|row| format!("{}.{}", row.kind, row.name)));
+    let width =
+        names.iter().map(|name| name.chars().count()).max().unwrap_or_default().max("operation".len());
+
+    let mut text = format!("{} without a new failure", counted(counts.sequences, "sequence"));
+    if cut_short > 0 {
+        let _ = write!(text, ", of which {} were cut short", grouped(cut_short));
+    }
+    let _ = writeln!(text, "\n  {:width$}  {:>9}  {:>9}  {:>9}", "operation", "ended", "waited", "cancelled");
+    for (name, row) in names.iter().zip(&counts.operations) {
+        let [ended, waited, cancelled] =
+            [row.calls.ended, row.calls.waited, row.calls.cancelled].map(grouped);
+        let _ = match row.calls.started {
+            0 => writeln!(text, "  {name:width$}  not covered"),
+            _ => writeln!(text, "  {name:width$}  {ended:>9}  {waited:>9}  {cancelled:>9}"),
+        };
+    }
+    for row in &counts.checks {
+        let _ = writeln!(text, "  {}: {} judged", row.name, counted(row.judged, "sequence"));
+    }
+    text
+}

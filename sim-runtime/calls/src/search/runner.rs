@@ -1,0 +1,92 @@
+//! Where sequences run.
+
+use std::ops::RangeInclusive;
+
+use super::parent::Workers;
+use crate::counts::Counts;
+use crate::sequence::{Attempt, Care, Plan, Sequence, Setup, clock};
+use crate::step::Step;
+use crate::story::Listener;
+
+pub(super) enum Runner<'a> {
+    /// In another process, which may hang or crash.
+    Workers(Workers),
+    /// On this thread, each on a runtime of its own.
+    Here(&'a Setup),
+    /// On the runtime of a simulated node.
+    #[cfg(feature = "tokio")]
+    Node(&'a Setup, Option<Listener>),
+}
+
+/// The simulator takes a test with 50,000 such waits for stuck. A search may use a part of them, and shrinking most of the rest.
+#[derive(Copy, Clone)]
+pub(super) enum Budget {
+    Search = 10_000,
+    Shrinking = 25_000,
+}
+
+impl Runner<'_> {
+    /// Takes some of the `seeds`, and returns those that fail.
+    pub(super) async fn search(
+        &mut self,
+        seeds: &mut RangeInclusive<u64>,
+        counts: &mut Counts,
+    ) -> Vec<(u64, Attempt)> {
+        if let Self::Workers(workers) = self {
+            return workers.search(seeds, counts);
+        }
+        let Some(seed) = seeds.next() else { return Vec::new() };
+        let attempt = self.run(Plan::Seed(seed), counts).await;
+        if attempt.alarm.is_some() { vec![(seed, attempt)] } else { Vec::new() }
+    }
+
+    pub(super) async fn replay(&mut self, steps: &[Step]) -> Attempt {
+        self.run(Plan::Steps(steps, Care::AllTimers), &mut Counts::default()).await
+    }
+
+    /// A replay that owes nothing to earlier sequences, or to a lack of real time.
+    pub(super) async fn confirm(&mut self, steps: &[Step], care: Care, counts: &mut Counts) -> Attempt {
+        match self {
+            Self::Workers(workers) => workers.confirm(steps, care, counts),
+            _ => self.run(Plan::Steps(steps, care), counts).await,
+        }
+    }
+
+    pub(super) async fn run(&mut self, plan: Plan<'_>, counts: &mut Counts) -> Attempt {
+        match self {
+            Self::Workers(workers) => workers.run(plan, counts),
+            Self::Here(setup) => run_here(setup, plan, counts, None),
+            #[cfg(feature = "tokio")]
+            Self::Node(setup, listener) => {
+                Sequence { setup, counts, listener: *listener, shows_waits: false }.run(plan).await
+            }
+        }
+    }
+
+    pub(super) fn is_simulated(&self) -> bool {
+        !matches!(self, Self::Workers(_) | Self::Here(_))
+    }
+
+    pub(super) fn has(&self, budget: Budget) -> bool {
+        !self.is_simulated() || clock::parks() < budget as u64
+    }
+
+    /// See [`Workers::allow_more_time`].
+    pub(super) fn allow_more_time(&mut self) -> bool {
+        match self {
+            Self::Workers(workers) => workers.allow_more_time(),
+            _ => false,
+        }
+    }
+}
+
+pub(super) fn run_here(
+    setup: &Setup,
+    plan: Plan<'_>,
+    counts: &mut Counts,
+    listener: Option<Listener>,
+) -> Attempt {
+    let mut sequence = Sequence { setup, counts, listener, shows_waits: false };
+    // Without the box, an unoptimised build copies the future at each function that it passes through.
+    clock::block_on(Box::pin(sequence.run(plan)))
+}

@@ -1,0 +1,201 @@
+//! Makes a failing sequence shorter, as long as it raises the same alarm.
+//!
+//! Invariant: the result is the story of a sequence that has really failed, also if the object does not repeat.
+
+use super::runner::{Budget, Runner};
+use crate::alarm::Alarm;
+use crate::sequence::Attempt;
+use crate::step::{CallId, CallStep, Origin, Step};
+use crate::story::Line;
+
+/// For an object whose runs differ, as with `select!` or under the simulator's orders of tasks.
+pub(super) const MOST_TRIES: usize = 10;
+
+/// Removing any two steps costs the square of their number.
+const MOST_STEPS_FOR_PAIRS: usize = 14;
+
+pub(super) struct Shrinker<'a, 'r> {
+    runner: &'a mut Runner<'r>,
+    alarm: &'a Alarm,
+    best: Attempt,
+    steps: Vec<Step>,
+    /// For each candidate.
+    tries: usize,
+    /// A candidate to which the oracles add more steps is refused.
+    most_implied: usize,
+}
+
+impl Shrinker<'_, '_> {
+    /// Returns the shortest failure, and whether any replay has failed.
+    pub(super) async fn shrink(runner: &mut Runner<'_>, failed: Attempt, alarm: &Alarm) -> (Attempt, bool) {
+        let steps = failed.steps();
+        let mut this = Shrinker {
+            runner,
+            alarm,
+            best: failed,
+            steps: steps.clone(),
+            tries: 1,
+            most_implied: usize::MAX,
+        };
+
+        // A hang costs its time limit in each replay.
+        for _ in 0..if alarm.rule.is_fatal() { 1 } else { 3 } {
+            if !this.accepts(&steps).await {
+                this.tries = 3 * MOST_TRIES;
+                if !this.accepts(&steps).await {
+                    return (this.best, false);
+                }
+                this.tries = MOST_TRIES;
+                break;
+            }
+        }
+
+        this.reduce().await;
+        this.spell_out_implied_steps().await;
+        let renumbered = renumbered(&this.steps);
+        if renumbered != this.steps {
+            this.accepts(&renumbered).await;
+        }
+        (this.best, true)
+    }
+
+    async fn reduce(&mut self) {
+        loop {
+            let before = self.length();
+            self.remove_ranges().await;
+            self.simplify().await;
+            if self.length() >= before && !self.remove_pair().await {
+                break;
+            }
+        }
+    }
+
+    /// The oracles release guards and cancel calls of their own, so a story can lose the steps that matter, and show many that do not.
+    async fn spell_out_implied_steps(&mut self) {
+        let story = &self.best.story;
+        let is_change =
+            |line: &Line| line.is_implied && matches!(line.step, Some(Step::Release(_) | Step::Cancel(_)));
+        let Some(last) = story.iter().rposition(is_change) else { return };
+        let candidate = Vec::from_iter(story[..=last].iter().filter_map(|line| line.step.clone()));
+
+        self.most_implied = implied_steps(&self.best) - 1;
+        if self.accepts(&candidate).await {
+            self.most_implied = implied_steps(&self.best);
+            self.reduce().await;
+        }
+        self.most_implied = usize::MAX;
+    }
+
+    fn length(&self) -> usize {
+        length(&self.steps)
+    }
+
+    async fn accepts(&mut self, candidate: &[Step]) -> bool {
+        for _ in 0..self.tries {
+            if !self.runner.has(Budget::Shrinking) {
+                break;
+            }
+            let attempt = self.runner.replay(candidate).await;
+            if attempt.fails_like(self.alarm) && implied_steps(&attempt) <= self.most_implied {
+                self.steps = attempt.steps();
+                self.best = attempt;
+                return true;
+            }
+        }
+        false
+    }
+
+    /// The choices of the declaration come first.
+    fn first_step(&self) -> usize {
+        self.steps.len() - self.length()
+    }
+
+    async fn remove_ranges(&mut self) {
+        let mut size = (self.length() / 4).max(1);
+        while size > 0 {
+            let mut end = self.steps.len();
+            while end >= self.first_step() + size {
+                let removed = Vec::from_iter(end - size..end);
+                self.accepts_without(&removed).await;
+                end = (end - size).min(self.steps.len());
+            }
+            size /= 2;
+        }
+    }
+
+    /// Some steps cancel out, such as a send and its receive.
+    async fn remove_pair(&mut self) -> bool {
+        if self.length() > MOST_STEPS_FOR_PAIRS {
+            return false;
+        }
+        for first in self.first_step()..self.steps.len() {
+            for second in first + 1..self.steps.len() {
+                if self.accepts_without(&[first, second]).await {
+                    return true;
+                }
+            }
+        }
+        false
+    }
+
+    async fn accepts_without(&mut self, removed: &[usize]) -> bool {
+        let mut candidate = Vec::new();
+        let mut removed_calls = Vec::new();
+        for (index, step) in self.steps.iter().enumerate() {
+            match step {
+                _ if !removed.contains(&index) => candidate.push(step.clone()),
+                Step::Call(call) => removed_calls.push(call.id),
+                _ => {}
+            }
+        }
+
+        // In place of a clone, the declaration's handle often serves.
+        let mut redirected = candidate.clone();
+        for handle in redirected.iter_mut().filter_map(Step::handle_mut) {
+            if removed_calls.contains(&handle.origin.call) {
+                handle.origin = Origin::default();
+            }
+        }
+        (redirected != candidate && self.accepts(&redirected).await) || self.accepts(&candidate).await
+    }
+
+    /// Tries the first value of each choice, and a plainer form of each step.
+    async fn simplify(&mut self) {
+        for index in 0..self.steps.len() {
+            let mut candidate = self.steps.clone();
+            match candidate.get_mut(index) {
+                Some(Step::Choose { .. }) => _ = candidate.remove(index),
+                Some(Step::Call(CallStep { arguments, .. })) if !arguments.is_empty() => arguments.clear(),
+                Some(Step::PollWithNewWaker(id)) => candidate[index] = Step::Poll(*id),
+                Some(Step::RunTasks | Step::Wait(_)) => candidate[index] = Step::RunAll,
+                _ => continue,
+            }
+            self.accepts(&candidate).await;
+        }
+    }
+}
+
+/// The number of steps, without the choices of the declaration.
+pub(super) fn length(steps: &[Step]) -> usize {
+    steps.iter().filter(|step| !matches!(step, Step::Choose { .. })).count()
+}
+
+/// Polls of woken calls do not count: they only show where those calls end.
+fn implied_steps(attempt: &Attempt) -> usize {
+    attempt.story.iter().filter(|line| line.is_implied && !matches!(line.step, Some(Step::Poll(_)))).count()
+}
+
+/// The same steps, with calls that count from 1.
+fn renumbered(steps: &[Step]) -> Vec<Step> {
+    let mut old = vec![CallId::DECLARATION];
+    let mut steps = steps.to_vec();
+    for step in &mut steps {
+        if let Step::Call(call) = step {
+            old.push(call.id);
+        }
+        let renumber = |id: &mut CallId| id.0 = old.iter().position(|it| it == id).unwrap_or_default() as u32;
+        step.call_mut().map(renumber);
+        step.handle_mut().map(|handle| renumber(&mut handle.origin.call));
+    }
+    steps
+}

@@ -1,0 +1,102 @@
+//! A search within the body of a test with `#[sim_tokio::test]`.
+//!
+//! The simulator runs the body once for each of its seeds, and answers its requests for time and random bytes. So all that this
+//! crate needs to know is that the body runs in a node. The sequences of a seed share the node's runtime, whose tasks the seed orders.
+
+use std::env;
+use std::hash::{BuildHasher, RandomState};
+use std::pin::Pin;
+
+use tokio::runtime::{Handle, RuntimeFlavor};
+
+use super::Search;
+use super::campaign::Campaign;
+use super::failure::Failure;
+use super::report::Report;
+use super::runner::Runner;
+use super::shrink::MOST_TRIES;
+use crate::alarm::Rule;
+use crate::counts::Counts;
+use crate::sequence::{Care, Plan, Sequence};
+use crate::story::{Change, Listener};
+
+/// The attribute sets it.
+const IN_NODE: &str = "SIM_TOKIO_IN_NODE";
+
+/// With one sequence in a seed, the start of its node would take 30 times as long as that sequence.
+const SEQUENCES: u64 = 100;
+
+impl IntoFuture for Search {
+    type Output = ();
+    type IntoFuture = Pin<Box<dyn Future<Output = ()>>>;
+
+    /// Runs the search in the simulator, if the test has `#[sim_tokio::test]` and this machine has nodes. Otherwise it is the same as
+    /// [`Search::run`].
+    fn into_future(self) -> Self::IntoFuture {
+        Box::pin(async {
+            if env::var_os(IN_NODE).is_none() || Handle::try_current().is_err() {
+                return self.run();
+            }
+
+            // Each call stands for a task, so they must not share the budget of one.
+            let report = tokio::task::unconstrained(Box::pin(run(&self))).await;
+            let report = report.unwrap_or_else(|error| Report::of_error(&error));
+            if let Some(error) = report.error {
+                panic!("{error}");
+            }
+            print!("{}", report.summary);
+            report.warnings.iter().for_each(|warning| eprintln!("in this seed: {warning}"));
+        })
+    }
+}
+
+async fn run(search: &Search) -> Result<Report, String> {
+    let replayed = search.check()?;
+    if Handle::current().runtime_flavor() != RuntimeFlavor::CurrentThread {
+        return Err("a search needs a runtime with one thread: remove `flavor = \"multi_thread\"`".to_owned());
+    }
+
+    let known = if replayed.is_some() { &[][..] } else { &search.options.known };
+    let mut campaign = Campaign::new(Runner::Node(&search.setup, listener()), known, true);
+    let report = match replayed {
+        Some(steps) => super::replay(&mut campaign, &steps).await?,
+        None => {
+            // The keys of a hash map follow from the simulator's seed.
+            let first = RandomState::new().hash_one(0) / 2;
+            campaign
+                .search(first..=first.saturating_add(search.options.sequences.unwrap_or(SEQUENCES) - 1))
+                .await?;
+            Report::of(&campaign, None)
+        }
+    };
+
+    if let Some(failure) = campaign.failures.iter().find(|failure| campaign.pattern_of(failure).is_none()) {
+        wait_as_in(failure, search).await;
+    }
+    Ok(report)
+}
+
+/// Brings an object into the state of `failure`, so that the simulator can tell where its calls and tasks wait.
+async fn wait_as_in(failure: &Failure, search: &Search) {
+    if !matches!(failure.alarm.rule, Rule::NeverEnds | Rule::SecondCall | Rule::Check) {
+        return;
+    }
+    let steps = failure.attempt.steps();
+    for _ in 0..3 * MOST_TRIES {
+        let counts = &mut Counts::default();
+        let mut sequence = Sequence { setup: &search.setup, counts, listener: None, shows_waits: true };
+        if sequence.run(Plan::Steps(&steps, Care::AllTimers)).await.alarm.is_some() {
+            return;
+        }
+    }
+}
+
+/// A hang or a crash ends the whole seed, so only a log can name its sequence.
+fn listener() -> Option<Listener> {
+    env::var_os("SIM_LOGS").filter(|value| !value.is_empty())?;
+    Some(|change| match change {
+        Change::Cut(0) => println!("a new sequence:"),
+        Change::Line(_, line) => println!("    {line}"),
+        Change::Cut(_) | Change::Subject(_) => {}
+    })
+}

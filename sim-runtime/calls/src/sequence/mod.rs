@@ -1,0 +1,191 @@
+//! One sequence: a new object, some steps, and the oracles.
+//!
+//! ```text
+//!   declaration ──► steps, from a seed or a text ──► oracles ──► everything is dropped ──► sequential order
+//! ```
+//!
+//! | module | contents |
+//! |---|---|
+//! | `clock` | the runtime's tasks and time, or their absence |
+//! | `wakers` | one waker for each call, which so stands for a task |
+//! | `world` | the object with its open calls; applies steps |
+//! | `rest` | runs it until nothing happens |
+//! | `generate` | draws steps |
+//! | `oracles` | judges it after the last step |
+//! | `order` | looks for a sequential order of its calls |
+//! | `panics` | notices the panics of calls and tasks |
+
+#[cfg_attr(not(feature = "tokio"), path = "no_clock.rs")]
+pub(crate) mod clock;
+mod wakers;
+mod world;
+mod rest;
+mod generate;
+mod oracles;
+mod order;
+mod panics;
+
+use std::mem::ManuallyDrop;
+use std::pin::Pin;
+use std::rc::Rc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use self::world::World;
+use crate::alarm::{Alarm, Oracle, Rule};
+use crate::counts::Counts;
+use crate::declare::object::Object;
+use crate::declare::shared::Shared;
+use crate::declare::token::Ledger;
+use crate::random::Random;
+use crate::step::Step;
+use crate::story::{Line, Listener, Story};
+
+pub(crate) type Declaration =
+    dyn for<'a> Fn(&'a mut Object) -> Pin<Box<dyn Future<Output = ()> + 'a>> + Send + Sync;
+
+/// What all sequences of a search have in common.
+pub(crate) struct Setup {
+    pub(crate) declaration: Box<Declaration>,
+    pub(crate) without: Vec<Oracle>,
+    pub(crate) most_steps: Option<usize>,
+}
+
+impl Setup {
+    pub(crate) fn checks(&self, rule: Rule) -> bool {
+        rule.oracle().is_none_or(|oracle| !self.without.contains(&oracle))
+    }
+}
+
+#[derive(Copy, Clone)]
+pub(crate) enum Plan<'a> {
+    Seed(u64),
+    Steps(&'a [Step], Care),
+}
+
+/// How sure the oracles must be that a call waits for ever.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Care {
+    /// A later timer could still end it. Most sequences pass, and waiting for all timers would double their time.
+    Quick,
+    /// No timer of the runtime ends it.
+    AllTimers,
+    /// Nor does another thread, within a short real time.
+    RealTime,
+}
+
+/// The result of a sequence.
+#[derive(Clone, Default)]
+pub(crate) struct Attempt {
+    pub(crate) story: Vec<Line>,
+    pub(crate) alarm: Option<Alarm>,
+    /// The last lines that the user's code has printed.
+    pub(crate) output: Vec<String>,
+}
+
+impl Attempt {
+    /// The steps that took place, with all their choices.
+    pub(crate) fn steps(&self) -> Vec<Step> {
+        self.story.iter().filter_map(Line::own_step).cloned().collect()
+    }
+
+    pub(crate) fn fails_like(&self, alarm: &Alarm) -> bool {
+        self.alarm.as_ref().is_some_and(|own| own.is_like(alarm))
+    }
+}
+
+static PROGRESS: AtomicU64 = AtomicU64::new(0);
+
+/// A number that grows as long as the user's code returns.
+pub(crate) fn progress() -> u64 {
+    PROGRESS.load(Ordering::Relaxed)
+}
+
+pub(crate) fn note_progress() {
+    PROGRESS.fetch_add(1, Ordering::Relaxed);
+}
+
+pub(crate) struct Sequence<'a> {
+    pub(crate) setup: &'a Setup,
+    pub(crate) counts: &'a mut Counts,
+    pub(crate) listener: Option<Listener>,
+    /// After a failure, the object stays, and the caller's own task waits for the call that has failed.
+    pub(crate) shows_waits: bool,
+}
+
+impl Sequence<'_> {
+    /// Runs within the caller's runtime.
+    pub(crate) async fn run(&mut self, plan: Plan<'_>) -> Attempt {
+        let mut attempt = self.run_once(plan).await;
+        let Plan::Seed(_) = plan else { return attempt };
+
+        if attempt.alarm.as_ref().is_some_and(|alarm| alarm.rule == Rule::SecondCall) {
+            attempt = self.run_once(Plan::Steps(&attempt.steps(), Care::AllTimers)).await;
+        }
+        self.counts.sequences += 1;
+        attempt
+    }
+
+    async fn run_once(&mut self, plan: Plan<'_>) -> Attempt {
+        let shared = new_shared(plan, self.listener);
+        // After a panic or a double drop, destructors could abort the process, and so hide the first failure.
+        let mut world = ManuallyDrop::new(World::new(self.setup, shared.clone(), plan));
+        let result = panics::catch(Box::pin(run_and_judge(&mut world, plan, self.counts))).await;
+
+        let alarm = match result {
+            Ok(()) => None,
+            Err(alarm) if self.setup.checks(alarm.rule) => Some(alarm),
+            Err(_) => {
+                self.counts.cut_short += 1;
+                None
+            }
+        };
+        world.add_counts_to(self.counts);
+
+        if self.shows_waits && alarm.is_some() {
+            world.wait_for_failed_call().await;
+        } else if !world.is_broken {
+            panics::ignore(|| {
+                world.drop_object();
+                drop(ManuallyDrop::into_inner(world));
+            });
+        }
+
+        let story = std::mem::take(&mut shared.story.borrow_mut().lines);
+        Attempt { story, alarm, output: Vec::new() }
+    }
+}
+
+fn new_shared(plan: Plan<'_>, listener: Option<Listener>) -> Rc<Shared> {
+    let random = match plan {
+        Plan::Seed(seed) => Some(Random::new(seed)),
+        Plan::Steps(..) => None,
+    };
+    Rc::new(Shared {
+        kinds: Default::default(),
+        story: Story::new(listener).into(),
+        checks_names: random.is_none(),
+        random: random.into(),
+        ledger: Ledger::for_new_object(),
+    })
+}
+
+async fn run_and_judge(world: &mut World<'_>, plan: Plan<'_>, counts: &mut Counts) -> Result<(), Alarm> {
+    // It stays set if a panic leaves this function.
+    world.is_broken = true;
+    let result = async {
+        world.declare().await?;
+        match plan {
+            Plan::Seed(_) => generate::apply_steps(world).await?,
+            Plan::Steps(steps, _) => {
+                for step in steps {
+                    world.apply(step).await?;
+                }
+            }
+        }
+        oracles::judge(world, counts).await
+    };
+    let result = result.await;
+
+    world.is_broken = matches!(&result, Err(Alarm { rule: Rule::Panic | Rule::DroppedTwice, .. }));
+    result
+}

@@ -1,0 +1,281 @@
+//! Judges an object after the last step of its sequence.
+//!
+//! | in this order | rule |
+//! |---|---|
+//! | at each rest | one more poll ends no call |
+//! | while guards are held | the same call anew ends no sooner than one that waits |
+//! | the guards are released | calls that must end do, and the user's checks hold |
+//! | again | the same call anew |
+//! | everything is dropped | no token is left |
+//! | on new objects | a sequential order has the same results |
+//!
+//! Invariant: before an alarm says that something never happens, the object has had [`Quiet::HOUR`] for it.
+//! Not here: the rules that hold after every poll (`world.rs`).
+
+use super::rest::Quiet;
+use super::world::{Polled, World, allows};
+use super::{Care, clock, order};
+use crate::alarm::{Alarm, Rule};
+use crate::counts::{CheckRow, Counts};
+use crate::declare::operations::{Access, Operation, Role};
+use crate::step::{CallId, CallStep, HandleName, Step};
+use crate::text::Name;
+
+/// An operation that takes a guard again after each release would never let the object rest.
+const MOST_RELEASES: usize = 200;
+
+pub(super) async fn judge(world: &mut World<'_>, counts: &mut Counts) -> Result<(), Alarm> {
+    world.is_judging = true;
+    world.shared.story.borrow_mut().note("The object comes to rest, and the oracles begin.");
+    rest_and_poll(world, Quiet::SECOND).await?;
+    let history = world.history.take().map(|history| history.with_steps(&world.shared.story.borrow().lines));
+
+    if first_holder(world).is_some() {
+        call_anew(world).await?;
+    }
+    release_guards(world).await?;
+    expect_ends(world).await?;
+    run_checks(world, counts).await?;
+    call_anew(world).await?;
+
+    if world.object.most_units.is_some() {
+        count(counts, "the limit on holders".into(), true, world.has_had_holder);
+    }
+    let is_sequential = world.object.is_sequential;
+    let lines_before_end = drop_everything(world, counts).await?;
+
+    if is_sequential {
+        world.shared.story.borrow_mut().cut(lines_before_end);
+        let is_judged = match history {
+            Some(history) => order::expect_order(world, &history).await?,
+            None => false,
+        };
+        count(counts, "the sequential order".into(), true, is_judged);
+    }
+    Ok(())
+}
+
+fn count(counts: &mut Counts, name: Name, is_asked_for: bool, is_judged: bool) {
+    counts.add_check(CheckRow { name, is_asked_for, judged: is_judged.into() });
+}
+
+fn first_holder(world: &World<'_>) -> Option<CallId> {
+    world.calls.iter().find(|call| call.holds()).map(|call| call.id)
+}
+
+fn waiting_calls(world: &World<'_>) -> Vec<CallId> {
+    world.calls.iter().filter(|call| !call.holds()).map(|call| call.id).collect()
+}
+
+/// Comes to rest, and gives each call that waits one more poll.
+async fn rest_and_poll(world: &mut World<'_>, quiet: Quiet) -> Result<(), Alarm> {
+    world.rest(quiet).await?;
+    if !world.setup.checks(Rule::LostWakeUp) || !world.has_waiting_call() {
+        return Ok(());
+    }
+
+    for id in waiting_calls(world) {
+        // The poll of an earlier call may have woken this one.
+        let Some(index) = world.waiting_call(id).filter(|index| !world.calls[*index].waker.is_woken()) else {
+            continue;
+        };
+        let name = world.name_of(index);
+        if world.poll_quietly(index) != Polled::Waits {
+            world.check_invariants()?;
+            let evidence = format!("nothing has woken {id}, but one more poll ends it");
+            return Err(Alarm::new(Rule::LostWakeUp, name, evidence));
+        }
+    }
+    world.rest_if_woken().await
+}
+
+async fn release_guards(world: &mut World<'_>) -> Result<(), Alarm> {
+    for _ in 0..MOST_RELEASES {
+        let Some(id) = first_holder(world) else { return Ok(()) };
+        world.apply(&Step::Release(id)).await?;
+        if first_holder(world).is_some() {
+            world.rest_if_woken().await?;
+        } else {
+            rest_and_poll(world, Quiet::SECOND).await?;
+        }
+    }
+    Err(Alarm::invalid(format!("a call still holds a guard after {MOST_RELEASES} releases")))
+}
+
+/// Lets all timers run out. The calls that they end may take guards.
+async fn rest_without_guards(world: &mut World<'_>) -> Result<(), Alarm> {
+    loop {
+        rest_and_poll(world, Quiet::HOUR).await?;
+        if first_holder(world).is_none() {
+            return Ok(());
+        }
+        release_guards(world).await?;
+    }
+}
+
+async fn expect_ends(world: &mut World<'_>) -> Result<(), Alarm> {
+    let late_call = |world: &World<'_>| {
+        world.calls.iter().position(|call| world.object.operations[call.operation].role == Role::MustEnd)
+    };
+    if late_call(world).is_some() {
+        rest_without_guards(world).await?;
+    }
+
+    let Some(index) = late_call(world) else { return Ok(()) };
+    let id = world.calls[index].id;
+    world.failed_call = Some(id);
+    let evidence = format!("{id} must end, but waits for ever, although no call holds a guard");
+    Err(Alarm::new(Rule::NeverEnds, world.name_of(index), evidence))
+}
+
+async fn run_checks(world: &mut World<'_>, counts: &mut Counts) -> Result<(), Alarm> {
+    for index in 0..world.object.operations.len() {
+        let Operation { kind, name, role: Role::Check, .. } = world.object.operations[index] else {
+            continue;
+        };
+        let handles = Vec::from_iter(
+            world.shared.kinds.borrow()[kind]
+                .handles
+                .iter()
+                .filter(|handle| allows(handle, Access::Shared))
+                .map(|handle| handle.name.clone()),
+        );
+        count(counts, format!("the check `{name}`").into(), true, !handles.is_empty());
+
+        for handle in handles {
+            if holds(world, index, &handle).await? {
+                continue;
+            }
+            rest_without_guards(world).await?;
+            if !holds(world, index, &handle).await? {
+                let evidence =
+                    format!("at rest, and with no guard held, the check does not return true for {handle}");
+                return Err(Alarm::new(Rule::Check, name, evidence));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Runs a check on a handle.
+async fn holds(world: &mut World<'_>, check: usize, handle: &HandleName) -> Result<bool, Alarm> {
+    let id = CallId(world.last_call.0 + 1);
+    let operation = world.object.operations[check].name.into();
+    let lines_before = world.shared.story.borrow().lines.len();
+    if !world.start(check, &CallStep { id, handle: handle.clone(), operation, arguments: String::new() }) {
+        return Ok(true);
+    }
+    world.check_invariants()?;
+
+    for quiet in [Quiet::MOMENT, Quiet::HOUR] {
+        if world.waiting_call(id).is_some() {
+            world.rest(quiet).await?;
+        }
+    }
+    if world.waiting_call(id).is_some() {
+        world.failed_call = Some(id);
+        let name = world.object.operations[check].name;
+        return Err(Alarm::new(Rule::Check, name, format!("at rest, the check of {handle} waits for ever")));
+    }
+
+    // A check that has ended at once has changed nothing, and the story needs only the last one that fails.
+    let holds = world.has_check_held;
+    let mut story = world.shared.story.borrow_mut();
+    if holds && story.lines.len() == lines_before + 1 {
+        story.cut(lines_before);
+    }
+    Ok(holds)
+}
+
+/// A call that can end, but waits in a queue that nobody looks at, is not ended by one more poll. The same call anew overtakes it, or
+/// sets the queue moving, and waits in its place.
+async fn call_anew(world: &mut World<'_>) -> Result<(), Alarm> {
+    if !world.setup.checks(Rule::SecondCall) || !world.has_waiting_call() {
+        return Ok(());
+    }
+    if world.care > Care::Quick {
+        rest_and_poll(world, Quiet::HOUR).await?;
+    }
+
+    for id in waiting_calls(world) {
+        let Some(index) = world.waiting_call(id) else { continue };
+        let call = &world.calls[index];
+        let Operation { access, name, .. } = world.object.operations[call.operation];
+        // A call that has had a guard waits for something else than its start does.
+        if access == Access::Consuming || call.was_released {
+            continue;
+        }
+
+        let Some(Step::Call(first)) = world.shared.story.borrow().lines[call.state.line].step.clone() else {
+            unreachable!("that line starts the call")
+        };
+        let operation = call.operation;
+        let second = CallStep { id: CallId(world.last_call.0 + 1), ..first };
+        let is_replaced = access == Access::Exclusive;
+        if is_replaced {
+            world.apply(&Step::Cancel(id)).await?;
+        }
+        if !world.start(operation, &second) {
+            continue;
+        }
+        world.check_invariants()?;
+
+        let only_waiting = |world: &World<'_>| {
+            let does_first_wait = is_replaced || world.waiting_call(id).is_some();
+            let does_second_wait = world.waiting_call(second.id).is_some();
+            (does_first_wait != does_second_wait).then_some(if does_first_wait { id } else { second.id })
+        };
+        if clock::has_tasks() || world.care > Care::Quick {
+            world.rest(Quiet::SECOND).await?;
+        } else {
+            world.rest_if_woken().await?;
+        }
+        if only_waiting(world).is_some() {
+            world.rest(Quiet::HOUR).await?;
+        }
+        if let Some(waiting) = only_waiting(world) {
+            world.failed_call = Some(waiting);
+            let evidence = if waiting == id {
+                format!("{id} waits for ever, although the same call anew ends")
+            } else {
+                format!("{id} waits until the same call anew takes its place")
+            };
+            return Err(Alarm::new(Rule::SecondCall, name, evidence));
+        }
+
+        if !is_replaced {
+            world.apply(&Step::Cancel(second.id)).await?;
+            world.rest_if_woken().await?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns the length of the story before that.
+async fn drop_everything(world: &mut World<'_>, counts: &mut Counts) -> Result<usize, Alarm> {
+    let line = world.shared.story.borrow_mut().note("All calls and handles are dropped.");
+    world.add_counts_to(counts);
+    world.drop_object();
+    world.rest(Quiet::MOMENT).await?;
+
+    let ledger = world.shared.ledger;
+    if !world.setup.checks(Rule::Leaked) || !ledger.accounts().has_tokens() {
+        return Ok(line);
+    }
+    if ledger.accounts().living_token().is_some() {
+        world.rest(Quiet::SECOND).await?;
+    }
+
+    // A task that outlives all handles may still have a token.
+    let living = ledger.accounts().living_token();
+    let is_judged = living.is_none() || !clock::has_tasks();
+    count(counts, "leaks of tokens".into(), false, is_judged);
+    match living {
+        Some(token) if is_judged => Err(Alarm::new(
+            Rule::Leaked,
+            "",
+            format!("token{token} is never dropped, although no task is left"),
+        )),
+        _ => Ok(line),
+    }
+}

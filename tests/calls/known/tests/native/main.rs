@@ -1,0 +1,4 @@
+//! Each fault on plain tokio, without `sim-calls`.
+
+mod plain;
+mod tasks;

@@ -149,7 +149,7 @@ async fn run_checks(world: &mut World<'_>, counts: &mut Counts) -> Result<(), Al
             rest_without_guards(world).await?;
             if !holds(world, index, &handle).await? {
                 let evidence =
-                    format!("at rest, and with no guard held, the check does not return true for {handle}");
+                    format!("the check returns false for {handle}, at rest and with no guard held");
                 return Err(Alarm::new(Rule::Check, name, evidence));
             }
         }
@@ -178,13 +178,12 @@ async fn holds(world: &mut World<'_>, check: usize, handle: &HandleName) -> Resu
         return Err(Alarm::new(Rule::Check, name, format!("at rest, the check of {handle} waits for ever")));
     }
 
-    // A check that has ended at once has changed nothing, and the story needs only the last one that fails.
-    let holds = world.has_check_held;
+    // A check that has ended at once has changed nothing, and its alarm says the rest.
     let mut story = world.shared.story.borrow_mut();
-    if holds && story.lines.len() == lines_before + 1 {
+    if story.lines.len() == lines_before + 1 {
         story.cut(lines_before);
     }
-    Ok(holds)
+    Ok(world.has_check_held)
 }
 
 /// A call that can end, but waits in a queue that nobody looks at, is not ended by one more poll. The same call anew overtakes it, or

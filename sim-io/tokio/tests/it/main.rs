@@ -2,6 +2,7 @@
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 mod attribute;
+mod calls;
 mod freedoms;
 mod hangs;
 mod late_code;

@@ -16,7 +16,7 @@ pub const FAULTRUN: Executable = Executable {
     releases: concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released"),
 };
 
-const RELEASES: [&str; 5] = ["48ba09c", "bafe595", "29202fd", "89ce7dbb", "c91491e9"];
+const RELEASES: [&str; 6] = ["48ba09c", "bafe595", "29202fd", "89ce7dbb", "c91491e9", "5853f0c3"];
 
 const CORPUS_FILE: &str = "corpus/2cfc7ab9a4f8eb1b-2.json";
 const RACE_FILE: &str = "corpus/0ad0e24d17564847-3.json";

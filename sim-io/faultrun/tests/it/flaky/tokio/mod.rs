@@ -156,6 +156,24 @@ fn slow_a_timeline_of_an_earlier_release_keeps_the_order_of_tasks() {
     assert_has(&shell(&project, "faultrun replay earlier.json").stdout, &["held: tests pass"]);
 }
 
+/// With another compiler or tokio than the recorded one, the run can take another course. It is then no pass either.
+#[test]
+#[ignore = "slow"]
+fn slow_a_released_timeline_with_an_order_of_tasks_replays() {
+    let stored = include_str!("../../../released/5853f0c3/test/timeline.json");
+    let project = project("price", include_str!("../../../released/5853f0c3/test/price.rs"));
+    let project = project.with("timeline.json", stored);
+    assert_eq!(shell(&project, "faultrun replay timeline.json --plan").stdout, stored);
+
+    let ended = shell(&project, "faultrun replay timeline.json --json -");
+    let run: Value = serde_json::from_str(&ended.stdout).expect(&ended.stderr);
+
+    let has_changed_inputs = run["changed_inputs"].as_array().is_some_and(|inputs| !inputs.is_empty());
+    let is_reproduced = ended.status == 1 && run["recorded_failure_occurs"] == true;
+    let is_explained = ended.status == 3 && has_changed_inputs;
+    assert!(is_reproduced || is_explained, "{}", ended.stderr);
+}
+
 #[test]
 #[ignore = "slow"]
 fn slow_a_test_that_hangs_is_named_with_its_waits_and_hides_no_other() {

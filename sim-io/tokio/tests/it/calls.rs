@@ -179,3 +179,16 @@ async fn periodic_tasks_that_outlive_their_objects_do_not_make_a_seed_stuck() {
     };
     Search::new(declaration).await;
 }
+
+#[sim_tokio::test(seeds = 9)]
+async fn a_check_that_few_sequences_reach_is_judged_in_each_seed() {
+    let declaration = async |object: &mut Object| {
+        object.handle("it", ()).op("make", async |(), call| {
+            if call.choose(0..500) == 7 {
+                call.keep("rare", ());
+            }
+        });
+        object.kind::<()>("rare").check("true", async |()| true);
+    };
+    Search::new(declaration).sequences(10).await;
+}

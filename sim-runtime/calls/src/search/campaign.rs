@@ -47,7 +47,11 @@ impl<'a> Campaign<'a> {
         self.known
     }
 
-    fn has_new_failure(&self) -> bool {
+    pub(super) fn can_go_on(&self) -> bool {
+        self.runner.has(Budget::Search)
+    }
+
+    pub(super) fn has_new_failure(&self) -> bool {
         self.failures.iter().any(|failure| self.pattern_of(failure).is_none())
     }
 
@@ -56,7 +60,7 @@ impl<'a> Campaign<'a> {
         // This checks the names.
         valid(&self.runner.replay(&[]).await)?;
 
-        while !seeds.is_empty() && self.runner.has(Budget::Search) {
+        while !seeds.is_empty() && self.can_go_on() {
             for (seed, attempt) in self.runner.search(&mut seeds, &mut self.counts).await {
                 self.add(seed, attempt).await?;
             }
@@ -69,25 +73,28 @@ impl<'a> Campaign<'a> {
         Ok(())
     }
 
-    /// Returns the last run.
+    /// Returns the first run.
     pub(super) async fn replay(&mut self, steps: &[Step]) -> Result<Attempt, String> {
-        let mut attempt = self.runner.confirm(steps, Care::AllTimers, &mut self.counts).await;
+        let first = self.runner.confirm(steps, Care::AllTimers, &mut self.counts).await;
+        valid(&first)?;
+
+        let mut attempt = first.clone();
         let replays = if self.runner.is_simulated() { 1 } else { REPLAYS };
         for _ in 1..replays {
-            if attempt.alarm.is_some() {
-                break;
+            if attempt.alarm.is_none() {
+                attempt = self.runner.replay(steps).await;
             }
-            attempt = self.runner.replay(steps).await;
         }
-        valid(&attempt)?;
 
         if let Some(alarm) = attempt.alarm.clone() {
-            let (confirmed, certainty) = self.confirm(attempt.clone(), &alarm).await;
-            if alarm.rule != Rule::Hung || certainty == Certainty::Confirmed {
+            let (confirmed, certainty) = self.confirm(attempt, &alarm).await;
+            let was_only_slow =
+                first.alarm.is_none() && alarm.rule == Rule::Hung && certainty != Certainty::Confirmed;
+            if !was_only_slow {
                 self.failures.push(Failure::new(None, confirmed, certainty));
             }
         }
-        Ok(attempt)
+        Ok(first)
     }
 
     async fn add(&mut self, seed: u64, mut attempt: Attempt) -> Result<(), String> {

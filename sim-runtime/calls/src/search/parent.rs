@@ -17,8 +17,8 @@ use crate::sequence::{Attempt, Care, Plan};
 use crate::step::Step;
 use crate::text::excerpt;
 
-/// Makes a process a worker. Its value counts the searches that the test has begun before this one.
-pub(super) const SEARCH_NUMBER: &str = "SIM_CALLS_WORKER";
+/// Makes a process a worker. Its value names the search that it serves.
+pub(super) const WORKER_OF: &str = "SIM_CALLS_WORKER";
 
 const BATCH: u64 = 250;
 const FIRST_TIME_LIMIT: Duration = Duration::from_millis(100);
@@ -29,7 +29,7 @@ const MOST_FAILURES_OF_WORKER: usize = 2_000;
 
 pub(super) struct Workers {
     test: String,
-    search_number: usize,
+    search: String,
     current: Option<Worker>,
     hung_after: Duration,
     time_limit: Duration,
@@ -56,11 +56,11 @@ struct Reply {
 
 impl Workers {
     /// `None` if a new process of the test does not come to this search.
-    pub(super) fn start(test: &str, search_number: usize, hung_after: Duration) -> Option<Self> {
+    pub(super) fn start(test: &str, search: &str, hung_after: Duration) -> Option<Self> {
         Some(Self {
-            current: Some(Worker::start(test, search_number).ok()?),
+            current: Some(Worker::start(test, search).ok()?),
             test: test.to_owned(),
-            search_number,
+            search: search.to_owned(),
             hung_after,
             time_limit: FIRST_TIME_LIMIT,
             lost_batch: None,
@@ -131,7 +131,7 @@ impl Workers {
 
     fn ask(&mut self, work: Work, time_limit: Duration, counts: &mut Counts) -> Reply {
         let worker = self.current.take().filter(|worker| worker.failures < MOST_FAILURES_OF_WORKER);
-        let mut worker = match worker.map_or_else(|| Worker::start(&self.test, self.search_number), Ok) {
+        let mut worker = match worker.map_or_else(|| Worker::start(&self.test, &self.search), Ok) {
             Ok(worker) => worker,
             Err(error) => {
                 let alarm = Some(Alarm::invalid(format!("cannot start the test again: {error}")));
@@ -153,11 +153,11 @@ impl Workers {
 }
 
 impl Worker {
-    fn start(test: &str, search_number: usize) -> io::Result<Self> {
+    fn start(test: &str, search: &str) -> io::Result<Self> {
         let (output, writer) = io::pipe()?;
         let process = Command::new(env::current_exe()?)
             .args([test, "--exact", "--include-ignored", "--nocapture"])
-            .env(SEARCH_NUMBER, search_number.to_string())
+            .env(WORKER_OF, search)
             .stdin(Stdio::piped())
             .stdout(writer.try_clone()?)
             .stderr(writer)

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::{env, thread};
 
 use super::campaign::Campaign;
-use super::parent::{SEARCH_NUMBER, Workers};
+use super::parent::{WORKER_OF, Workers};
 use super::report::{Report, Test};
 use super::runner::Runner;
 use super::variables::Variables;
@@ -24,21 +24,23 @@ thread_local! {
 }
 
 pub(super) fn run(search: Search) {
-    let number = SEARCHES.replace(SEARCHES.get() + 1);
-    if let Some(wanted) = env::var_os(SEARCH_NUMBER) {
-        if wanted == *number.to_string() {
-            worker::serve(search.setup);
-        }
-        // The parent has run this one already.
-        return;
-    }
-
     // The test harness names each thread after its test.
     let name = thread::current().name().filter(|name| *name != "main").map(str::to_owned);
     let test = Test { name, place: search.options.place };
+
+    let earlier = SEARCHES.replace(SEARCHES.get() + 1);
+    let identity = format!("{:?} {earlier} {}", test.name, test.place);
+    if let Some(wanted) = env::var_os(WORKER_OF) {
+        if wanted == *identity {
+            worker::serve(search.setup);
+        }
+        // The parent runs this one by itself.
+        return;
+    }
+
     let variables = Variables::read();
     let report = thread::scope(|scope| {
-        let run = || block_on(Box::pin(run_with(&search, variables.as_ref()?, &test, number)));
+        let run = || block_on(Box::pin(run_with(&search, variables.as_ref()?, &test, &identity)));
         let thread = search_thread().spawn_scoped(scope, run).expect("a thread can be started");
         thread.join().unwrap_or_else(|panic| resume_unwind(panic))
     });
@@ -66,11 +68,11 @@ async fn run_with(
     search: &Search,
     variables: &Variables,
     test: &Test,
-    number: usize,
+    identity: &str,
 ) -> Result<Report, String> {
     let replayed = search.check()?;
     let name = test.name.as_deref().filter(|_| !is_debugged());
-    let runner = match name.and_then(|name| Workers::start(name, number, variables.hung_after)) {
+    let runner = match name.and_then(|name| Workers::start(name, identity, variables.hung_after)) {
         Some(workers) => Runner::Workers(workers),
         None => {
             println!("note: the sequences run in this process, so a hang or a crash gets no report");

@@ -26,6 +26,9 @@ const IN_NODE: &str = "SIM_TOKIO_IN_NODE";
 /// With one sequence in a seed, the start of its node would take 30 times as long as that sequence.
 const SEQUENCES: u64 = 100;
 
+/// One seed in a hundred can check too little by chance, which would fail the test. So such a seed goes on, up to this number.
+const SEQUENCES_FOR_GAP: u64 = 3_000;
+
 impl IntoFuture for Search {
     type Output = ();
     type IntoFuture = Pin<Box<dyn Future<Output = ()>>>;
@@ -60,20 +63,29 @@ async fn run(search: &Search) -> Result<Report, String> {
     let mut campaign = Campaign::new(Runner::Node(&search.setup, listener()), known, true);
     let report = match replayed {
         Some(steps) => super::replay(&mut campaign, &steps).await?,
-        None => {
-            // The keys of a hash map follow from the simulator's seed.
-            let first = RandomState::new().hash_one(0) / 2;
-            campaign
-                .search(first..=first.saturating_add(search.options.sequences.unwrap_or(SEQUENCES) - 1))
-                .await?;
-            Report::of(&campaign, None)
-        }
+        None => search_seed(&mut campaign, search.options.sequences.unwrap_or(SEQUENCES)).await?,
     };
 
     if let Some(failure) = campaign.failures.iter().find(|failure| campaign.pattern_of(failure).is_none()) {
         wait_as_in(failure, search).await;
     }
     Ok(report)
+}
+
+async fn search_seed(campaign: &mut Campaign<'_>, sequences: u64) -> Result<Report, String> {
+    // The keys of a hash map follow from the simulator's seed.
+    let mut first = RandomState::new().hash_one(0) / 2;
+    loop {
+        let last = first.saturating_add(sequences - 1);
+        campaign.search(first..=last).await?;
+        first = last.saturating_add(1);
+
+        let report = Report::of(campaign, None);
+        let has_gap = report.error.is_some() && !campaign.has_new_failure();
+        if !has_gap || campaign.counts.sequences >= SEQUENCES_FOR_GAP || !campaign.can_go_on() {
+            return Ok(report);
+        }
+    }
 }
 
 /// Brings an object into the state of `failure`, so that the simulator can tell where its calls and tasks wait.

@@ -99,18 +99,23 @@ async fn release_guards(world: &mut World<'_>) -> Result<(), Alarm> {
             rest_and_poll(world, Quiet::SECOND).await?;
         }
     }
-    Err(Alarm::invalid(format!("a call still holds a guard after {MOST_RELEASES} releases")))
+    Err(endless_guards())
+}
+
+fn endless_guards() -> Alarm {
+    Alarm::invalid(format!("a call still takes guards after {MOST_RELEASES} releases: expected it to end"))
 }
 
 /// Lets all timers run out. The calls that they end may take guards.
 async fn rest_without_guards(world: &mut World<'_>) -> Result<(), Alarm> {
-    loop {
+    for _ in 0..MOST_RELEASES {
         rest_and_poll(world, Quiet::HOUR).await?;
         if first_holder(world).is_none() {
             return Ok(());
         }
         release_guards(world).await?;
     }
+    Err(endless_guards())
 }
 
 async fn expect_ends(world: &mut World<'_>) -> Result<(), Alarm> {

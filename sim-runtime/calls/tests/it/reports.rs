@@ -125,6 +125,16 @@ fn a_search_that_no_new_process_reaches_runs_in_this_one() {
     assert_eq!(report(search().sequences(300)), report(search().sequences(300)));
 }
 
+#[test]
+#[should_panic(expected = "lost wake-up")]
+fn the_search_of_another_thread_is_not_taken_for_this_one() {
+    let run = |defects: &'static [Defect]| {
+        Search::new(async |object| declare_with_add(object, Style::WakesAll, defects)).sequences(300).run();
+    };
+    std::thread::scope(|scope| _ = scope.spawn(|| run(&[])));
+    run(&[Defect::AddWakesNobody]);
+}
+
 macro_rules! errors {
     ($($name:ident: |$object:ident| $declaration:expr => $error:literal,)*) => {$(
         #[test]
@@ -151,6 +161,9 @@ errors! {
         => "error: `it` has two operations with the name `clone`",
     a_name_fits_into_a_step: |object| object.handle("a.b", ()) => "error: invalid name `a.b`",
     must_end_follows_an_operation: |object| object.handle("it", ()).must_end() => "error: `must_end` follows no",
+    an_operation_stops_taking_guards: |object| object.handle("it", ()).op("a", async |(), call| loop {
+        call.hold(()).await;
+    }) => "error: a call still takes guards",
     a_choice_has_values: |object| object.choose("size", 0..0) => "error: invalid values for `choose`",
     a_choice_has_few_values: |object| object.choose("size", 0_u64..) => "error: invalid values for `choose`",
 }

@@ -15,6 +15,8 @@ pub(crate) const COMMENT: &str = "//";
 const REPORT_LINES: [&str; 8] =
     ["seed ", "failure: ", "rule: ", "note: ", "help: ", "output: ", "reproduce: ", "not a pass: "];
 
+const LONGEST_WAIT: Duration = Duration::from_secs(86_400);
+
 /// The number of a call within its sequence.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(crate) struct CallId(pub(crate) u32);
@@ -124,7 +126,8 @@ impl Step {
                 Some(digits) => (digits, 1),
                 None => (rest.strip_suffix(" s")?, 1_000),
             };
-            Some(Self::Wait(Duration::from_millis(u64::from(digits.parse::<u32>().ok()?) * unit_ms)))
+            let time = Duration::from_millis(u64::from(digits.parse::<u32>().ok()?) * unit_ms);
+            (time <= LONGEST_WAIT).then_some(Self::Wait(time))
         } else {
             [Self::RunTasks, Self::RunAll].into_iter().find(|step| step.to_string() == text)
         }

@@ -13,6 +13,7 @@ pub(crate) struct Line {
     pub(crate) step: Option<Step>,
     /// The step is no part of the sequence: a replay comes to it by itself.
     pub(crate) is_implied: bool,
+    /// It is made printable only when it is shown, which few are.
     pub(crate) remark: String,
     /// The line of the operation that the step starts.
     pub(crate) place: Option<&'static Location<'static>>,
@@ -33,13 +34,13 @@ impl Line {
     }
 
     pub(crate) fn remark_with_place(&self) -> String {
-        match self.place {
+        printable(match self.place {
             Some(place) if !self.is_implied => {
-                let file = printable(place.file().replace('\\', "/"));
+                let file = place.file().replace('\\', "/");
                 format!("{} ({file}:{})", self.remark, place.line()).trim_start().to_owned()
             }
             _ => self.remark.clone(),
-        }
+        })
     }
 }
 

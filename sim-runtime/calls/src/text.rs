@@ -26,13 +26,16 @@ pub(crate) fn printable(text: String) -> String {
     escaped
 }
 
-/// The printable start of `text`, with at most `most_letters`.
-pub(crate) fn excerpt(text: &str, most_letters: usize) -> String {
+/// The start of `text` with at most `most_letters`, and a mark if that is not all.
+pub(crate) fn start_of(text: &str, most_letters: usize) -> (&str, &'static str) {
     let cut = if text.len() > most_letters { text.char_indices().nth(most_letters) } else { None };
-    printable(match cut {
-        Some((end, _)) => format!("{}..", &text[..end]),
-        None => text.to_owned(),
-    })
+    cut.map_or((text, ""), |(end, _)| (&text[..end], ".."))
+}
+
+/// The same, made printable.
+pub(crate) fn excerpt(text: &str, most_letters: usize) -> String {
+    let (start, mark) = start_of(text, most_letters);
+    printable(format!("{start}{mark}"))
 }
 
 /// A number with commas between its thousands.

@@ -1,25 +1,33 @@
 //! Runs the seeds of a search or its replay, and shrinks, confirms and groups their failures.
 //!
-//! Invariant: a failing sequence counts as known only if it has the steps of a known story, or has been shrunk to one.
+//! Invariant: a failing sequence counts as known only if it passes without the trigger of a known failure, or has been shrunk to one.
 
 use std::ops::RangeInclusive;
+use std::time::{Duration, Instant};
 
-use super::failure::{Certainty, Failure};
+use super::failure::{Certainty, Failure, Trigger};
 use super::runner::{Budget, Runner};
 use super::shrink::{MOST_TRIES, Shrinker};
 use crate::alarm::{Alarm, Rule};
 use crate::counts::Counts;
 use crate::sequence::{Attempt, Care, Plan};
 use crate::step::Step;
+use crate::story::Line;
+use crate::text::counted;
 
 /// Once the test fails anyway, further sequences with one alarm are only counted. Shrinking costs as much as a few hundred seeds.
 const MOST_SHRUNK_OF_ALARM: usize = 8;
 
-/// Once the test fails anyway, the search ends after so many processes have died.
+/// Once the test fails anyway, the search ends after so many processes have died, or so many sequences have had no rest. Each of those
+/// costs as much as hundreds of others.
 const MOST_DEATHS: usize = 10;
+const MOST_WITHOUT_REST: usize = 200;
 
 /// An object with `select!` can need several runs of a replay to fail.
 const REPLAYS: usize = 20;
+
+/// The time between two lines of progress, which `--nocapture` shows.
+const PROGRESS: Duration = Duration::from_secs(5);
 
 pub(super) struct Campaign<'a> {
     runner: Runner<'a>,
@@ -31,12 +39,22 @@ pub(super) struct Campaign<'a> {
     /// One for each sequence that was shrunk.
     shrunk: Vec<Alarm>,
     deaths: usize,
+    without_rest: usize,
 }
 
 impl<'a> Campaign<'a> {
     pub(super) fn new(runner: Runner<'a>, known: &'a [String], checks_hangs: bool) -> Self {
         let counts = Counts::default();
-        Self { runner, known, checks_hangs, counts, failures: Vec::new(), shrunk: Vec::new(), deaths: 0 }
+        Self {
+            runner,
+            known,
+            checks_hangs,
+            counts,
+            failures: Vec::new(),
+            shrunk: Vec::new(),
+            deaths: 0,
+            without_rest: 0,
+        }
     }
 
     pub(super) fn pattern_of(&self, failure: &Failure) -> Option<&'a str> {
@@ -56,16 +74,25 @@ impl<'a> Campaign<'a> {
     }
 
     /// The error is that of a wrong declaration.
+    #[expect(clippy::disallowed_methods, reason = "progress is about real time")]
     pub(super) async fn search(&mut self, mut seeds: RangeInclusive<u64>) -> Result<(), String> {
         // This checks the names.
         valid(&self.runner.replay(&[]).await)?;
 
+        let mut latest_line = Instant::now();
         while !seeds.is_empty() && self.can_go_on() {
+            if !self.runner.is_simulated() && latest_line.elapsed() > PROGRESS {
+                latest_line = Instant::now();
+                let failed: u64 = self.failures.iter().map(|failure| failure.sequences).sum();
+                eprintln!("{}, {failed} failed", counted(self.counts.sequences, "sequence"));
+            }
             for (seed, attempt) in self.runner.search(&mut seeds, &mut self.counts).await {
                 self.add(seed, attempt).await?;
             }
             // The sequences of a simulated seed share their runtime, which a failure may have left with tasks that panic or spin.
-            let is_enough = self.deaths > MOST_DEATHS || self.runner.is_simulated();
+            let is_enough = self.deaths > MOST_DEATHS
+                || self.without_rest > MOST_WITHOUT_REST
+                || self.runner.is_simulated();
             if is_enough && self.has_new_failure() {
                 break;
             }
@@ -106,7 +133,8 @@ impl<'a> Campaign<'a> {
                 return Ok(());
             }
             self.deaths += usize::from(alarm.rule.is_fatal());
-            if let Some(index) = self.failure_for(&attempt, &alarm) {
+            self.without_rest += usize::from(alarm.rule == Rule::NoRest);
+            if let Some(index) = self.failure_for(&mut attempt, &alarm).await {
                 self.failures[index].sequences += 1;
                 return Ok(());
             }
@@ -126,17 +154,35 @@ impl<'a> Campaign<'a> {
         }
     }
 
-    /// The failure under which `attempt` is counted without shrinking.
-    fn failure_for(&self, attempt: &Attempt, alarm: &Alarm) -> Option<usize> {
-        let explained = self.failures.iter().position(|failure| failure.explains(attempt));
-        if explained.is_some()
-            || self.shrunk.iter().filter(|it| it.is_like(alarm)).count() < MOST_SHRUNK_OF_ALARM
-        {
-            return explained;
+    /// The failure under which `attempt` is counted without shrinking. Otherwise, `attempt` loses the triggers that it does not need.
+    async fn failure_for(&mut self, attempt: &mut Attempt, alarm: &Alarm) -> Option<usize> {
+        let mut without_trigger = None;
+        for (index, failure) in self.failures.iter().enumerate().filter(|(_, it)| it.alarm.is_like(alarm)) {
+            let Some(trigger) = &failure.trigger else {
+                without_trigger = Some(index);
+                continue;
+            };
+            let is_trigger = |line: &Line, story: &[Line]| Trigger::of(line, story).as_ref() == Some(trigger);
+
+            let story = &attempt.story;
+            if story.iter().any(|line| !line.is_implied && is_trigger(line, story)) {
+                let others = story.iter().filter(|line| !is_trigger(line, story)).filter_map(Line::own_step);
+                let reduced = self.runner.replay(&Vec::from_iter(others.cloned())).await;
+                if !reduced.fails_like(alarm) {
+                    return Some(index);
+                }
+                *attempt = reduced;
+            }
+            // An oracle's own release or cancellation cannot be left out.
+            if attempt.story.iter().any(|line| is_trigger(line, &attempt.story)) {
+                return Some(index);
+            }
         }
-        self.failures
-            .iter()
-            .position(|failure| failure.alarm.is_like(alarm) && self.pattern_of(failure).is_none())
+
+        let is_new = |failure: &Failure| failure.alarm.is_like(alarm) && self.pattern_of(failure).is_none();
+        let has_shrunk_enough =
+            self.shrunk.iter().filter(|it| it.is_like(alarm)).count() >= MOST_SHRUNK_OF_ALARM;
+        without_trigger.or(if has_shrunk_enough { self.failures.iter().position(is_new) } else { None })
     }
 
     async fn shrink(&mut self, seed: u64, attempt: Attempt, alarm: &Alarm) -> Failure {

@@ -2,10 +2,14 @@
 //!
 //! Two bugs can raise one alarm. So a *kind* also has the trigger of the shrunk story, as in `second call: send, after drain`.
 
+use std::fmt;
+
 use super::shrink::length;
 use crate::alarm::{Alarm, Rule};
 use crate::sequence::Attempt;
 use crate::step::{CallId, Step};
+use crate::story::Line;
+use crate::text::Name;
 
 /// What replays have shown of a failure.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -17,9 +21,20 @@ pub(super) enum Certainty {
     Doubtful,
 }
 
+/// A step without its numbers and values.
+#[derive(Clone, PartialEq, Eq)]
+pub(super) enum Trigger {
+    NewWaker,
+    Cancelled(Name),
+    Released(Name),
+    Dropped(Name),
+    Called(Name),
+}
+
 pub(super) struct Failure {
     pub(super) kind: String,
     pub(super) alarm: Alarm,
+    pub(super) trigger: Option<Trigger>,
     /// `None` for a replay.
     pub(super) seed: Option<u64>,
     /// The shortest one.
@@ -27,38 +42,27 @@ pub(super) struct Failure {
     pub(super) certainty: Certainty,
     /// The sequences that have failed in this way.
     pub(super) sequences: u64,
-    /// The outlines of its shrunk stories.
-    outlines: Vec<Vec<String>>,
 }
 
 impl Failure {
     pub(super) fn new(seed: Option<u64>, attempt: Attempt, certainty: Certainty) -> Self {
         let alarm = attempt.alarm.clone().expect("it has failed");
-        let steps = attempt.steps();
+        // The line of a panic, or the operation that ends the process or loses a token, tells bugs apart by itself.
+        let needs_trigger = !matches!(alarm.rule, Rule::Panic | Rule::LostToken) && !alarm.rule.is_fatal();
+        let trigger = if needs_trigger && certainty == Certainty::Confirmed {
+            trigger(&attempt.story, &alarm)
+        } else {
+            None
+        };
+
         let mut kind = alarm.rule.name().to_owned();
         if !alarm.subject.is_empty() {
             kind = format!("{kind}: {}", alarm.subject);
         }
-        // The line of a panic, or the operation that ends the process, tells bugs apart by itself.
-        let has_trigger =
-            certainty == Certainty::Confirmed && alarm.rule != Rule::Panic && !alarm.rule.is_fatal();
-        if let Some(trigger) = trigger(&steps, &alarm).filter(|_| has_trigger) {
+        if let Some(trigger) = &trigger {
             kind = format!("{kind}, after {trigger}");
         }
-        let outline = if has_trigger { outline(&steps) } else { Vec::new() };
-        Self { kind, alarm, seed, attempt, certainty, sequences: 1, outlines: vec![outline] }
-    }
-
-    /// Whether `failed` has the same alarm, and the steps of one of its stories among its own. It then needs no shrinking.
-    pub(super) fn explains(&self, failed: &Attempt) -> bool {
-        if !failed.fails_like(&self.alarm) {
-            return false;
-        }
-        let long = outline(&failed.steps());
-        self.outlines.iter().any(|short| {
-            let mut rest = long.iter();
-            short.iter().all(|word| rest.any(|other| other == word))
-        })
+        Self { kind, alarm, trigger, seed, attempt, certainty, sequences: 1 }
     }
 
     /// Adds another of its kind.
@@ -67,7 +71,6 @@ impl Failure {
             std::mem::swap(self, &mut other);
         }
         self.sequences += other.sequences;
-        self.outlines.append(&mut other.outlines);
     }
 
     /// The lowest is shown first.
@@ -80,42 +83,44 @@ impl Failure {
     }
 }
 
-fn operation_of(steps: &[Step], id: CallId) -> &str {
-    let name = steps.iter().find_map(|step| match step {
-        Step::Call(call) if call.id == id => Some(&*call.operation),
-        _ => None,
-    });
-    name.unwrap_or_default()
-}
-
-/// The steps of the user's code, without numbers and values.
-fn outline(steps: &[Step]) -> Vec<String> {
-    let word = |step: &Step| match step {
-        Step::Call(call) => Some(format!("{}.{}", call.handle.kind, call.operation)),
-        Step::PollWithNewWaker(id) => Some(format!("new waker {}", operation_of(steps, *id))),
-        Step::Cancel(id) => Some(format!("cancel {}", operation_of(steps, *id))),
-        Step::Release(id) => Some(format!("release {}", operation_of(steps, *id))),
-        Step::Drop(handle) => Some(format!("drop {}", handle.kind)),
-        _ => None,
-    };
-    steps.iter().filter_map(word).collect()
+impl Trigger {
+    pub(super) fn of(line: &Line, story: &[Line]) -> Option<Self> {
+        let operation_of = |id: &CallId| {
+            story.iter().find_map(|line| match &line.step {
+                Some(Step::Call(call)) if call.id == *id => Some(call.operation.clone()),
+                _ => None,
+            })
+        };
+        match line.step.as_ref()? {
+            Step::PollWithNewWaker(_) => Some(Self::NewWaker),
+            Step::Cancel(id) => operation_of(id).map(Self::Cancelled),
+            Step::Release(id) => operation_of(id).map(Self::Released),
+            Step::Drop(handle) => Some(Self::Dropped(handle.kind.clone())),
+            Step::Call(call) => Some(Self::Called(call.operation.clone())),
+            _ => None,
+        }
+    }
 }
 
 /// Each step of a shrunk story is needed. The rarest kind of step says most about the bug, and otherwise the last step does.
-fn trigger(steps: &[Step], alarm: &Alarm) -> Option<String> {
-    if steps.iter().any(|step| matches!(step, Step::PollWithNewWaker(_))) {
-        return Some("a new waker".to_owned());
-    }
-    let cancelled = steps.iter().find_map(|step| if let Step::Cancel(id) = step { Some(*id) } else { None });
-    if let Some(id) = cancelled {
-        let name = operation_of(steps, id);
-        return if alarm.rule == Rule::LostToken { None } else { Some(format!("a cancelled {name}")) };
-    }
+fn trigger(story: &[Line], alarm: &Alarm) -> Option<Trigger> {
+    let own_lines = story.iter().filter(|line| !line.is_implied);
+    let mut triggers = Vec::from_iter(own_lines.filter_map(|line| Trigger::of(line, story)));
+    triggers.retain(|trigger| !matches!(trigger, Trigger::Called(name) if *name == alarm.subject));
 
-    steps.iter().rev().find_map(|step| match step {
-        Step::Call(call) if call.operation != alarm.subject => Some(call.operation.to_string()),
-        Step::Release(id) => Some(format!("a released {}", operation_of(steps, *id))),
-        Step::Drop(handle) => Some(format!("a dropped {}", handle.kind)),
-        _ => None,
-    })
+    let new_waker = triggers.iter().find(|trigger| **trigger == Trigger::NewWaker);
+    let cancellation = triggers.iter().find(|trigger| matches!(trigger, Trigger::Cancelled(_)));
+    new_waker.or(cancellation).or(triggers.last()).cloned()
+}
+
+impl fmt::Display for Trigger {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NewWaker => f.write_str("a new waker"),
+            Self::Cancelled(operation) => write!(f, "a cancelled {operation}"),
+            Self::Released(operation) => write!(f, "a released {operation}"),
+            Self::Dropped(kind) => write!(f, "a dropped {kind}"),
+            Self::Called(operation) => f.write_str(operation),
+        }
+    }
 }

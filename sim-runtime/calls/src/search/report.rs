@@ -129,12 +129,14 @@ impl Report {
     }
 }
 
-/// Kinds with one alarm often have one cause, so each alarm gets a story before any gets its second.
+/// Kinds with one alarm or one rule often have one cause, so each of those gets a story before any gets its second.
 fn with_each_alarm_first<'a>(failures: &[&'a Failure]) -> Vec<&'a Failure> {
     let mut numbered = Vec::new();
     for (index, failure) in failures.iter().enumerate() {
-        let earlier = failures[..index].iter().filter(|other| other.alarm.is_like(&failure.alarm)).count();
-        numbered.push((earlier, *failure));
+        let earlier = || failures[..index].iter().map(|other| &other.alarm);
+        let with_alarm = earlier().filter(|alarm| alarm.is_like(&failure.alarm)).count();
+        let with_rule = earlier().filter(|alarm| alarm.rule == failure.alarm.rule).count();
+        numbered.push(((with_alarm, with_rule), *failure));
     }
     numbered.sort_by_key(|entry| entry.0);
     numbered.into_iter().map(|entry| entry.1).collect()
@@ -178,7 +180,7 @@ fn write_failure(text: &mut String, failure: &Failure, test: Option<&Test>) {
     let Failure { alarm, attempt, .. } = failure;
     let _ = writeln!(text, "  rule: {}", alarm.evidence);
     text.push_str(&story(&attempt.story));
-    for line in &attempt.output {
+    for line in attempt.output.iter().filter(|line| **line != alarm.evidence) {
         let _ = writeln!(text, "  output: {line}");
     }
 

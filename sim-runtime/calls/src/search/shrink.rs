@@ -2,6 +2,8 @@
 //!
 //! Invariant: the result is the story of a sequence that has really failed, also if the object does not repeat.
 
+use std::time::Duration;
+
 use super::runner::{Budget, Runner};
 use crate::alarm::Alarm;
 use crate::sequence::Attempt;
@@ -78,12 +80,23 @@ impl Shrinker<'_, '_> {
         let Some(last) = story.iter().rposition(is_change) else { return };
         let candidate = Vec::from_iter(story[..=last].iter().filter_map(|line| line.step.clone()));
 
-        self.most_implied = implied_steps(&self.best) - 1;
+        let before = self.best.clone();
         if self.accepts(&candidate).await {
+            // The calls that made the oracles act are no longer needed.
+            for index in (self.first_step()..self.steps.len()).rev() {
+                if index < self.steps.len() && implied_steps(&self.best) > 0 {
+                    self.most_implied = implied_steps(&self.best) - 1;
+                    self.accepts_without(&[index]).await;
+                }
+            }
             self.most_implied = implied_steps(&self.best);
             self.reduce().await;
+            self.most_implied = usize::MAX;
         }
-        self.most_implied = usize::MAX;
+        if implied_steps(&self.best) >= implied_steps(&before) {
+            self.steps = before.steps();
+            self.best = before;
+        }
     }
 
     fn length(&self) -> usize {
@@ -162,16 +175,32 @@ impl Shrinker<'_, '_> {
     /// Tries the first value of each choice, and a plainer form of each step.
     async fn simplify(&mut self) {
         for index in 0..self.steps.len() {
-            let mut candidate = self.steps.clone();
-            match candidate.get_mut(index) {
-                Some(Step::Choose { .. }) => _ = candidate.remove(index),
-                Some(Step::Call(CallStep { arguments, .. })) if !arguments.is_empty() => arguments.clear(),
-                Some(Step::PollWithNewWaker(id)) => candidate[index] = Step::Poll(*id),
-                Some(Step::RunTasks | Step::Wait(_)) => candidate[index] = Step::RunAll,
-                _ => continue,
+            let Some(step) = self.steps.get(index) else { break };
+            for plainer in plainer_forms(step) {
+                let mut candidate = self.steps.clone();
+                candidate.splice(index..=index, plainer);
+                if self.accepts(&candidate).await {
+                    break;
+                }
             }
-            self.accepts(&candidate).await;
         }
+    }
+}
+
+/// The plainest first. Without its step, a choice has its first value.
+fn plainer_forms(step: &Step) -> Vec<Option<Step>> {
+    match step {
+        Step::Choose { .. } => vec![None],
+        Step::Call(call) if !call.arguments.is_empty() => {
+            vec![Some(Step::Call(CallStep { arguments: String::new(), ..call.clone() }))]
+        }
+        Step::PollWithNewWaker(id) => vec![Some(Step::Poll(*id))],
+        Step::RunTasks => vec![Some(Step::RunAll)],
+        Step::Wait(time) => {
+            let shorter = [1, 100, 1_000].map(Duration::from_millis).into_iter().filter(|it| it < time);
+            [Step::RunAll, Step::RunTasks].into_iter().chain(shorter.map(Step::Wait)).map(Some).collect()
+        }
+        _ => Vec::new(),
     }
 }
 

@@ -10,7 +10,7 @@ use std::{process, thread};
 use super::messages::{HUNG, Job, MARK, Message, Work};
 use super::runner::run_here;
 use crate::counts::Counts;
-use crate::sequence::{Attempt, Plan, Setup, note_progress, progress};
+use crate::sequence::{Attempt, Plan, Setup, note_progress, panics, progress};
 use crate::story::Change;
 
 /// The watchdog counts its own sleeps, and not the time. So a machine that was suspended hangs no poll.
@@ -39,6 +39,7 @@ pub(super) fn serve(setup: Setup) -> ! {
 }
 
 fn run_jobs(setup: &Setup) {
+    panics::print_all();
     send(&Message::Ready);
     for line in io::stdin().lock().lines().map_while(Result::ok) {
         let job = Job::parse(&line).expect("the parent writes valid jobs");

@@ -15,7 +15,7 @@ pub(crate) const HAS_TIME: bool = true;
 /// Runs `future` on a new runtime, whose tasks end with it.
 pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
     let mut builder = Builder::new_current_thread();
-    builder.enable_time().start_paused(true).on_thread_park(super::note_progress);
+    builder.enable_time().start_paused(true);
     let runtime = builder.build().expect("a runtime without I/O needs nothing of the system");
 
     // Each call stands for a task, so they must not share the budget of one.

@@ -60,9 +60,9 @@ impl Mix {
             }
         }
 
-        // Tasks and further kinds of handle each need steps before anything can happen.
+        // More operations can bring an object into more states, and with tasks it takes more steps to get there.
         let has_tasks = clock::has_tasks();
-        let usual_steps = 10 + declared.len().min(20) + if has_tasks { 12 } else { 0 };
+        let usual_steps = 10 + declared.len().min(20) + if has_tasks { 2 * declared.len().min(6) } else { 0 };
         let most_steps = world.setup.most_steps.unwrap_or(usual_steps);
 
         let mut weight = |weights: &[usize]| weights[random.below(weights.len())];
@@ -108,12 +108,16 @@ pub(super) async fn apply_steps(world: &mut World<'_>) -> Result<(), Alarm> {
         Random::new(shared.random.borrow_mut().as_mut().map_or(0, |it| it.below(usize::MAX) as u64));
     let mix = Mix::draw(world, &mut random);
 
+    let mut are_tasks_idle = false;
     for _ in 0..mix.steps {
-        let Some(step) = (0..MOST_FAILED_DRAWS).find_map(|_| draw_step(world, &mix, &mut random)) else {
+        let Some(step) =
+            (0..MOST_FAILED_DRAWS).find_map(|_| draw_step(world, &mix, are_tasks_idle, &mut random))
+        else {
             break;
         };
         let was_possible = world.apply(&step).await?;
         assert!(was_possible, "`{step}` was drawn from the possible steps");
+        are_tasks_idle = matches!(step, Step::RunAll | Step::Wait(_));
     }
 
     // From here on, this sequence does what its replay does.
@@ -121,7 +125,7 @@ pub(super) async fn apply_steps(world: &mut World<'_>) -> Result<(), Alarm> {
     Ok(())
 }
 
-fn draw_step(world: &World<'_>, mix: &Mix, random: &mut Random) -> Option<Step> {
+fn draw_step(world: &World<'_>, mix: &Mix, are_tasks_idle: bool, random: &mut Random) -> Option<Step> {
     let kind = mix.draw_kind(random);
     let mut call = |holds: bool, must_be_woken: bool| {
         let mut candidates = Vec::new();
@@ -149,8 +153,8 @@ fn draw_step(world: &World<'_>, mix: &Mix, random: &mut Random) -> Option<Step> 
             }
             free_handle(&kinds[random.below(kinds.len())].handles, Access::Consuming, random).map(Step::Drop)
         }
-        StepKind::RunTasks if clock::has_tasks() => Some(Step::RunTasks),
-        StepKind::RunAll if clock::has_tasks() => Some(Step::RunAll),
+        StepKind::RunTasks if !are_tasks_idle && clock::has_tasks() => Some(Step::RunTasks),
+        StepKind::RunAll if !are_tasks_idle && clock::has_tasks() => Some(Step::RunAll),
         StepKind::RunTasks | StepKind::RunAll => None,
         StepKind::Wait => random.pick(&WAITS_MS).map(Duration::from_millis).map(Step::Wait),
     }

@@ -23,7 +23,7 @@ mod rest;
 mod generate;
 mod oracles;
 mod order;
-mod panics;
+pub(crate) mod panics;
 
 use std::mem::ManuallyDrop;
 use std::pin::Pin;
@@ -104,6 +104,17 @@ pub(crate) fn note_progress() {
     PROGRESS.fetch_add(1, Ordering::Relaxed);
 }
 
+/// To replace the calls that wait shows some bugs, and cures others, such as a stale waker. So only one seed in this many does it, and
+/// a replay runs both ways.
+const SEEDS_PER_REPLACING: u64 = 4;
+
+/// The result of one [`World`], with two of its fields.
+struct Run {
+    attempt: Attempt,
+    is_suspicion: bool,
+    could_replace_calls: bool,
+}
+
 pub(crate) struct Sequence<'a> {
     pub(crate) setup: &'a Setup,
     pub(crate) counts: &'a mut Counts,
@@ -115,20 +126,29 @@ pub(crate) struct Sequence<'a> {
 impl Sequence<'_> {
     /// Runs within the caller's runtime.
     pub(crate) async fn run(&mut self, plan: Plan<'_>) -> Attempt {
-        let mut attempt = self.run_once(plan).await;
-        let Plan::Seed(_) = plan else { return attempt };
+        let Plan::Seed(seed) = plan else { return self.run_both_ways(plan).await };
 
-        if attempt.alarm.as_ref().is_some_and(|alarm| alarm.rule == Rule::SecondCall) {
-            attempt = self.run_once(Plan::Steps(&attempt.steps(), Care::AllTimers)).await;
-        }
+        let run = self.run_once(plan, seed % SEEDS_PER_REPLACING == 0).await;
         self.counts.sequences += 1;
-        attempt
+        if run.is_suspicion {
+            return self.run_both_ways(Plan::Steps(&run.attempt.steps(), Care::AllTimers)).await;
+        }
+        run.attempt
     }
 
-    async fn run_once(&mut self, plan: Plan<'_>) -> Attempt {
+    async fn run_both_ways(&mut self, plan: Plan<'_>) -> Attempt {
+        let run = self.run_once(plan, false).await;
+        if run.attempt.alarm.is_none() && run.could_replace_calls {
+            return self.run_once(plan, true).await.attempt;
+        }
+        run.attempt
+    }
+
+    async fn run_once(&mut self, plan: Plan<'_>, replaces_calls: bool) -> Run {
         let shared = new_shared(plan, self.listener);
         // After a panic or a double drop, destructors could abort the process, and so hide the first failure.
         let mut world = ManuallyDrop::new(World::new(self.setup, shared.clone(), plan));
+        world.replaces_calls = replaces_calls;
         let result = panics::catch(Box::pin(run_and_judge(&mut world, plan, self.counts))).await;
 
         let alarm = match result {
@@ -140,6 +160,7 @@ impl Sequence<'_> {
             }
         };
         world.add_counts_to(self.counts);
+        let World { is_suspicion, could_replace_calls, .. } = *world;
 
         if self.shows_waits && alarm.is_some() {
             world.wait_for_failed_call().await;
@@ -151,7 +172,7 @@ impl Sequence<'_> {
         }
 
         let story = std::mem::take(&mut shared.story.borrow_mut().lines);
-        Attempt { story, alarm, output: Vec::new() }
+        Run { attempt: Attempt { story, alarm, output: Vec::new() }, is_suspicion, could_replace_calls }
     }
 }
 

@@ -69,11 +69,13 @@ fn waiting_calls(world: &World<'_>) -> Vec<CallId> {
 
 /// Comes to rest, and gives each call that waits one more poll.
 async fn rest_and_poll(world: &mut World<'_>, quiet: Quiet) -> Result<(), Alarm> {
-    world.rest(quiet).await?;
+    // A timer that is due just after the poll looks like its effect. It is not due then in both runs of a suspected sequence.
+    world.rest(if world.care > Care::Quick { quiet.slightly_longer() } else { quiet }).await?;
     if !world.setup.checks(Rule::LostWakeUp) || !world.has_waiting_call() {
         return Ok(());
     }
 
+    let mut polled = Vec::new();
     for id in waiting_calls(world) {
         // The poll of an earlier call may have woken this one.
         let Some(index) = world.waiting_call(id).filter(|index| !world.calls[*index].waker.is_woken()) else {
@@ -85,8 +87,19 @@ async fn rest_and_poll(world: &mut World<'_>, quiet: Quiet) -> Result<(), Alarm>
             let evidence = format!("nothing has woken {id}, but one more poll ends it");
             return Err(Alarm::new(Rule::LostWakeUp, name, evidence));
         }
+        polled.push((id, name));
     }
-    world.rest_if_woken().await
+
+    // The poll may only have brought a call to its next wait. Unless that is noticed here, this oracle cures the bug.
+    world.run_ready().await?;
+    let Some((id, name)) = polled.into_iter().find(|(id, _)| world.waiting_call(*id).is_none()) else {
+        return Ok(());
+    };
+    world.is_suspicion = true;
+    let evidence = format!(
+        "nothing has woken {id}, but after one more poll of each call that waits, it goes on and ends"
+    );
+    Err(Alarm::new(Rule::LostWakeUp, name, evidence))
 }
 
 async fn release_guards(world: &mut World<'_>) -> Result<(), Alarm> {
@@ -134,6 +147,10 @@ async fn expect_ends(world: &mut World<'_>) -> Result<(), Alarm> {
 }
 
 async fn run_checks(world: &mut World<'_>, counts: &mut Counts) -> Result<(), Alarm> {
+    if world.care > Care::Quick && world.object.operations.iter().any(|it| it.role == Role::Check) {
+        rest_without_guards(world).await?;
+    }
+
     for index in 0..world.object.operations.len() {
         let Operation { kind, name, role: Role::Check, .. } = world.object.operations[index] else {
             continue;
@@ -148,11 +165,9 @@ async fn run_checks(world: &mut World<'_>, counts: &mut Counts) -> Result<(), Al
         count(counts, format!("the check `{name}`").into(), true, !handles.is_empty());
 
         for handle in handles {
-            if holds(world, index, &handle).await? {
-                continue;
-            }
-            rest_without_guards(world).await?;
             if !holds(world, index, &handle).await? {
+                // A check can change the object, so it is not simply tried again later.
+                world.is_suspicion = true;
                 let evidence =
                     format!("the check returns false for {handle}, at rest and with no guard held");
                 return Err(Alarm::new(Rule::Check, name, evidence));
@@ -192,7 +207,7 @@ async fn holds(world: &mut World<'_>, check: usize, handle: &HandleName) -> Resu
 }
 
 /// A call that can end, but waits in a queue that nobody looks at, is not ended by one more poll. The same call anew overtakes it, or
-/// sets the queue moving, and waits in its place.
+/// sets the queue moving, and waits in its place. In a fair queue it does neither, unless the first call is cancelled.
 async fn call_anew(world: &mut World<'_>) -> Result<(), Alarm> {
     if !world.setup.checks(Rule::SecondCall) || !world.has_waiting_call() {
         return Ok(());
@@ -201,56 +216,84 @@ async fn call_anew(world: &mut World<'_>) -> Result<(), Alarm> {
         rest_and_poll(world, Quiet::HOUR).await?;
     }
 
+    // Fair queues are those of locks and pools. A barrier has no guards, and may count a cancelled call as arrived.
+    let may_have_fair_queue = first_holder(world).is_some();
+    world.could_replace_calls |= may_have_fair_queue;
     for id in waiting_calls(world) {
         let Some(index) = world.waiting_call(id) else { continue };
         let call = &world.calls[index];
-        let Operation { access, name, .. } = world.object.operations[call.operation];
+        let access = world.object.operations[call.operation].access;
         // A call that has had a guard waits for something else than its start does.
         if access == Access::Consuming || call.was_released {
             continue;
         }
 
-        let Some(Step::Call(first)) = world.shared.story.borrow().lines[call.state.line].step.clone() else {
-            unreachable!("that line starts the call")
-        };
-        let operation = call.operation;
-        let second = CallStep { id: CallId(world.last_call.0 + 1), ..first };
-        let is_replaced = access == Access::Exclusive;
-        if is_replaced {
-            world.apply(&Step::Cancel(id)).await?;
+        if access == Access::Shared {
+            compare_with_twin(world, id, Twin::Joins).await?;
         }
-        if !world.start(operation, &second) {
-            continue;
+        if access == Access::Exclusive || (may_have_fair_queue && world.replaces_calls) {
+            compare_with_twin(world, id, Twin::Replaces).await?;
         }
-        world.check_invariants()?;
+    }
+    Ok(())
+}
 
-        let only_waiting = |world: &World<'_>| {
-            let does_first_wait = is_replaced || world.waiting_call(id).is_some();
-            let does_second_wait = world.waiting_call(second.id).is_some();
-            (does_first_wait != does_second_wait).then_some(if does_first_wait { id } else { second.id })
-        };
-        if clock::has_tasks() || world.care > Care::Quick {
-            world.rest(Quiet::SECOND).await?;
+/// The same call anew.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Twin {
+    /// It is cancelled afterwards.
+    Joins,
+    /// The first call is cancelled before it.
+    Replaces,
+}
+
+async fn compare_with_twin(world: &mut World<'_>, id: CallId, twin: Twin) -> Result<(), Alarm> {
+    let Some(index) = world.waiting_call(id) else { return Ok(()) };
+    let name = world.name_of(index);
+    let call = &world.calls[index];
+    let operation = call.operation;
+    let Some(Step::Call(first)) = world.shared.story.borrow().lines[call.state.line].step.clone() else {
+        unreachable!("that line starts the call")
+    };
+
+    let has_holder = first_holder(world).is_some();
+    let second = CallStep { id: CallId(world.last_call.0 + 1), ..first };
+    if twin == Twin::Replaces {
+        world.apply(&Step::Cancel(id)).await?;
+    }
+    if !world.start(operation, &second) {
+        return Ok(());
+    }
+    world.check_invariants()?;
+
+    let only_waiting = |world: &World<'_>| {
+        let does_first_wait = twin == Twin::Replaces || world.waiting_call(id).is_some();
+        let does_second_wait = world.waiting_call(second.id).is_some();
+        (does_first_wait != does_second_wait).then_some(if does_first_wait { id } else { second.id })
+    };
+    if clock::has_tasks() || world.care > Care::Quick {
+        world.rest(Quiet::SECOND).await?;
+    } else {
+        world.rest_if_woken().await?;
+    }
+    if only_waiting(world).is_some() {
+        world.rest(Quiet::HOUR).await?;
+    }
+
+    if let Some(waiting) = only_waiting(world) {
+        world.failed_call = Some(waiting);
+        world.is_suspicion = true;
+        let evidence = if waiting == id {
+            let how_long = if has_holder { "" } else { " for ever" };
+            format!("{id} waits{how_long}, although the same call anew ends")
         } else {
-            world.rest_if_woken().await?;
-        }
-        if only_waiting(world).is_some() {
-            world.rest(Quiet::HOUR).await?;
-        }
-        if let Some(waiting) = only_waiting(world) {
-            world.failed_call = Some(waiting);
-            let evidence = if waiting == id {
-                format!("{id} waits for ever, although the same call anew ends")
-            } else {
-                format!("{id} waits until the same call anew takes its place")
-            };
-            return Err(Alarm::new(Rule::SecondCall, name, evidence));
-        }
-
-        if !is_replaced {
-            world.apply(&Step::Cancel(second.id)).await?;
-            world.rest_if_woken().await?;
-        }
+            format!("{id} waits until the same call anew takes its place")
+        };
+        return Err(Alarm::new(Rule::SecondCall, name, evidence));
+    }
+    if twin == Twin::Joins {
+        world.apply(&Step::Cancel(second.id)).await?;
+        world.rest_if_woken().await?;
     }
     Ok(())
 }
@@ -260,6 +303,10 @@ async fn drop_everything(world: &mut World<'_>, counts: &mut Counts) -> Result<u
     let line = world.shared.story.borrow_mut().note("All calls and handles are dropped.");
     world.add_counts_to(counts);
     world.drop_object();
+    if clock::has_tasks() {
+        // Most tasks end in one turn, which costs less than a timer.
+        clock::run_tasks().await;
+    }
     world.rest(Quiet::MOMENT).await?;
 
     let ledger = world.shared.ledger;

@@ -7,6 +7,7 @@ use std::future::poll_fn;
 use std::panic::{self, AssertUnwindSafe, PanicHookInfo, catch_unwind};
 use std::pin::Pin;
 use std::sync::Once;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 
 use crate::alarm::{Alarm, Rule};
@@ -16,6 +17,13 @@ thread_local! {
     static IS_WATCHED: Cell<bool> = const { Cell::new(false) };
     /// The first panic since the last [`take`].
     static FIRST: RefCell<Option<Alarm>> = const { RefCell::new(None) };
+}
+
+static PRINTS_ALL: AtomicBool = AtomicBool::new(false);
+
+/// For a worker, whose output is shown with a story. The unwinding of a panic can hang or abort before that panic becomes an alarm.
+pub(crate) fn print_all() {
+    PRINTS_ALL.store(true, Ordering::Relaxed);
 }
 
 /// Watches this thread for as long as it lives.
@@ -52,7 +60,9 @@ fn note(info: &PanicHookInfo<'_>) {
     let ends_process = cfg!(panic = "abort") || file.replace('\\', "/").ends_with("core/src/panicking.rs");
     let _ = FIRST.try_with(|first| {
         let mut first = first.borrow_mut();
-        if ends_process {
+        if PRINTS_ALL.load(Ordering::Relaxed) {
+            eprintln!("{evidence}");
+        } else if ends_process {
             first.iter().for_each(|alarm| eprintln!("{}", alarm.evidence));
             eprintln!("{evidence}");
         }

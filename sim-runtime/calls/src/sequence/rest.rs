@@ -5,12 +5,14 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use super::world::{Polled, TASKS, World};
-use super::{Care, clock};
+use super::{Care, clock, note_progress};
 use crate::alarm::{Alarm, Rule};
 use crate::text::grouped;
 
 /// So many rounds of polls without an end or a timer are no rest. A call that moves a byte in each round can still fill a small buffer.
 const MOST_ROUNDS: u32 = 2_000;
+
+const MOST_TOLD_ROUNDS: u32 = 8;
 
 /// The resolution of tokio's timers.
 const TICK: Duration = Duration::from_millis(1);
@@ -33,6 +35,10 @@ impl Quiet {
     pub(super) const SECOND: Self = Self { time: Duration::from_secs(1), most_parks: 50 };
     /// Longer than any timer for which a call is meant to wait.
     pub(super) const HOUR: Self = Self { time: Duration::from_secs(3_600), most_parks: 2_000 };
+
+    pub(super) fn slightly_longer(self) -> Self {
+        Self { time: self.time + 7 * TICK, most_parks: self.most_parks + 7 }
+    }
 }
 
 impl World<'_> {
@@ -44,6 +50,16 @@ impl World<'_> {
             self.rest_in_virtual_time(Quiet::MOMENT).await?;
         }
         Ok(())
+    }
+
+    /// Lets tasks and woken calls run, for at most a moment after the last call has ended.
+    pub(super) async fn run_ready(&mut self) -> Result<(), Alarm> {
+        if clock::has_tasks() {
+            return self.rest_in_virtual_time(Quiet::MOMENT).await;
+        }
+        // tokio wakes a call that has yielded only in a turn of its runtime.
+        clock::run_tasks().await;
+        self.rest_if_woken().await
     }
 
     /// Spares the sleep of a rest, unless a call has to be polled.
@@ -66,7 +82,7 @@ impl World<'_> {
                 if rounds > MOST_ROUNDS {
                     return Err(self.no_rest(woken));
                 }
-                if self.poll_woken_calls()? {
+                if self.poll_woken_calls(rounds)? {
                     left = quiet.time;
                     rounds = 0;
                 } else if rounds > 1 && clock::has_tasks() {
@@ -107,12 +123,16 @@ impl World<'_> {
     }
 
     /// Returns whether one has ended.
-    fn poll_woken_calls(&mut self) -> Result<bool, Alarm> {
+    fn poll_woken_calls(&mut self, round: u32) -> Result<bool, Alarm> {
         let mut has_ended = false;
         let mut index = 0;
         while let Some(call) = self.calls.get(index) {
             let is_due = call.waker.is_woken() && !call.holds();
-            let polled = if is_due { self.poll_quietly(index) } else { Polled::Waits };
+            let polled = match is_due {
+                true if round <= MOST_TOLD_ROUNDS => self.poll_quietly(index),
+                true => self.poll_again(index),
+                false => Polled::Waits,
+            };
             if polled != Polled::Waits {
                 has_ended = true;
                 self.check_invariants()?;
@@ -122,6 +142,17 @@ impl World<'_> {
             }
         }
         Ok(has_ended)
+    }
+
+    /// In parts, so that the work of a periodic task is not taken for a hang.
+    pub(super) async fn wait(&self, time: Duration) {
+        let mut left = time;
+        while !left.is_zero() {
+            let part = left.min(Quiet::SECOND.time);
+            clock::sleep(part, &mut |_| false).await;
+            note_progress();
+            left -= part;
+        }
     }
 
     async fn sleep_until_woken(&self, time: Duration) -> Duration {

@@ -21,7 +21,7 @@ use crate::declare::operations::{Access, CallFuture, Operation, Role};
 use crate::declare::shared::{Handle, Shared};
 use crate::step::{CallId, CallStep, HandleName, Step};
 use crate::story::{Change, Line};
-use crate::text::excerpt;
+use crate::text::start_of;
 
 const MOST_RESULT_LETTERS: usize = 100;
 
@@ -71,6 +71,11 @@ pub(super) struct World<'a> {
     pub(super) is_judging: bool,
     /// The call that waits for ever, according to an alarm.
     pub(super) failed_call: Option<CallId>,
+    /// Its alarm counts only with more than [`Care::Quick`].
+    pub(super) is_suspicion: bool,
+    /// Whether the second call also replaces calls on `&T`, and whether there has been such a call.
+    pub(super) replaces_calls: bool,
+    pub(super) could_replace_calls: bool,
     /// It must not be dropped.
     pub(super) is_broken: bool,
     pub(super) has_had_holder: bool,
@@ -101,6 +106,9 @@ impl<'a> World<'a> {
             has_check_held: false,
             is_judging: false,
             failed_call: None,
+            is_suspicion: false,
+            replaces_calls: false,
+            could_replace_calls: false,
             is_broken: false,
             has_had_holder: false,
         }
@@ -141,7 +149,7 @@ impl<'a> World<'a> {
             Step::Wait(time) => {
                 self.tell(step.clone(), TASKS);
                 self.history = None;
-                clock::sleep(*time, &mut |_| false).await;
+                self.wait(*time).await;
                 true
             }
         };
@@ -184,7 +192,7 @@ impl<'a> World<'a> {
         self.calls.push(OpenCall { id, operation, state, future, waker, was_released: false, is_added });
 
         self.shared.story.borrow_mut().edit(line, |line| line.place = Some(place));
-        let polled = self.poll(self.calls.len() - 1, line);
+        let polled = self.poll(self.calls.len() - 1, Some(line));
         if !is_added {
             let calls = &mut self.object.operations[operation].calls;
             calls.started += 1;
@@ -207,24 +215,34 @@ impl<'a> World<'a> {
             self.calls[index].waker = CallWaker::new(&self.sleeper);
         }
         let line = self.tell(step.clone(), self.name_of(index));
-        Some(self.poll(index, line))
+        Some(self.poll(index, Some(line)))
     }
 
-    /// A poll that is no step. The story has it only if the call then no longer waits.
+    /// A poll that is no step. The story has it only if the call then no longer waits, or if the poll does not return.
     pub(super) fn poll_quietly(&mut self, index: usize) -> Polled {
-        let step = Some(Step::Poll(self.calls[index].id));
         self.enter(self.name_of(index));
-        let line = self.shared.story.borrow_mut().add(Line { step, is_implied: true, ..Line::default() });
+        let line = self.add_implied_poll(self.calls[index].id);
 
-        let polled = self.poll(index, line);
+        let polled = self.poll(index, Some(line));
         if polled == Polled::Waits {
             self.shared.story.borrow_mut().cut(line);
         }
         polled
     }
 
+    /// The same for one of many polls in a row. To tell each of those beforehand would take most of their time.
+    pub(super) fn poll_again(&mut self, index: usize) -> Polled {
+        note_progress();
+        self.poll(index, None)
+    }
+
+    fn add_implied_poll(&self, id: CallId) -> usize {
+        let line = Line { step: Some(Step::Poll(id)), is_implied: true, ..Line::default() };
+        self.shared.story.borrow_mut().add(line)
+    }
+
     /// `line` gets the result.
-    fn poll(&mut self, index: usize, line: usize) -> Polled {
+    fn poll(&mut self, index: usize, line: Option<usize>) -> Polled {
         let call = &mut self.calls[index];
         let id = call.id;
         let kept_before = call.state.kept.borrow().len();
@@ -234,12 +252,20 @@ impl<'a> World<'a> {
             Poll::Pending if call.holds() => Polled::Holds,
             Poll::Pending => Polled::Waits,
         };
+        if polled == Polled::Waits && line.is_none() {
+            return polled;
+        }
 
+        let line = line.unwrap_or_else(|| self.add_implied_poll(id));
+        let call = &self.calls[index];
         let mut remark = match &polled {
             Polled::Waits => "waits".to_owned(),
             Polled::Holds => "holds a guard".to_owned(),
             Polled::Returns(result) if result == "()" => "returns".to_owned(),
-            Polled::Returns(result) => format!("returns {}", excerpt(result, MOST_RESULT_LETTERS)),
+            Polled::Returns(result) => {
+                let (start, mark) = start_of(result, MOST_RESULT_LETTERS);
+                format!("returns {start}{mark}")
+            }
         };
         for (index, handle) in call.state.kept.borrow()[kept_before..].iter().enumerate() {
             let _ = write!(remark, "{} {handle}", if index == 0 { ", keeps" } else { " and" });
@@ -306,7 +332,7 @@ impl<'a> World<'a> {
 
         self.calls[index].state.held_units.set(None);
         self.calls[index].was_released = true;
-        self.poll(index, line);
+        self.poll(index, Some(line));
         true
     }
 

@@ -48,7 +48,7 @@ in_each_style! {
     a_forgotten_queue_is_shown_by_a_second_call: |style| {
         let report = report(with_add(style, &[Defect::AddSkipsQueue]));
         assert_eq!(kinds(&report)[0], "second call: acquire, after add");
-        assert!(report.contains("rule: call 2 waits for ever, although the same call anew ends"), "{report}");
+        assert!(report.contains("rule: call 2 waits, although the same call anew ends"), "{report}");
     }
 
     waiters_that_wake_each_other_never_rest: |style| {
@@ -117,6 +117,15 @@ fn each_default_oracle_can_be_switched_off() {
     with_add(style, &[Defect::AddSkipsQueue]).without(Oracle::SecondCall).run();
     with_add(style, &[Defect::WaitersSpin]).without(Oracle::Rest).sequences(30).steps(2).run();
     with_add(style, &[Defect::CancellationPanics]).without(Oracle::Panic).run();
+}
+
+#[test]
+fn a_check_that_repairs_the_object_still_fails() {
+    let declaration = async |object: &mut Object| {
+        let defects = &[Defect::CancellationTakesPermit];
+        declare(object, Style::WakesAll, defects).check("full", async |it| it.permits.replace(1) == 1);
+    };
+    assert!(kinds(&report(Search::new(declaration).sequences(SEQUENCES)))[0].starts_with("check: full"));
 }
 
 #[test]

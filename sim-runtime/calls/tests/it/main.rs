@@ -2,6 +2,7 @@
 
 mod semaphore;
 mod locks;
+mod fairness;
 mod tokens;
 mod deaths;
 mod replays;

@@ -164,6 +164,33 @@ fn a_timeout_does_not_hide_a_lost_wake_up() {
 }
 
 #[test]
+fn a_lost_wake_up_before_a_further_wait_is_not_cured_by_its_oracle() {
+    let declaration = async |object: &mut Object| {
+        object.handle("it", ()).op("call", async |(), _| {
+            let mut was_polled = false;
+            let forgets = |_: &mut std::task::Context<'_>| match std::mem::replace(&mut was_polled, true) {
+                true => std::task::Poll::Ready(()),
+                false => std::task::Poll::Pending,
+            };
+            std::future::poll_fn(forgets).await;
+            tokio::spawn(yield_now()).await.unwrap();
+        });
+    };
+    assert_eq!(kinds(&report(Search::new(declaration).sequences(20))), ["lost wake-up: call"]);
+}
+
+#[test]
+fn a_timer_just_after_the_rest_is_no_lost_wake_up() {
+    let declaration = async |object: &mut Object| {
+        tokio::spawn(pending::<()>());
+        object.handle("it", ()).op("sleep", async |(), call| {
+            sleep(Duration::from_millis(call.choose(995..1_020))).await;
+        });
+    };
+    Search::new(declaration).sequences(2_000).run();
+}
+
+#[test]
 fn a_bug_that_needs_time_between_calls_is_found() {
     let declaration = async |object: &mut Object| {
         let made = tokio::time::Instant::now();

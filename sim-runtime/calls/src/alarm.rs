@@ -1,6 +1,7 @@
 //! The rules that a sequence can break.
 
 use std::panic::resume_unwind;
+use std::time::Duration;
 
 /// A check that needs no model, and is on by default. [`Search::without`](crate::Search::without) switches one off.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -87,15 +88,23 @@ pub(crate) struct Alarm {
     pub(crate) subject: String,
     /// A sentence with the numbers of the calls.
     pub(crate) evidence: String,
+    /// A periodic task has kept the oracle from waiting for all timers.
+    pub(crate) is_hasty: bool,
 }
 
 impl Alarm {
     pub(crate) fn new(rule: Rule, subject: &str, evidence: String) -> Self {
-        Self { rule, subject: subject.to_owned(), evidence }
+        Self { rule, subject: subject.to_owned(), evidence, is_hasty: false }
     }
 
     pub(crate) fn invalid(evidence: String) -> Self {
         Self::new(Rule::Invalid, "", evidence)
+    }
+
+    pub(crate) fn note_shortened_rest(&mut self, waited: Duration) {
+        self.is_hasty = true;
+        self.evidence +=
+            &format!(" (beside a periodic task, the oracle has waited only {} s)", waited.as_secs());
     }
 
     pub(crate) fn is_like(&self, other: &Self) -> bool {

@@ -3,7 +3,7 @@
 use crate::text::Name;
 
 /// The calls of one operation.
-#[derive(Copy, Clone, Default, Debug)]
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub(crate) struct Calls {
     pub(crate) started: u64,
     /// They have returned, or come to hold a guard.
@@ -13,7 +13,7 @@ pub(crate) struct Calls {
     pub(crate) cancelled: u64,
 }
 
-#[derive(Debug)]
+#[derive(PartialEq, Eq, Debug)]
 pub(crate) struct OperationRow {
     pub(crate) kind: Name,
     pub(crate) name: Name,

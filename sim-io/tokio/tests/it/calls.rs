@@ -61,6 +61,16 @@ async fn actor(object: &mut Object, keeps_guard: bool) {
         .must_end();
 }
 
+/// The same with a periodic task, which outlives it.
+async fn ticking_actor(object: &mut Object, keeps_guard: bool) {
+    tokio::spawn(async {
+        loop {
+            tokio::time::sleep(SECOND / 10).await;
+        }
+    });
+    actor(object, keeps_guard).await;
+}
+
 /// Another test runs each of these, and reads its output.
 mod bodies {
     use super::*;
@@ -81,6 +91,12 @@ mod bodies {
     #[ignore = "it fails"]
     async fn deadlock() {
         Search::new(async |object| actor(object, true).await).await;
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "it fails"]
+    async fn deadlock_beside_a_periodic_task() {
+        Search::new(async |object| ticking_actor(object, true).await).await;
     }
 
     #[sim_tokio::test(seeds = 2)]
@@ -146,6 +162,12 @@ fn a_call_that_never_ends_has_the_lines_of_the_waits() {
 }
 
 #[test]
+fn a_periodic_task_does_not_turn_that_failure_into_a_stuck_seed() {
+    let output = output_of("deadlock_beside_a_periodic_task", &[], false);
+    assert!(output.contains("failure: never ends: ask") && !output.contains("replays pass"), "{output}");
+}
+
+#[test]
 fn the_log_names_the_step_of_a_crash() {
     let output = output_of("abort", &[("SIM_LOGS", "1")], false);
     assert!(output.contains("call 1: it.end()"), "{output}");
@@ -169,15 +191,7 @@ async fn a_paused_clock_works_too() {
 
 #[sim_tokio::test(seeds = 9)]
 async fn periodic_tasks_that_outlive_their_objects_do_not_make_a_seed_stuck() {
-    let declaration = async |object: &mut Object| {
-        tokio::spawn(async {
-            loop {
-                tokio::time::sleep(SECOND / 10).await;
-            }
-        });
-        actor(object, false).await;
-    };
-    Search::new(declaration).await;
+    Search::new(async |object| ticking_actor(object, false).await).await;
 }
 
 #[sim_tokio::test(seeds = 9)]

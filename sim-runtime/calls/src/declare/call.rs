@@ -75,7 +75,7 @@ impl Call {
     /// Makes `value` a new handle of the kind `name`. Later steps call the operations of that kind on it, and may drop it.
     pub fn keep<T: 'static>(&self, name: &'static str, value: T) {
         let CallState { shared, id, kept, .. } = &*self.0;
-        shared.add_handle(shared.kind::<T>(name), Box::new(value), *id, &mut kept.borrow_mut());
+        shared.add_handle(shared.kind_of_kept::<T>(name), Box::new(value), *id, &mut kept.borrow_mut());
     }
 
     /// Holds `guard`, such as that of a lock, until a later step releases the call. Then it drops the guard, and returns.

@@ -16,6 +16,8 @@ use super::shared::{Slot, check_name};
 use crate::alarm::Alarm;
 use crate::counts::Calls;
 
+const CLONE: &str = "clone";
+
 const HAS_TYPE: &str = "a kind has one type, and a call starts only on a handle that is there";
 
 /// Its output is the `Debug` text of the result.
@@ -121,7 +123,7 @@ impl<'a, T: 'static> Operations<'a, T> {
         T: Clone,
     {
         let kind_name = self.kind_name;
-        self.op("clone", async move |handle, call| call.keep(kind_name, handle.clone()))
+        self.op(CLONE, async move |handle, call| call.keep(kind_name, handle.clone()))
     }
 
     /// Says that each call of the operation before this ends, once all guards are released and the object is at rest.
@@ -129,8 +131,14 @@ impl<'a, T: 'static> Operations<'a, T> {
     /// That holds for `lock` or for a request to an actor, but not for `recv`, which may wait for a message that nobody sends.
     pub fn must_end(self) -> Self {
         match self.object.operations.last_mut() {
-            Some(last) if last.kind == self.kind && last.role != Role::Check => last.role = Role::MustEnd,
-            _ => Alarm::invalid(format!("`must_end` follows no operation of `{}`", self.kind_name)).raise(),
+            Some(last) if last.kind == self.kind && last.role != Role::Check && last.name != CLONE => {
+                last.role = Role::MustEnd
+            }
+            _ => Alarm::invalid(format!(
+                "`must_end` follows no operation of `{}` that can wait",
+                self.kind_name
+            ))
+            .raise(),
         }
         self
     }

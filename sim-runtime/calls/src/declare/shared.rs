@@ -26,6 +26,7 @@ pub(crate) struct Kind {
     pub(crate) name: &'static str,
     type_id: TypeId,
     type_name: &'static str,
+    is_declared: bool,
     pub(crate) handles: Vec<Handle>,
 }
 
@@ -42,6 +43,25 @@ pub(crate) struct Shared {
 impl Shared {
     /// Returns the index of the kind, which is new unless it has been named before.
     pub(super) fn kind<T: 'static>(&self, name: &'static str) -> usize {
+        let index = self.kind_of_type(name, TypeId::of::<T>(), type_name::<T>());
+        self.kinds.borrow_mut()[index].is_declared = true;
+        index
+    }
+
+    /// The same for a handle that a call keeps. Its kind needs no declaration, unless its name looks like a mistake.
+    pub(super) fn kind_of_kept<T: 'static>(&self, name: &'static str) -> usize {
+        let kinds = self.kinds.borrow();
+        let of_type = kinds.iter().find(|kind| kind.is_declared && kind.type_id == TypeId::of::<T>());
+        if let Some(Kind { name: declared, .. }) =
+            of_type.filter(|_| kinds.iter().all(|kind| kind.name != name))
+        {
+            let name = excerpt(name, 100);
+            Alarm::invalid(format!(
+                "no kind of handle is called `{name}`: expected `{declared}`, or a kind of its own"
+            ))
+            .raise();
+        }
+        drop(kinds);
         self.kind_of_type(name, TypeId::of::<T>(), type_name::<T>())
     }
 
@@ -51,7 +71,7 @@ impl Shared {
             if self.checks_names {
                 check_name(name, ".@(/");
             }
-            kinds.push(Kind { name, type_id, type_name, handles: Vec::new() });
+            kinds.push(Kind { name, type_id, type_name, is_declared: false, handles: Vec::new() });
             return kinds.len() - 1;
         };
 

@@ -12,7 +12,8 @@ use crate::step::Origin;
 
 /// A message, key or other value for the object under test, from [`Call::token`](crate::Call::token).
 ///
-/// A sequence fails if a token is dropped twice, is leaked, or is destroyed by the cancellation of another call than its own. A token
+/// A sequence fails if a token is dropped twice, is leaked, or is destroyed by the cancellation of another call than its own. An
+/// object may drop it otherwise, so assert in your operations what must arrive. A token
 /// equals only its clones. Stories show the token of call 3 as `token@3`.
 pub struct Token {
     ledger: &'static Ledger,

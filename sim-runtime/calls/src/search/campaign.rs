@@ -18,10 +18,8 @@ use crate::text::counted;
 /// Once the test fails anyway, further sequences with one alarm are only counted. Shrinking costs as much as a few hundred seeds.
 const MOST_SHRUNK_OF_ALARM: usize = 8;
 
-/// Once the test fails anyway, the search ends after so many processes have died, or so many sequences have had no rest. Each of those
-/// costs as much as hundreds of others.
-const MOST_DEATHS: usize = 10;
-const MOST_WITHOUT_REST: usize = 200;
+/// Once the test fails anyway, the search ends when the [`expense`] of its failing sequences has reached this sum.
+const MOST_EXPENSE: usize = 1_000;
 
 /// An object with `select!` can need several runs of a replay to fail.
 const REPLAYS: usize = 20;
@@ -38,23 +36,13 @@ pub(super) struct Campaign<'a> {
     pub(super) failures: Vec<Failure>,
     /// One for each sequence that was shrunk.
     shrunk: Vec<Alarm>,
-    deaths: usize,
-    without_rest: usize,
+    expense: usize,
 }
 
 impl<'a> Campaign<'a> {
     pub(super) fn new(runner: Runner<'a>, known: &'a [String], checks_hangs: bool) -> Self {
         let counts = Counts::default();
-        Self {
-            runner,
-            known,
-            checks_hangs,
-            counts,
-            failures: Vec::new(),
-            shrunk: Vec::new(),
-            deaths: 0,
-            without_rest: 0,
-        }
+        Self { runner, known, checks_hangs, counts, failures: Vec::new(), shrunk: Vec::new(), expense: 0 }
     }
 
     pub(super) fn pattern_of(&self, failure: &Failure) -> Option<&'a str> {
@@ -67,6 +55,11 @@ impl<'a> Campaign<'a> {
 
     pub(super) fn can_go_on(&self) -> bool {
         self.runner.has(Budget::Search)
+    }
+
+    /// Whether a sequence could end the process that runs it.
+    pub(super) fn may_be_fatal(&self) -> bool {
+        !self.checks_hangs || self.failures.iter().any(|failure| failure.alarm.rule.is_fatal())
     }
 
     pub(super) fn has_new_failure(&self) -> bool {
@@ -84,15 +77,13 @@ impl<'a> Campaign<'a> {
             if !self.runner.is_simulated() && latest_line.elapsed() > PROGRESS {
                 latest_line = Instant::now();
                 let failed: u64 = self.failures.iter().map(|failure| failure.sequences).sum();
-                eprintln!("{}, {failed} failed", counted(self.counts.sequences, "sequence"));
+                eprintln!("note: {}, {failed} failed", counted(self.counts.sequences, "sequence"));
             }
             for (seed, attempt) in self.runner.search(&mut seeds, &mut self.counts).await {
                 self.add(seed, attempt).await?;
             }
             // The sequences of a simulated seed share their runtime, which a failure may have left with tasks that panic or spin.
-            let is_enough = self.deaths > MOST_DEATHS
-                || self.without_rest > MOST_WITHOUT_REST
-                || self.runner.is_simulated();
+            let is_enough = self.expense >= MOST_EXPENSE || self.runner.is_simulated();
             if is_enough && self.has_new_failure() {
                 break;
             }
@@ -102,7 +93,7 @@ impl<'a> Campaign<'a> {
 
     /// Returns the first run.
     pub(super) async fn replay(&mut self, steps: &[Step]) -> Result<Attempt, String> {
-        let first = self.runner.confirm(steps, Care::AllTimers, &mut self.counts).await;
+        let first = self.runner.confirm(steps, Care::ManyTicks).await;
         valid(&first)?;
 
         let mut attempt = first.clone();
@@ -113,7 +104,7 @@ impl<'a> Campaign<'a> {
             }
         }
 
-        if let Some(alarm) = attempt.alarm.clone() {
+        if let Some(alarm) = attempt.alarm.clone().filter(|alarm| !alarm.is_hasty || first.alarm.is_some()) {
             let (confirmed, certainty) = self.confirm(attempt, &alarm).await;
             let was_only_slow =
                 first.alarm.is_none() && alarm.rule == Rule::Hung && certainty != Certainty::Confirmed;
@@ -132,11 +123,19 @@ impl<'a> Campaign<'a> {
                 self.counts.cut_short += 1;
                 return Ok(());
             }
-            self.deaths += usize::from(alarm.rule.is_fatal());
-            self.without_rest += usize::from(alarm.rule == Rule::NoRest);
+            self.expense += expense(alarm.rule);
             if let Some(index) = self.failure_for(&mut attempt, &alarm).await {
                 self.failures[index].sequences += 1;
                 return Ok(());
+            }
+
+            if alarm.is_hasty {
+                let plan = Plan::Steps(&attempt.steps(), Care::ManyTicks);
+                let patient = self.runner.run(plan, &mut Counts::default()).await;
+                if !patient.fails_like(&alarm) {
+                    attempt = patient;
+                    continue;
+                }
             }
 
             let failure = self.shrink(seed, attempt, &alarm).await;
@@ -214,12 +213,21 @@ impl<'a> Campaign<'a> {
         let steps = attempt.steps();
         let care = if alarm.rule.needs_rest() { Care::RealTime } else { Care::AllTimers };
         for _ in 0..if alarm.rule == Rule::Hung { 2 } else { 2 * MOST_TRIES } {
-            let again = self.runner.confirm(&steps, care, &mut Counts::default()).await;
+            let again = self.runner.confirm(&steps, care).await;
             if again.fails_like(alarm) {
                 return (again, Certainty::Confirmed);
             }
         }
         (attempt, if alarm.rule.needs_rest() { Certainty::Doubtful } else { Certainty::NotRepeated })
+    }
+}
+
+/// A failing sequence is replayed once or twice. One without rest takes longer, and one that ends its process much longer.
+fn expense(rule: Rule) -> usize {
+    match rule {
+        Rule::Hung | Rule::Crash => 100,
+        Rule::NoRest => 5,
+        _ => 1,
     }
 }
 

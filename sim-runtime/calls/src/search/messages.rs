@@ -16,7 +16,7 @@ pub(super) const MARK: &str = "\u{1}sim-calls\t";
 /// The exit status of a worker whose poll has not returned.
 pub(super) const HUNG: i32 = 86;
 
-const CARES: [Care; 3] = [Care::Quick, Care::AllTimers, Care::RealTime];
+const CARES: [Care; 4] = [Care::Quick, Care::AllTimers, Care::ManyTicks, Care::RealTime];
 
 pub(super) struct Job {
     /// Of one step.
@@ -95,8 +95,9 @@ impl Message {
             }
             ["cut", number] => Self::Cut(number.parse().ok()?),
             ["subject", subject] => Self::Subject(subject.to_owned()),
-            ["alarm", rule, subject, evidence] => {
-                Self::Alarm(Alarm::new(Rule::named(rule)?, subject, evidence.to_owned()))
+            ["alarm", rule, subject, evidence, is_hasty] => {
+                let alarm = Alarm::new(Rule::named(rule)?, subject, evidence.to_owned());
+                Self::Alarm(Alarm { is_hasty: is_hasty.parse().ok()?, ..alarm })
             }
             ["failed", seed] => Self::Failed(number(seed)?),
             ["operation", kind, name, started, ended, waited, cancelled] => {
@@ -135,8 +136,8 @@ impl fmt::Display for Message {
             }
             Self::Cut(number) => write!(f, "cut\t{number}"),
             Self::Subject(subject) => write!(f, "subject\t{subject}"),
-            Self::Alarm(Alarm { rule, subject, evidence }) => {
-                write!(f, "alarm\t{}\t{subject}\t{evidence}", rule.name())
+            Self::Alarm(Alarm { rule, subject, evidence, is_hasty }) => {
+                write!(f, "alarm\t{}\t{subject}\t{evidence}\t{is_hasty}", rule.name())
             }
             Self::Failed(seed) => write!(f, "failed\t{seed}"),
             Self::Operation(OperationRow {

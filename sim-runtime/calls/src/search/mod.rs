@@ -53,7 +53,9 @@ pub struct Search {
 struct Options {
     sequences: Option<u64>,
     known: Vec<String>,
-    replay: Option<String>,
+    stories: Vec<String>,
+    /// The declaration is a closure with values, so that another run of the test could make another object.
+    has_captures: bool,
     place: &'static Location<'static>,
 }
 
@@ -61,6 +63,7 @@ impl Search {
     /// Takes the `declaration`, which makes a new object for each sequence, and lists its handles and their operations.
     #[track_caller]
     pub fn new(declaration: impl AsyncFn(&mut Object) + Send + Sync + 'static) -> Self {
+        let has_captures = size_of_val(&declaration) > 0;
         let declaration = Arc::new(declaration);
         let setup = Setup {
             declaration: Box::new(move |object| {
@@ -72,7 +75,13 @@ impl Search {
         };
         Self {
             setup,
-            options: Options { sequences: None, known: Vec::new(), replay: None, place: Location::caller() },
+            options: Options {
+                sequences: None,
+                known: Vec::new(),
+                stories: Vec::new(),
+                has_captures,
+                place: Location::caller(),
+            },
         }
     }
 
@@ -101,15 +110,17 @@ impl Search {
     }
 
     /// Runs the steps of `story`, as a report has printed them, in place of generated ones. It fails also for a known failure.
+    ///
+    /// Each call adds one story.
     pub fn replay(mut self, story: &str) -> Self {
-        self.options.replay = Some(story.to_owned());
+        self.options.stories.push(story.to_owned());
         self
     }
 
     /// Runs the search, and prints what it has done.
     ///
-    /// The sequences run in another process, which starts this test again, and runs it up to this call. So the test itself does not
-    /// see what they change.
+    /// The sequences run in another process, which starts this test again, and runs it up to this call. So the test itself must not
+    /// rely on what they change.
     ///
     /// # Panics
     /// With the report, if a sequence fails, if the search has checked too little, or if the declaration is invalid.
@@ -119,19 +130,33 @@ impl Search {
 }
 
 impl Search {
-    fn check(&self) -> Result<Option<Vec<Step>>, String> {
+    /// Returns the steps of its stories.
+    fn check(&self) -> Result<Vec<Vec<Step>>, String> {
         if self.options.sequences == Some(0) || self.setup.most_steps == Some(0) {
             return Err("invalid number of sequences or steps: must be greater than zero".to_owned());
         }
         if self.options.known.iter().any(|pattern| pattern.trim().is_empty()) {
             return Err("invalid known failure: expected a part of its text".to_owned());
         }
-        self.options.replay.as_deref().map(parse_sequence).transpose()
+        self.options.stories.iter().map(|story| parse_sequence(story)).collect()
     }
 }
 
-/// The report of a replay.
-async fn replay(campaign: &mut Campaign<'_>, steps: &[Step]) -> Result<Report, String> {
+/// The report of the first story that fails, or else of all.
+async fn replay(campaign: &mut Campaign<'_>, stories: &[Vec<Step>]) -> Result<Report, String> {
+    let mut all = Report { error: None, summary: String::new(), warnings: Vec::new() };
+    for steps in stories {
+        let mut report = replay_story(campaign, steps).await?;
+        if report.error.is_some() {
+            return Ok(report);
+        }
+        all.summary.push_str(&report.summary);
+        all.warnings.append(&mut report.warnings);
+    }
+    Ok(all)
+}
+
+async fn replay_story(campaign: &mut Campaign<'_>, steps: &[Step]) -> Result<Report, String> {
     let attempt = campaign.replay(steps).await?;
     if !campaign.failures.is_empty() {
         return Ok(Report::of(campaign, None));

@@ -116,9 +116,9 @@ impl Workers {
         self.ask(work, self.time_limit, counts).last
     }
 
-    pub(super) fn confirm(&mut self, steps: &[Step], care: Care, counts: &mut Counts) -> Attempt {
+    pub(super) fn confirm(&mut self, steps: &[Step], care: Care) -> Attempt {
         self.current = None;
-        self.ask(Work::Steps(steps.to_vec(), care), self.hung_after, counts).last
+        self.ask(Work::Steps(steps.to_vec(), care), self.hung_after, &mut Counts::default()).last
     }
 
     /// A step that seemed to hang was only slow. Returns false if steps already have all the time that the user allows.

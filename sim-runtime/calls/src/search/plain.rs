@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
+use std::ops::RangeInclusive;
 use std::panic::resume_unwind;
 use std::path::Path;
 use std::{env, thread};
@@ -14,9 +15,13 @@ use super::runner::Runner;
 use super::variables::Variables;
 use super::{Search, search_thread, worker};
 use crate::alarm::Rule;
+use crate::counts::{Counts, OperationRow};
 use crate::park::block_on;
 
 const SEQUENCES: u64 = 10_000;
+
+/// So many seeds show whether a worker has the same object as its parent.
+const SAMPLE: u64 = 250;
 
 thread_local! {
     /// Those that this test has begun.
@@ -70,27 +75,61 @@ async fn run_with(
     test: &Test,
     identity: &str,
 ) -> Result<Report, String> {
-    let replayed = search.check()?;
-    let name = test.name.as_deref().filter(|_| !is_debugged());
-    let runner = match name.and_then(|name| Workers::start(name, identity, variables.hung_after)) {
-        Some(workers) => Runner::Workers(workers),
-        None => {
-            println!("note: the sequences run in this process, so a hang or a crash gets no report");
-            Runner::Here(&search.setup)
-        }
+    let seeds = variables.seed.map(|seed| seed..=seed).or(variables.seeds.clone());
+    let seeds = seeds.unwrap_or(1..=search.options.sequences.unwrap_or(SEQUENCES));
+    let stories = search.check()?;
+    // One seed or story is run to look at its failure, even if that is known.
+    let known = if variables.seed.is_some() || !stories.is_empty() { &[][..] } else { &search.options.known };
+    let run = async |runner| {
+        let mut campaign = Campaign::new(runner, known, search.setup.checks(Rule::Hung));
+        let report = if stories.is_empty() {
+            campaign.search(seeds.clone()).await?;
+            Report::of(&campaign, Some(test))
+        } else {
+            super::replay(&mut campaign, &stories).await?
+        };
+        Ok::<_, String>((report, campaign.may_be_fatal()))
+    };
+    let run_here = async |reason: &str| {
+        println!(
+            "note: {reason}, so the sequences run in this process, where a hang or a crash gets no report"
+        );
+        Ok(run(Runner::Here(&search.setup)).await?.0)
     };
 
-    // One seed or story is run to look at its failure, even if that is known.
-    let is_single = variables.seed.is_some() || replayed.is_some();
-    let known = if is_single { &[][..] } else { &search.options.known };
-    let mut campaign = Campaign::new(runner, known, search.setup.checks(Rule::Hung));
-    if let Some(steps) = replayed {
-        return super::replay(&mut campaign, &steps).await;
+    let Some(name) = test.name.as_deref().filter(|_| !is_debugged()) else {
+        return run_here("this is no test's own thread, or it has a debugger").await;
+    };
+    let start = || Workers::start(name, identity, variables.hung_after).map(Box::new).map(Runner::Workers);
+    let Some(workers) = start() else {
+        return run_here("a second run of the test does not reach this search").await;
+    };
+    let (report, may_be_fatal) = run(workers).await?;
+    if report.error.is_some() || may_be_fatal || !search.options.has_captures {
+        return Ok(report);
     }
 
-    let seeds = variables.seed.map(|seed| seed..=seed).or(variables.seeds.clone());
-    campaign.search(seeds.unwrap_or(1..=search.options.sequences.unwrap_or(SEQUENCES))).await?;
-    Ok(Report::of(&campaign, Some(test)))
+    // The worker's closure may have captured other values, as in a loop over a `HashMap`. Then its pass says nothing about this one.
+    if !stories.is_empty() {
+        return Ok(run(Runner::Here(&search.setup)).await?.0);
+    }
+    let sample = *seeds.start()..=seeds.start().saturating_add(SAMPLE - 1).min(*seeds.end());
+    if let Some(workers) = start()
+        && results_of(workers, sample.clone()).await == results_of(Runner::Here(&search.setup), sample).await
+    {
+        return Ok(report);
+    }
+    run_here("a second run of the test gets other results").await
+}
+
+/// The seeds that fail, and the calls of each operation.
+async fn results_of(mut runner: Runner<'_>, mut seeds: RangeInclusive<u64>) -> (Vec<u64>, Vec<OperationRow>) {
+    let mut counts = Counts::default();
+    let mut failed = Vec::new();
+    while !seeds.is_empty() {
+        failed.extend(runner.search(&mut seeds, &mut counts).await.iter().map(|failure| failure.0));
+    }
+    (failed, counts.operations)
 }
 
 /// A debugger would not follow the test into another process.

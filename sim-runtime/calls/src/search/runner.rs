@@ -10,7 +10,7 @@ use crate::story::Listener;
 
 pub(super) enum Runner<'a> {
     /// In another process, which may hang or crash.
-    Workers(Workers),
+    Workers(Box<Workers>),
     /// On this thread, each on a runtime of its own.
     Here(&'a Setup),
     /// On the runtime of a simulated node.
@@ -45,10 +45,10 @@ impl Runner<'_> {
     }
 
     /// A replay that owes nothing to earlier sequences, or to a lack of real time.
-    pub(super) async fn confirm(&mut self, steps: &[Step], care: Care, counts: &mut Counts) -> Attempt {
+    pub(super) async fn confirm(&mut self, steps: &[Step], care: Care) -> Attempt {
         match self {
-            Self::Workers(workers) => workers.confirm(steps, care, counts),
-            _ => self.run(Plan::Steps(steps, care), counts).await,
+            Self::Workers(workers) => workers.confirm(steps, care),
+            _ => self.run(Plan::Steps(steps, care), &mut Counts::default()).await,
         }
     }
 

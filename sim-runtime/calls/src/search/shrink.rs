@@ -28,7 +28,7 @@ pub(super) struct Shrinker<'a, 'r> {
 }
 
 impl Shrinker<'_, '_> {
-    /// Returns the shortest failure, and whether any replay has failed.
+    /// Returns the shortest failure, and false if its replays have passed.
     pub(super) async fn shrink(runner: &mut Runner<'_>, failed: Attempt, alarm: &Alarm) -> (Attempt, bool) {
         let steps = failed.steps();
         let mut this = Shrinker {
@@ -45,7 +45,8 @@ impl Shrinker<'_, '_> {
             if !this.accepts(&steps).await {
                 this.tries = 3 * MOST_TRIES;
                 if !this.accepts(&steps).await {
-                    return (this.best, false);
+                    let was_not_tried = !this.runner.has(Budget::Shrinking);
+                    return (this.best, was_not_tried);
                 }
                 this.tries = MOST_TRIES;
                 break;
@@ -223,8 +224,12 @@ fn renumbered(steps: &[Step]) -> Vec<Step> {
             old.push(call.id);
         }
         let renumber = |id: &mut CallId| id.0 = old.iter().position(|it| it == id).unwrap_or_default() as u32;
-        step.call_mut().map(renumber);
-        step.handle_mut().map(|handle| renumber(&mut handle.origin.call));
+        if let Some(id) = step.call_mut() {
+            renumber(id);
+        }
+        if let Some(handle) = step.handle_mut() {
+            renumber(&mut handle.origin.call);
+        }
     }
     steps
 }

@@ -54,16 +54,17 @@ impl IntoFuture for Search {
 }
 
 async fn run(search: &Search) -> Result<Report, String> {
-    let replayed = search.check()?;
+    let stories = search.check()?;
     if Handle::current().runtime_flavor() != RuntimeFlavor::CurrentThread {
         return Err("a search needs a runtime with one thread: remove `flavor = \"multi_thread\"`".to_owned());
     }
 
-    let known = if replayed.is_some() { &[][..] } else { &search.options.known };
+    let known = if stories.is_empty() { &search.options.known } else { &[][..] };
     let mut campaign = Campaign::new(Runner::Node(&search.setup, listener()), known, true);
-    let report = match replayed {
-        Some(steps) => super::replay(&mut campaign, &steps).await?,
-        None => search_seed(&mut campaign, search.options.sequences.unwrap_or(SEQUENCES)).await?,
+    let report = if stories.is_empty() {
+        search_seed(&mut campaign, search.options.sequences.unwrap_or(SEQUENCES)).await?
+    } else {
+        super::replay(&mut campaign, &stories).await?
     };
 
     if let Some(failure) = campaign.failures.iter().find(|failure| campaign.pattern_of(failure).is_none()) {

@@ -32,7 +32,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use self::world::World;
 use crate::alarm::{Alarm, Oracle, Rule};
-use crate::counts::Counts;
+use crate::counts::{CheckRow, Counts};
 use crate::declare::object::Object;
 use crate::declare::shared::Shared;
 use crate::declare::token::Ledger;
@@ -67,8 +67,10 @@ pub(crate) enum Plan<'a> {
 pub(crate) enum Care {
     /// A later timer could still end it. Most sequences pass, and waiting for all timers would double their time.
     Quick,
-    /// No timer of the runtime ends it.
+    /// No timer of the runtime ends it, unless a periodic task makes the wait for that timer expensive.
     AllTimers,
+    /// The same at a much greater expense.
+    ManyTicks,
     /// Nor does another thread, within a short real time.
     RealTime,
 }
@@ -108,9 +110,11 @@ pub(crate) fn note_progress() {
 /// a replay runs both ways.
 const SEEDS_PER_REPLACING: u64 = 4;
 
-/// The result of one [`World`], with two of its fields.
+/// The result of one [`World`], with some of its fields.
 struct Run {
     attempt: Attempt,
+    is_cut_short: bool,
+    checks: Vec<CheckRow>,
     is_suspicion: bool,
     could_replace_calls: bool,
 }
@@ -126,22 +130,25 @@ pub(crate) struct Sequence<'a> {
 impl Sequence<'_> {
     /// Runs within the caller's runtime.
     pub(crate) async fn run(&mut self, plan: Plan<'_>) -> Attempt {
-        let Plan::Seed(seed) = plan else { return self.run_both_ways(plan).await };
+        let Plan::Seed(seed) = plan else { return self.run_both_ways(plan).await.attempt };
 
-        let run = self.run_once(plan, seed % SEEDS_PER_REPLACING == 0).await;
-        self.counts.sequences += 1;
+        let mut run = self.run_once(plan, seed % SEEDS_PER_REPLACING == 0).await;
         if run.is_suspicion {
-            return self.run_both_ways(Plan::Steps(&run.attempt.steps(), Care::AllTimers)).await;
+            run = self.run_both_ways(Plan::Steps(&run.attempt.steps(), Care::AllTimers)).await;
         }
+
+        self.counts.sequences += 1;
+        self.counts.cut_short += u64::from(run.is_cut_short);
+        run.checks.into_iter().for_each(|row| self.counts.add_check(row));
         run.attempt
     }
 
-    async fn run_both_ways(&mut self, plan: Plan<'_>) -> Attempt {
+    async fn run_both_ways(&mut self, plan: Plan<'_>) -> Run {
         let run = self.run_once(plan, false).await;
         if run.attempt.alarm.is_none() && run.could_replace_calls {
-            return self.run_once(plan, true).await.attempt;
+            return self.run_once(plan, true).await;
         }
-        run.attempt
+        run
     }
 
     async fn run_once(&mut self, plan: Plan<'_>, replaces_calls: bool) -> Run {
@@ -149,17 +156,19 @@ impl Sequence<'_> {
         // After a panic or a double drop, destructors could abort the process, and so hide the first failure.
         let mut world = ManuallyDrop::new(World::new(self.setup, shared.clone(), plan));
         world.replaces_calls = replaces_calls;
-        let result = panics::catch(Box::pin(run_and_judge(&mut world, plan, self.counts))).await;
+        let mut of_replay = Counts::default();
+        let counts = if matches!(plan, Plan::Seed(_)) { &mut *self.counts } else { &mut of_replay };
+        let result = panics::catch(Box::pin(run_and_judge(&mut world, plan, counts))).await;
+        world.add_counts_to(counts);
 
-        let alarm = match result {
-            Ok(()) => None,
-            Err(alarm) if self.setup.checks(alarm.rule) => Some(alarm),
-            Err(_) => {
-                self.counts.cut_short += 1;
-                None
-            }
-        };
-        world.add_counts_to(self.counts);
+        let is_cut_short = result.as_ref().is_err_and(|alarm| !self.setup.checks(alarm.rule));
+        let mut alarm = result.err().filter(|_| !is_cut_short);
+        if let Some((alarm, waited)) =
+            alarm.as_mut().zip(world.shortened_rest).filter(|it| it.0.rule.needs_rest())
+        {
+            alarm.note_shortened_rest(waited);
+        }
+        let checks = std::mem::take(&mut world.checks);
         let World { is_suspicion, could_replace_calls, .. } = *world;
 
         if self.shows_waits && alarm.is_some() {
@@ -172,7 +181,8 @@ impl Sequence<'_> {
         }
 
         let story = std::mem::take(&mut shared.story.borrow_mut().lines);
-        Run { attempt: Attempt { story, alarm, output: Vec::new() }, is_suspicion, could_replace_calls }
+        let attempt = Attempt { story, alarm, output: Vec::new() };
+        Run { attempt, is_cut_short, checks, is_suspicion, could_replace_calls }
     }
 }
 

@@ -35,11 +35,11 @@ pub(super) async fn judge(world: &mut World<'_>, counts: &mut Counts) -> Result<
     }
     release_guards(world).await?;
     expect_ends(world).await?;
-    run_checks(world, counts).await?;
+    run_checks(world).await?;
     call_anew(world).await?;
 
     if world.object.most_units.is_some() {
-        count(counts, "the limit on holders".into(), true, world.has_had_holder);
+        count(world, "the limit on holders".into(), true, world.has_had_holder);
     }
     let is_sequential = world.object.is_sequential;
     let lines_before_end = drop_everything(world, counts).await?;
@@ -50,13 +50,13 @@ pub(super) async fn judge(world: &mut World<'_>, counts: &mut Counts) -> Result<
             Some(history) => order::expect_order(world, &history).await?,
             None => false,
         };
-        count(counts, "the sequential order".into(), true, is_judged);
+        count(world, "the sequential order".into(), true, is_judged);
     }
     Ok(())
 }
 
-fn count(counts: &mut Counts, name: Name, is_asked_for: bool, is_judged: bool) {
-    counts.add_check(CheckRow { name, is_asked_for, judged: is_judged.into() });
+fn count(world: &mut World<'_>, name: Name, is_asked_for: bool, is_judged: bool) {
+    world.checks.push(CheckRow { name, is_asked_for, judged: is_judged.into() });
 }
 
 fn first_holder(world: &World<'_>) -> Option<CallId> {
@@ -146,7 +146,7 @@ async fn expect_ends(world: &mut World<'_>) -> Result<(), Alarm> {
     Err(Alarm::new(Rule::NeverEnds, world.name_of(index), evidence))
 }
 
-async fn run_checks(world: &mut World<'_>, counts: &mut Counts) -> Result<(), Alarm> {
+async fn run_checks(world: &mut World<'_>) -> Result<(), Alarm> {
     if world.care > Care::Quick && world.object.operations.iter().any(|it| it.role == Role::Check) {
         rest_without_guards(world).await?;
     }
@@ -162,7 +162,7 @@ async fn run_checks(world: &mut World<'_>, counts: &mut Counts) -> Result<(), Al
                 .filter(|handle| allows(handle, Access::Shared))
                 .map(|handle| handle.name.clone()),
         );
-        count(counts, format!("the check `{name}`").into(), true, !handles.is_empty());
+        count(world, format!("the check `{name}`").into(), true, !handles.is_empty());
 
         for handle in handles {
             if !holds(world, index, &handle).await? {
@@ -320,7 +320,7 @@ async fn drop_everything(world: &mut World<'_>, counts: &mut Counts) -> Result<u
     // A task that outlives all handles may still have a token.
     let living = ledger.accounts().living_token();
     let is_judged = living.is_none() || !clock::has_tasks();
-    count(counts, "leaks of tokens".into(), false, is_judged);
+    count(world, "leaks of tokens".into(), false, is_judged);
     match living {
         Some(token) if is_judged => Err(Alarm::new(
             Rule::Leaked,

@@ -12,6 +12,9 @@ use crate::text::grouped;
 /// So many rounds of polls without an end or a timer are no rest. A call that moves a byte in each round can still fill a small buffer.
 const MOST_ROUNDS: u32 = 2_000;
 
+/// About a second in a debug build, and less than the simulator allows a test.
+const MANY_PARKS: u64 = 30_000;
+
 const MOST_TOLD_ROUNDS: u32 = 8;
 
 /// The resolution of tokio's timers.
@@ -36,13 +39,20 @@ impl Quiet {
     /// Longer than any timer for which a call is meant to wait.
     pub(super) const HOUR: Self = Self { time: Duration::from_secs(3_600), most_parks: 2_000 };
 
+    fn is_for_all_timers(self) -> bool {
+        self.time >= Self::HOUR.time
+    }
+
     pub(super) fn slightly_longer(self) -> Self {
         Self { time: self.time + 7 * TICK, most_parks: self.most_parks + 7 }
     }
 }
 
 impl World<'_> {
-    pub(super) async fn rest(&mut self, quiet: Quiet) -> Result<(), Alarm> {
+    pub(super) async fn rest(&mut self, mut quiet: Quiet) -> Result<(), Alarm> {
+        if self.care >= Care::ManyTicks && quiet.is_for_all_timers() {
+            quiet.most_parks = MANY_PARKS;
+        }
         self.rest_in_virtual_time(quiet).await?;
         if self.care == Care::RealTime && self.is_judging {
             #[expect(clippy::disallowed_methods, reason = "it can only withdraw an alarm")]
@@ -94,6 +104,9 @@ impl World<'_> {
             }
 
             let has_tasks = clock::has_tasks();
+            if parks > quiet.most_parks && !left.is_zero() && quiet.is_for_all_timers() {
+                self.shortened_rest = Some(quiet.time - left);
+            }
             if left.is_zero() || parks > quiet.most_parks || (!has_tasks && !self.has_waiting_call()) {
                 return self.check_invariants();
             }

@@ -8,13 +8,14 @@ use std::fmt::Write;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use super::order::History;
 use super::rest::Quiet;
 use super::wakers::{CallWaker, Sleeper};
 use super::{Care, Plan, Setup, clock, note_progress, panics};
 use crate::alarm::{Alarm, Rule};
-use crate::counts::{Counts, OperationRow};
+use crate::counts::{CheckRow, Counts, OperationRow};
 use crate::declare::call::{Call, CallState};
 use crate::declare::object::Object;
 use crate::declare::operations::{Access, CallFuture, Operation, Role};
@@ -76,6 +77,10 @@ pub(super) struct World<'a> {
     /// Whether the second call also replaces calls on `&T`, and whether there has been such a call.
     pub(super) replaces_calls: bool,
     pub(super) could_replace_calls: bool,
+    /// How long a wait for all timers has lasted that a periodic task has cut short.
+    pub(super) shortened_rest: Option<Duration>,
+    /// Whether each of them has judged this sequence.
+    pub(super) checks: Vec<CheckRow>,
     /// It must not be dropped.
     pub(super) is_broken: bool,
     pub(super) has_had_holder: bool,
@@ -109,6 +114,8 @@ impl<'a> World<'a> {
             is_suspicion: false,
             replaces_calls: false,
             could_replace_calls: false,
+            shortened_rest: None,
+            checks: Vec::new(),
             is_broken: false,
             has_had_holder: false,
         }
@@ -192,12 +199,9 @@ impl<'a> World<'a> {
         self.calls.push(OpenCall { id, operation, state, future, waker, was_released: false, is_added });
 
         self.shared.story.borrow_mut().edit(line, |line| line.place = Some(place));
-        let polled = self.poll(self.calls.len() - 1, Some(line));
-        if !is_added {
-            let calls = &mut self.object.operations[operation].calls;
-            calls.started += 1;
-            calls.waited += u64::from(polled == Polled::Waits);
-        }
+        self.object.operations[operation].calls.started += u64::from(!is_added);
+        let waits = self.poll(self.calls.len() - 1, Some(line)) == Polled::Waits;
+        self.object.operations[operation].calls.waited += u64::from(waits && !is_added);
         true
     }
 

@@ -28,6 +28,13 @@ fn a_story_fails_although_its_failure_is_known() {
 }
 
 #[test]
+fn each_of_several_stories_runs() {
+    let harmless = "call 1: semaphore.add()";
+    let search = semaphore(&[Defect::AddWakesNobody]).replay(harmless).replay(PASTED).replay(harmless);
+    assert!(report(search).starts_with("failure: lost wake-up"));
+}
+
+#[test]
 fn a_story_passes_after_the_fix() {
     semaphore(&[]).replay(PASTED).run();
 }

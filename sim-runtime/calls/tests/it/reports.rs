@@ -135,6 +135,14 @@ fn the_search_of_another_thread_is_not_taken_for_this_one() {
     run(&[Defect::AddWakesNobody]);
 }
 
+#[test]
+#[should_panic(expected = "lost wake-up")]
+fn the_pass_of_a_worker_with_other_values_does_not_count() {
+    let is_worker = std::env::var_os("SIM_CALLS_WORKER").is_some();
+    let defects: &[Defect] = if is_worker { &[] } else { &[Defect::AddWakesNobody] };
+    Search::new(async move |object| declare_with_add(object, Style::WakesAll, defects)).sequences(300).run();
+}
+
 macro_rules! errors {
     ($($name:ident: |$object:ident| $declaration:expr => $error:literal,)*) => {$(
         #[test]
@@ -164,6 +172,10 @@ errors! {
     an_operation_stops_taking_guards: |object| object.handle("it", ()).op("a", async |(), call| loop {
         call.hold(()).await;
     }) => "error: a call still takes guards",
+    must_end_does_not_follow_cloned: |object| object.handle("it", ()).op("a", async |(), _| ()).cloned().must_end()
+        => "error: `must_end` follows no",
+    a_misspelt_kind_is_an_error: |object| object.handle("it", ()).op("a", async |(), call| call.keep("ti", ()))
+        => "error: no kind of handle is called `ti`: expected `it`",
     a_choice_has_values: |object| object.choose("size", 0..0) => "error: invalid values for `choose`",
     a_choice_has_few_values: |object| object.choose("size", 0_u64..) => "error: invalid values for `choose`",
 }

@@ -104,6 +104,7 @@ fn a_forgotten_request_never_ends_beside_a_periodic_task() {
     let report = report(actor(Work::Ticks(SECOND / 10), std::mem::forget).sequences(10));
     assert_eq!(kinds(&report), ["never ends: ask"]);
     assert_eq!(steps(&report), ["call 1: actor.ask()"]);
+    assert!(report.contains("beside a periodic task, the oracle has waited only"), "{report}");
 }
 
 #[test]
@@ -142,6 +143,19 @@ fn calls_that_timers_end_raise_no_alarm() {
     Search::new(polling).sequences(50).run();
     Search::new(delayed).sequences(SEQUENCES).run();
     Search::new(limited).sequences(SEQUENCES).run();
+}
+
+#[test]
+fn a_long_timer_beside_a_quick_periodic_task_ends_its_call() {
+    let declaration = async |object: &mut Object| {
+        tokio::spawn(async {
+            loop {
+                sleep(SECOND / 100).await;
+            }
+        });
+        object.handle("it", ()).op("wait", async |(), _| sleep(30 * SECOND).await).must_end();
+    };
+    Search::new(declaration).sequences(3).steps(2).run();
 }
 
 #[test]

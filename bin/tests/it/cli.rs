@@ -161,6 +161,8 @@ fn a_failure_exits_1_and_its_line_reproduces_it() {
     let text = stdout(&output);
     let line =
         text.lines().find_map(|line| line.trim().strip_prefix("reproduce: ")).expect("a line to reproduce");
+    // Without the package, cargo would compile everything again.
+    assert!(line.contains(" -p bin --bin raft-sim -- "), "{line}");
     let args: Vec<&str> = line.split("-- ").nth(1).expect("arguments").split(' ').collect();
     let again = bin(&args);
     assert_eq!(again.status.code(), Some(1), "{line}");

@@ -1,7 +1,7 @@
 //! How to start this program again: the beginning of each command that reproduces something.
 //!
 //! ```text
-//!   TARGET/PROFILE/NAME ──────────► cargo run [--release] --bin NAME --
+//!   TARGET/PROFILE/NAME ──────────► cargo run [--release] [-p PACKAGE] --bin NAME --
 //!   TARGET/PROFILE/examples/NAME ─► cargo run [--release] --example NAME --
 //!   anything else ────────────────► as it was started
 //! ```
@@ -82,7 +82,18 @@ fn with_cargo(executable: &Path) -> Option<String> {
         other => format!(" --profile {other}"),
     };
     let kind = if is_example { "example" } else { "bin" };
-    Some(format!("cargo run{profile} --{kind} {} --", shell::word(name)))
+    let package =
+        package_of(name).map(|package| format!(" -p {}", shell::word(&package))).unwrap_or_default();
+    Some(format!("cargo run{profile}{package} --{kind} {} --", shell::word(name)))
+}
+
+/// The package for which Cargo has started this process, if it has the executable `name` under another name than its own. Without the
+/// package, Cargo would enable the features of the whole workspace, and so compile everything again.
+fn package_of(name: &str) -> Option<String> {
+    let package = std::env::var_os("CARGO_PKG_NAME")?.into_string().ok()?;
+    let manifest = Path::new(&std::env::var_os("CARGO_MANIFEST_DIR")?).join("Cargo.toml");
+    let has_executable = std::fs::read_to_string(manifest).ok()?.contains(&format!("name = \"{name}\""));
+    (has_executable && package != name).then_some(package)
 }
 
 /// Whether Cargo has put an executable where it is: it links NAME to a file in `deps`, and `cargo build` lists its sources in

@@ -5,7 +5,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [applications, async_bugs, attributes, cases, consensus, features, raft_kv, tokio_versions, unedited_tokio]
+        suite: [applications, async_bugs, attributes, calls, cases, consensus, features, raft_kv, tokio_versions, unedited_tokio]
     runs-on: ubuntu-latest
     container:
       # The cases use the servers and the Python of Debian 12.

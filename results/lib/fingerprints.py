@@ -35,6 +35,7 @@ CODE = {
     "code of images": ("sim-io/images/src",),
     "code of tokio nodes": ("sim-io/tokio/src", "sim-io/process/src/task", "sim-io/process/src/native/fiber"),
     "code of engines": ("sim-io/engines/src",),
+    "code of generated calls": ("sim-runtime/calls/src",),
     "code of checkers": ("oracles/histories/src", "oracles/linearizability/src", "oracles/transactions/src"),
     "code of the libraries": ("sim-runtime/src", "sim-runtime/runner/src", "sim-io/world/src", "sim-io/src", "sim-io/cli/src"),
     "profiles and dependencies": ("Cargo.toml", "Cargo.lock"),
@@ -54,6 +55,7 @@ SUBJECTS = {
     "images": ("code of images",),
     "tokio": ("runs with every fault", "code of tokio nodes"),
     "engine": ("runs with every fault", "code of engines"),
+    "calls": ("code of generated calls",),
     "checkers": ("code of checkers",),
     "build": ("code of the libraries", "code of node processes", "profiles and dependencies"),
 }

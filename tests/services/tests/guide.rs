@@ -3,7 +3,9 @@
 #[test]
 fn the_code_of_the_documents_is_tested() {
     let tested: Vec<&str> = include_str!("shop.rs").lines().collect();
-    let documents = [include_str!("../../../README.md"), include_str!("../../../sim-io/docs/start/tokio.md")];
+    // `tests/calls` has the README's later example.
+    let (readme, _) = include_str!("../../../README.md").split_once("`sim-calls`").unwrap();
+    let documents = [readme, include_str!("../../../sim-io/docs/start/tokio.md")];
     for document in documents {
         // Both begin with tokio's attribute, and then swap it.
         let document = document.replace("#[tokio::test]", "#[sim_tokio::test]");

@@ -7,5 +7,6 @@ mod channels;
 mod locks;
 mod http2;
 mod actors;
+mod readme;
 
 use finds::finds;

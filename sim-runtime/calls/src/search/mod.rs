@@ -40,6 +40,9 @@ use crate::declare::object::Object;
 use crate::sequence::Setup;
 use crate::step::{CallStep, Step, parse_sequence};
 
+/// They take about a second in a debug build.
+const MOST_PARKS: u64 = 30_000;
+
 /// Runs generated sequences of calls against the object of a declaration, and fails the test if one breaks a rule.
 ///
 /// In a plain test, call [`run`](Self::run). In an async test, await the search instead, which needs the feature `tokio`. Under
@@ -72,6 +75,7 @@ impl Search {
             }),
             without: Vec::new(),
             most_steps: None,
+            most_parks: MOST_PARKS,
         };
         Self {
             setup,

@@ -18,11 +18,11 @@ pub(super) enum Runner<'a> {
     Node(&'a Setup, Option<Listener>),
 }
 
-/// The simulator takes a test with 50,000 such waits for stuck. A search may use a part of them, and shrinking most of the rest.
+/// The simulator takes a test for stuck after about 22,000 parks of its runtime. Each part of a search begins no sequence after so many.
 #[derive(Copy, Clone)]
 pub(super) enum Budget {
-    Search = 10_000,
-    Shrinking = 25_000,
+    Search = 4_000,
+    Shrinking = 14_000,
 }
 
 impl Runner<'_> {

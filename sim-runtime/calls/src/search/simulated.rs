@@ -13,7 +13,7 @@ use super::Search;
 use super::campaign::Campaign;
 use super::failure::Failure;
 use super::report::Report;
-use super::runner::Runner;
+use super::runner::{Budget, Runner};
 use super::shrink::MOST_TRIES;
 use crate::alarm::Rule;
 use crate::counts::Counts;
@@ -35,12 +35,13 @@ impl IntoFuture for Search {
 
     /// Runs the search in the simulator, if the test has `#[sim_tokio::test]` and this machine has nodes. Otherwise it is the same as
     /// [`Search::run`].
-    fn into_future(self) -> Self::IntoFuture {
-        Box::pin(async {
+    fn into_future(mut self) -> Self::IntoFuture {
+        Box::pin(async move {
             if env::var_os(IN_NODE).is_none() || Handle::try_current().is_err() {
                 return self.run();
             }
 
+            self.setup.most_parks = Budget::Shrinking as u64;
             // Each call stands for a task, so they must not share the budget of one.
             let report = tokio::task::unconstrained(Box::pin(run(&self))).await;
             let report = report.unwrap_or_else(|error| Report::of_error(&error));

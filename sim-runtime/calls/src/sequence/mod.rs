@@ -48,6 +48,8 @@ pub(crate) struct Setup {
     pub(crate) declaration: Box<Declaration>,
     pub(crate) without: Vec<Oracle>,
     pub(crate) most_steps: Option<usize>,
+    /// [`Care::ManyTicks`] waits until the runtime has parked so often.
+    pub(crate) most_parks: u64,
 }
 
 impl Setup {

@@ -12,9 +12,6 @@ use crate::text::grouped;
 /// So many rounds of polls without an end or a timer are no rest. A call that moves a byte in each round can still fill a small buffer.
 const MOST_ROUNDS: u32 = 2_000;
 
-/// About a second in a debug build, and less than the simulator allows a test.
-const MANY_PARKS: u64 = 30_000;
-
 const MOST_TOLD_ROUNDS: u32 = 8;
 
 /// The resolution of tokio's timers.
@@ -51,7 +48,7 @@ impl Quiet {
 impl World<'_> {
     pub(super) async fn rest(&mut self, mut quiet: Quiet) -> Result<(), Alarm> {
         if self.care >= Care::ManyTicks && quiet.is_for_all_timers() {
-            quiet.most_parks = MANY_PARKS;
+            quiet.most_parks = quiet.most_parks.max(self.setup.most_parks.saturating_sub(clock::parks()));
         }
         self.rest_in_virtual_time(quiet).await?;
         if self.care == Care::RealTime && self.is_judging {

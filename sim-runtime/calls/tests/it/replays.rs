@@ -80,8 +80,8 @@ fn the_report_of_a_search_replays() {
     let story = report(Search::new(odd_values).sequences(300));
     let name = "replays::the_report_of_a_search_replays";
     let mut command = std::process::Command::new(std::env::current_exe().unwrap());
-    let output = command.args([name, "--exact"]).env("STORY", story).output().unwrap();
-    assert!(String::from_utf8_lossy(&output.stdout).contains("failure: panic: "), "{output:?}");
+    let output = command.args([name, "--exact", "--nocapture"]).env("STORY", story).output().unwrap();
+    assert!(String::from_utf8_lossy(&output.stderr).contains("failure: panic: "), "{output:?}");
 }
 
 macro_rules! errors {

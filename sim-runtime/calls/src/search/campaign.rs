@@ -1,6 +1,7 @@
 //! Runs the seeds of a search or its replay, and shrinks, confirms and groups their failures.
 //!
-//! Invariant: a failing sequence counts as known only if it passes without the trigger of a known failure, or has been shrunk to one.
+//! Invariant: a failing sequence counts as known only if it has the steps of a known story and passes without its trigger, or has
+//! been shrunk to a known kind.
 
 use std::ops::RangeInclusive;
 use std::time::{Duration, Instant};
@@ -16,10 +17,10 @@ use crate::story::Line;
 use crate::text::counted;
 
 /// Once the test fails anyway, further sequences with one alarm are only counted. Shrinking costs as much as a few hundred seeds.
-const MOST_SHRUNK_OF_ALARM: usize = 8;
+const MOST_SHRUNK_OF_ALARM: usize = 12;
 
-/// Once the test fails anyway, the search ends when the [`expense`] of its failing sequences has reached this sum.
-const MOST_EXPENSE: usize = 1_000;
+/// The search ends when the [`expense`] of its new failures has reached this sum.
+const MOST_EXPENSE: u64 = 1_000;
 
 /// An object with `select!` can need several runs of a replay to fail.
 const REPLAYS: usize = 20;
@@ -36,16 +37,15 @@ pub(super) struct Campaign<'a> {
     pub(super) failures: Vec<Failure>,
     /// One for each sequence that was shrunk.
     shrunk: Vec<Alarm>,
-    expense: usize,
 }
 
 impl<'a> Campaign<'a> {
     pub(super) fn new(runner: Runner<'a>, known: &'a [String], checks_hangs: bool) -> Self {
         let counts = Counts::default();
-        Self { runner, known, checks_hangs, counts, failures: Vec::new(), shrunk: Vec::new(), expense: 0 }
+        Self { runner, known, checks_hangs, counts, failures: Vec::new(), shrunk: Vec::new() }
     }
 
-    pub(super) fn pattern_of(&self, failure: &Failure) -> Option<&'a str> {
+    fn pattern_of(&self, failure: &Failure) -> Option<&'a str> {
         self.known.iter().map(String::as_str).find(|pattern| failure.matches(pattern))
     }
 
@@ -62,8 +62,8 @@ impl<'a> Campaign<'a> {
         !self.checks_hangs || self.failures.iter().any(|failure| failure.alarm.rule.is_fatal())
     }
 
-    pub(super) fn has_new_failure(&self) -> bool {
-        self.failures.iter().any(|failure| self.pattern_of(failure).is_none())
+    pub(super) fn new_failures(&self) -> impl Iterator<Item = &Failure> {
+        self.failures.iter().filter(|failure| self.pattern_of(failure).is_none())
     }
 
     /// The error is that of a wrong declaration.
@@ -82,9 +82,10 @@ impl<'a> Campaign<'a> {
             for (seed, attempt) in self.runner.search(&mut seeds, &mut self.counts).await {
                 self.add(seed, attempt).await?;
             }
+
+            let spent: u64 = self.new_failures().map(|it| it.sequences * expense(it.alarm.rule)).sum();
             // The sequences of a simulated seed share their runtime, which a failure may have left with tasks that panic or spin.
-            let is_enough = self.expense >= MOST_EXPENSE || self.runner.is_simulated();
-            if is_enough && self.has_new_failure() {
+            if spent >= MOST_EXPENSE || (spent > 0 && self.runner.is_simulated()) {
                 break;
             }
         }
@@ -123,7 +124,6 @@ impl<'a> Campaign<'a> {
                 self.counts.cut_short += 1;
                 return Ok(());
             }
-            self.expense += expense(alarm.rule);
             if let Some(index) = self.failure_for(&mut attempt, &alarm).await {
                 self.failures[index].sequences += 1;
                 return Ok(());
@@ -161,6 +161,9 @@ impl<'a> Campaign<'a> {
                 without_trigger = Some(index);
                 continue;
             };
+            if !failure.is_within(&attempt.story) {
+                continue;
+            }
             let is_trigger = |line: &Line, story: &[Line]| Trigger::of(line, story).as_ref() == Some(trigger);
 
             let story = &attempt.story;
@@ -223,7 +226,7 @@ impl<'a> Campaign<'a> {
 }
 
 /// A failing sequence is replayed once or twice. One without rest takes longer, and one that ends its process much longer.
-fn expense(rule: Rule) -> usize {
+fn expense(rule: Rule) -> u64 {
     match rule {
         Rule::Hung | Rule::Crash => 100,
         Rule::NoRest => 5,

@@ -42,6 +42,8 @@ pub(super) struct Failure {
     pub(super) certainty: Certainty,
     /// The sequences that have failed in this way.
     pub(super) sequences: u64,
+    /// The steps of each of its shrunk stories.
+    outlines: Vec<Vec<Trigger>>,
 }
 
 impl Failure {
@@ -62,7 +64,17 @@ impl Failure {
         if let Some(trigger) = &trigger {
             kind = format!("{kind}, after {trigger}");
         }
-        Self { kind, alarm, trigger, seed, attempt, certainty, sequences: 1 }
+        let outlines = vec![own_triggers(&attempt.story)];
+        Self { kind, alarm, trigger, seed, attempt, certainty, sequences: 1, outlines }
+    }
+
+    /// Whether `story` has the steps of one of its own, in their order. A trigger alone can be what each sequence needs to begin.
+    pub(super) fn is_within(&self, story: &[Line]) -> bool {
+        let long = Vec::from_iter(story.iter().filter_map(|line| Trigger::of(line, story)));
+        self.outlines.iter().any(|short| {
+            let mut rest = long.iter();
+            short.iter().all(|step| rest.any(|other| other == step))
+        })
     }
 
     /// Adds another of its kind.
@@ -71,6 +83,7 @@ impl Failure {
             std::mem::swap(self, &mut other);
         }
         self.sequences += other.sequences;
+        self.outlines.append(&mut other.outlines);
     }
 
     /// The lowest is shown first.
@@ -102,10 +115,13 @@ impl Trigger {
     }
 }
 
+fn own_triggers(story: &[Line]) -> Vec<Trigger> {
+    story.iter().filter(|line| !line.is_implied).filter_map(|line| Trigger::of(line, story)).collect()
+}
+
 /// Each step of a shrunk story is needed. The rarest kind of step says most about the bug, and otherwise the last step does.
 fn trigger(story: &[Line], alarm: &Alarm) -> Option<Trigger> {
-    let own_lines = story.iter().filter(|line| !line.is_implied);
-    let mut triggers = Vec::from_iter(own_lines.filter_map(|line| Trigger::of(line, story)));
+    let mut triggers = own_triggers(story);
     triggers.retain(|trigger| !matches!(trigger, Trigger::Called(name) if *name == alarm.subject));
 
     let new_waker = triggers.iter().find(|trigger| **trigger == Trigger::NewWaker);

@@ -72,7 +72,7 @@ impl Report {
     /// Without a `test`, the simulator names the seed and the command.
     pub(super) fn of(campaign: &Campaign<'_>, test: Option<&Test>) -> Self {
         let counts = &campaign.counts;
-        let mut new = Vec::from_iter(campaign.failures.iter().filter(|it| campaign.pattern_of(it).is_none()));
+        let mut new = Vec::from_iter(campaign.new_failures());
         new.sort_by_key(|failure| failure.rank());
         let new = with_each_alarm_first(&new);
 

@@ -67,6 +67,7 @@ impl Shrinker<'_, '_> {
             let before = self.length();
             self.remove_ranges().await;
             self.simplify().await;
+            self.join_waits().await;
             if self.length() >= before && !self.remove_pair().await {
                 break;
             }
@@ -171,6 +172,23 @@ impl Shrinker<'_, '_> {
             }
         }
         (redirected != candidate && self.accepts(&redirected).await) || self.accepts(&candidate).await
+    }
+
+    /// Several steps in a row may only let time pass.
+    async fn join_waits(&mut self) {
+        let time_of = |step: &Step| match step {
+            Step::RunAll => Some(Duration::from_millis(1)),
+            Step::Wait(time) => Some(*time),
+            _ => None,
+        };
+        for index in (1..self.steps.len()).rev() {
+            let Some([first, second]) = self.steps.get(index - 1..=index) else { continue };
+            if let Some((first, second)) = time_of(first).zip(time_of(second)) {
+                let mut candidate = self.steps.clone();
+                candidate.splice(index - 1..=index, [Step::Wait(first + second)]);
+                self.accepts(&candidate).await;
+            }
+        }
     }
 
     /// Tries the first value of each choice, and a plainer form of each step.

@@ -68,7 +68,7 @@ async fn run(search: &Search) -> Result<Report, String> {
         super::replay(&mut campaign, &stories).await?
     };
 
-    if let Some(failure) = campaign.failures.iter().find(|failure| campaign.pattern_of(failure).is_none()) {
+    if let Some(failure) = campaign.new_failures().next() {
         wait_as_in(failure, search).await;
     }
     Ok(report)
@@ -83,7 +83,7 @@ async fn search_seed(campaign: &mut Campaign<'_>, sequences: u64) -> Result<Repo
         first = last.saturating_add(1);
 
         let report = Report::of(campaign, None);
-        let has_gap = report.error.is_some() && !campaign.has_new_failure();
+        let has_gap = report.error.is_some() && campaign.new_failures().next().is_none();
         if !has_gap || campaign.counts.sequences >= SEQUENCES_FOR_GAP || !campaign.can_go_on() {
             return Ok(report);
         }

@@ -1,5 +1,7 @@
 //! Each oracle finds its defect in each style of a semaphore, and is silent on the correct ones.
 
+use std::cell::RefCell;
+
 use sim_calls::{Object, Oracle, Search};
 
 use crate::semaphore::{Defect, STYLES, Style, declare, declare_with_add};
@@ -126,6 +128,20 @@ fn a_check_that_repairs_the_object_still_fails() {
         declare(object, Style::WakesAll, defects).check("full", async |it| it.permits.replace(1) == 1);
     };
     assert!(kinds(&report(Search::new(declaration).sequences(SEQUENCES)))[0].starts_with("check: full"));
+}
+
+#[test]
+fn a_trigger_that_each_failure_needs_does_not_make_all_of_them_known() {
+    let declaration = async |object: &mut Object| {
+        object
+            .handle("it", RefCell::new(String::new()))
+            .op("open", async |log, _| log.borrow_mut().push('o'))
+            .op("a", async |log, _| log.borrow_mut().push('a'))
+            .op("b", async |log, _| log.borrow_mut().push('b'))
+            .check("sound", async |log| !log.borrow().contains("ao") && !log.borrow().contains("obb"));
+    };
+    let report = report(Search::new(declaration).steps(4).sequences(500).known_failure("after open"));
+    assert_eq!(kinds(&report), ["check: sound, after b"]);
 }
 
 #[test]

@@ -125,5 +125,7 @@ fn kameo_supervisor() {
             .must_end();
         usual_operations(object.kind("child"));
     };
-    finds(Search::new(declaration), &["never ends: stop and wait", "never ends: kill and wait"]);
+    // A tenth of the sequences meet this further alarm, which would end the search early.
+    let search = Search::new(declaration).known_failure("never ends: wait_for_startup");
+    finds(search, &["never ends: stop and wait, after kill", "never ends: kill and wait, after supervise"]);
 }

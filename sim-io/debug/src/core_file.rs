@@ -11,8 +11,8 @@ use std::fs::File;
 use std::io::{self, Seek, SeekFrom, Write};
 use std::ops::Range;
 
+use sim_binary::{HEADER_BYTES, MACHINE, PT_LOAD, SEGMENT_BYTES};
 use sim_guard::unwatched;
-use sim_process::elf::{HEADER_BYTES, MACHINE, PT_LOAD, SEGMENT_BYTES};
 use sim_process::inspect::{Mapping, ProcessView, ThreadView};
 
 const PAGE_BYTES: u64 = 4_096;

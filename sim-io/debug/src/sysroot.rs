@@ -6,9 +6,9 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
+use sim_binary::{SEGMENT_BYTES, Segment};
 use sim_guard::unwatched;
 use sim_ordered::OrderedMap;
-use sim_process::elf::{SEGMENT_BYTES, Segment};
 use sim_process::inspect::ProcessView;
 
 use crate::binary::elf::Elf;

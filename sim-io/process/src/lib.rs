@@ -32,7 +32,6 @@
 //! | `tokio_tasks` | the order and the waits of tokio's tasks in an executable without our code |
 //! | `native` | real processes, and the limits on their access to the real machine; all unsafe code |
 //! | `abi` | the types of Linux's interface |
-//! | `elf` | the headers of executables |
 //! | `input` | lines that a process reads |
 //! | `output` | printed lines as events |
 //! | `mounts` | [`Tmpfs`] and [`Volume`] |
@@ -98,8 +97,6 @@ pub mod engine;
 mod faults;
 #[cfg(supported)]
 pub use faults::{hold_threads, kill_process};
-#[doc(hidden)]
-pub mod elf;
 mod tokio_report;
 mod watchpoint;
 mod effect;

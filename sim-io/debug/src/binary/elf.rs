@@ -9,33 +9,35 @@ use std::path::Path;
 use std::sync::Arc;
 
 use flate2::bufread::ZlibDecoder;
-use sim_process::elf::{Header, Section, Segment, read};
+use sim_binary::{Section, Segment, SymbolTable, read};
 
-use crate::bytes::{from, string_at, u32_at};
+use crate::bytes::{from, u32_at};
 
-const SHT_NOBITS: u64 = 8;
 const SHF_COMPRESSED: u64 = 0x800;
 const ELFCOMPRESS_ZLIB: u64 = 1;
 const MAX_EXPANDED_BYTES: u64 = 2 << 30;
 
 pub(crate) struct Elf {
-    file: File,
+    file: sim_binary::Elf<File>,
     pub(super) len: u64,
     pub(crate) entry: u64,
     pub(crate) segments: Vec<Segment>,
-    sections: Vec<Section>,
-    names: Vec<u8>,
 }
 
 impl Elf {
     #[expect(clippy::disallowed_methods, reason = "programs are real files")]
     pub(crate) fn open(path: &Path) -> Option<Self> {
         let len = path.metadata().ok().filter(|it| it.is_file())?.len();
-        let file = File::open(path).ok()?;
-        let header = Header::of(&file).filter(|header| header.is_native)?;
-        let (segments, sections) = (header.segments(&file), header.sections(&file));
-        let names = sections.get(header.names_index).and_then(|it| read(&file, it.offset, it.len));
-        Some(Self { file, len, entry: header.entry, segments, sections, names: names.unwrap_or_default() })
+        let file = sim_binary::Elf::of(File::open(path).ok()?)?;
+        Some(Self { len, entry: file.header.entry, segments: file.header.segments(&file.file), file })
+    }
+
+    pub(super) fn symbols(&self) -> Option<SymbolTable> {
+        self.file.symbols()
+    }
+
+    pub(super) fn dynamic_symbols(&self) -> Option<SymbolTable> {
+        self.file.dynamic_symbols()
     }
 
     pub(super) fn address_of(&self, section: &str) -> Option<u64> {
@@ -60,7 +62,7 @@ impl Elf {
     pub(super) fn lazy_section(&self, name: &str) -> Option<LazySection> {
         Some(match self.header_of(name) {
             Some(&Section { flags, offset, len, .. }) if flags & SHF_COMPRESSED == 0 => {
-                LazySection::Stored { file: self.file.try_clone().ok()?.into(), offset, len }
+                LazySection::Stored { file: self.file.file.try_clone().ok()?.into(), offset, len }
             }
             _ => LazySection::Expanded(self.section(name)?.into()),
         })
@@ -75,12 +77,11 @@ impl Elf {
     }
 
     fn header_of(&self, name: &str) -> Option<&Section> {
-        let mut stored = self.sections.iter().filter(|section| section.kind != SHT_NOBITS);
-        stored.find(|section| string_at(&self.names, section.name_offset) == Some(name.as_bytes()))
+        self.file.section(name)
     }
 
     fn contents(&self, section: &Section) -> Option<Vec<u8>> {
-        read(&self.file, section.offset, section.len)
+        read(&self.file.file, section.offset, section.len)
     }
 }
 

@@ -26,7 +26,7 @@ use std::ops::Range;
 
 use elf::Elf;
 use registers::{ReadWord, Registers};
-use sim_process::elf::{PT_LOAD, Segment};
+use sim_binary::{PT_LOAD, Segment};
 
 type Reader = gimli::EndianArcSlice<gimli::LittleEndian>;
 

@@ -4,11 +4,11 @@ use std::fmt::{self, Write};
 use std::ops::Range;
 
 use cpp_demangle::DemangleOptions;
+use sim_binary::{Symbol, SymbolTable};
 
 use super::elf::Elf;
-use crate::bytes::{string_at, text_at, u32_at, u64_at};
+use crate::bytes::text_at;
 
-const ENTRY_BYTES: usize = 24;
 /// `STT_FUNC` and `STT_GNU_IFUNC`.
 const FUNCTIONS: [u8; 2] = [2, 10];
 /// Names with templates can have thousands of characters, and a damaged one can expand without bound.
@@ -19,43 +19,38 @@ const VARIABLES: [&str; 6] =
 pub(super) struct Symbols {
     /// Those of [`VARIABLES`] that the binary defines.
     pub(super) variables: Vec<(&'static str, Range<u64>)>,
-    /// The address, the length and the offset of the name of each function, in that order.
-    functions: Vec<[u64; 3]>,
-    names: Vec<u8>,
+    /// By their addresses.
+    functions: Vec<Symbol>,
+    table: SymbolTable,
 }
 
 impl Symbols {
     pub(super) fn new(elf: &Elf, described: &Elf) -> Self {
-        let full = |elf: &Elf| elf.section(".symtab").zip(elf.section(".strtab"));
-        let exported = || elf.section(".dynsym").zip(elf.section(".dynstr"));
-        let (table, names) = full(described).or_else(|| full(elf)).or_else(exported).unwrap_or_default();
-        let function = |entry: &[u8]| {
-            let fields = [u64_at(entry, 8)?, u64_at(entry, 16)?, u32_at(entry, 0)?];
-            (FUNCTIONS.contains(&(entry[4] & 0xf)) && fields[1] > 0).then_some(fields)
-        };
-        let mut functions: Vec<_> = table.chunks(ENTRY_BYTES).filter_map(function).collect();
-        functions.sort_unstable_by_key(|function| function[0]);
-        let variable = |entry: &[u8]| {
-            let address = u64_at(entry, 8).filter(|address| *address != 0)?;
-            let name = string_at(&names, u32_at(entry, 0)?)?;
+        let table = described.symbols().or_else(|| elf.symbols()).or_else(|| elf.dynamic_symbols());
+        let table = table.unwrap_or_default();
+        let is_function = |symbol: &Symbol| FUNCTIONS.contains(&symbol.kind()) && symbol.len > 0;
+        let mut functions: Vec<_> = table.iter().filter(is_function).collect();
+        functions.sort_unstable_by_key(|function| function.address);
+        let variable = |symbol: Symbol| {
+            let address = Some(symbol.address).filter(|address| *address != 0)?;
+            let name = table.name(&symbol).to_bytes();
             Some((
                 VARIABLES.into_iter().find(|known| known.as_bytes() == name)?,
-                address..address.checked_add(u64_at(entry, 16)?)?,
+                address..address.checked_add(symbol.len)?,
             ))
         };
-        Self { variables: table.chunks(ENTRY_BYTES).filter_map(variable).collect(), functions, names }
+        Self { variables: table.iter().filter_map(variable).collect(), functions, table }
     }
 
     pub(super) fn name(&self, address: u64) -> Option<String> {
-        let before = &self.functions[..self.functions.partition_point(|function| function[0] <= address)];
-        let start = before.last()?[0];
-        let aliases = before.iter().rev().take_while(|function| function[0] == start);
+        let before =
+            &self.functions[..self.functions.partition_point(|function| function.address <= address)];
+        let start = before.last()?.address;
+        let aliases = before.iter().rev().take_while(|function| function.address == start);
+        let names = aliases.filter(|function| address - start < function.len).map(|it| self.table.name(it));
         // glibc has names such as `__GI_raise` beside `raise`.
-        let plainness = |[.., name]: &&[u64; 3]| {
-            string_at(&self.names, *name).map(|name| (name.starts_with(b"_"), name.len(), name))
-        };
-        let [.., name] = aliases.filter(|function| address - start < function[1]).min_by_key(plainness)?;
-        let name = text_at(&self.names, *name)?;
+        let name = names.min_by_key(|name| (name.to_bytes().starts_with(b"_"), name.count_bytes(), *name))?;
+        let name = text_at(name.to_bytes_with_nul(), 0)?;
         Some(demangled(name.split('@').next()?)).filter(|name| !name.is_empty())
     }
 }

@@ -2,7 +2,6 @@
 
 use std::fs;
 
-use sim_process::elf::Header;
 use sim_process::inspect::Mapping;
 use sim_runtime::rng::hash_bytes;
 use test_needs::needs;
@@ -12,7 +11,7 @@ use super::Program;
 use crate::binary::Binary;
 use crate::binary::elf::Elf;
 use crate::binary::registers::Registers;
-use crate::bytes::{string_at, u64_at};
+use crate::bytes::u64_at;
 use crate::stack::walk::{Space, walk};
 
 const BASE: u64 = 0x5000_0000;
@@ -48,13 +47,11 @@ impl Space for RandomSpace {
 }
 
 /// The name, the offset and the length of each section of an intact file, and of its headers.
-fn parts<'a>(file: &fs::File, bytes: &'a [u8]) -> Vec<(&'a [u8], [u64; 2])> {
-    let header = Header::of(file).unwrap();
-    let sections = header.sections(file);
-    let name = |offset: u64| string_at(bytes, sections[header.names_index].offset + offset).unwrap();
-    let table = [u64_at(bytes, 40).unwrap(), 64 * sections.len() as u64];
-    let named = sections.iter().map(|it| (name(it.name_offset), [it.offset, it.len]));
-    named.chain([(&b"header"[..], [0, 512]), (&b"header"[..], table)]).collect()
+fn parts(file: &fs::File, bytes: &[u8]) -> Vec<(Vec<u8>, [u64; 2])> {
+    let elf = sim_binary::Elf::of(file).unwrap();
+    let table = [u64_at(bytes, 40).unwrap(), 64 * elf.sections().count() as u64];
+    let named = elf.sections().map(|(name, it)| (name.to_vec(), [it.offset, it.len]));
+    named.chain([(b"header".to_vec(), [0, 512]), (b"header".to_vec(), table)]).collect()
 }
 
 /// Damages the parts whose names contain one of `words`, in turn.

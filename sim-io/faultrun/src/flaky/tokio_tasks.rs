@@ -3,12 +3,11 @@
 //! Only real files are read, so an executable that was built inside the simulation causes no warning.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::CStr;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
+use sim_binary::Elf;
 use sim_cli::out::escaped;
-use sim_process::elf::{self, Header};
 use sim_process::tokio_tasks::is_tool;
 use sim_runtime::marks::HELP;
 use sim_runtime::words::counted;
@@ -56,7 +55,7 @@ impl TokioUse {
         let mut candidates = programs.iter().filter(|it| !is_tool(it) && !is_indirect(it) && !is_ordered(it));
         let program = candidates.find(|it| self.order == TaskOrder::Varied && has_unordered_tasks(it))?;
 
-        let (reason, help) = if read_section(program, c".symtab").is_none() {
+        let (reason, help) = if read_section(program, ".symtab").is_none() {
             ("contains tokio, and is stripped", "build the tests with `strip = \"none\"` in their profile")
         } else {
             (
@@ -89,23 +88,17 @@ impl TokioUse {
 }
 
 fn has_unordered_tasks(program: &Path) -> bool {
-    let contains = |section: &CStr, text: &str| {
+    let contains = |section: &str, text: &str| {
         read_section(program, section).is_some_and(|bytes| String::from_utf8_lossy(&bytes).contains(text))
     };
 
     // The list of compilers has a few bytes. Testing it first spares other languages the search of their constants.
-    let is_rust = contains(c".comment", "rustc");
-    is_rust && contains(c".rodata", TOKIO_MESSAGE) && !contains(c".strtab", SIM_TOKIO_SYMBOL)
+    let is_rust = contains(".comment", "rustc");
+    is_rust && contains(".rodata", TOKIO_MESSAGE) && !contains(".strtab", SIM_TOKIO_SYMBOL)
 }
 
-fn read_section(program: &Path, name: &CStr) -> Option<Vec<u8>> {
+fn read_section(program: &Path, name: &str) -> Option<Vec<u8>> {
     // Outside the node, the path could be that of a pipe, whose opening would block.
     let file = program.is_file().then(|| File::open(program).ok())??;
-    let header = Header::of(&file).filter(|header| header.is_native)?;
-    let sections = header.sections(&file);
-
-    let contents = |section: &elf::Section| elf::read(&file, section.offset, section.len);
-    let names = contents(sections.get(header.names_index)?)?;
-    let name_at = |offset: u64| CStr::from_bytes_until_nul(names.get(offset as usize..)?).ok();
-    contents(sections.iter().find(|section| name_at(section.name_offset) == Some(name))?)
+    Elf::of(file)?.contents(name)
 }

@@ -6,7 +6,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 
-use crate::elf::Header;
+use sim_binary::Header;
 
 /// Linux reads this much of a script (`BINPRM_BUF_SIZE`).
 const HEAD_BYTES: usize = 256;

@@ -12,42 +12,39 @@ use std::ffi::c_int;
 use std::fs::File;
 use std::os::fd::AsRawFd;
 
+use sim_binary::{Header, Segment};
+
 use super::memory::page_bytes;
 use super::tracee::Tracee;
 use crate::abi::{Errno, Result};
-use crate::elf::{Header, Segment};
 
 /// The address of a position-independent program. It is below the heap that Linux gives to the linker.
 const BASE: u64 = if cfg!(target_arch = "x86_64") { 0x5500_0000_0000 } else { 0x48_0000_0000 };
 /// No address or size of a valid program is larger, so sums of a few cannot overflow.
 const MAX_ADDRESS: u64 = 1 << 48;
 
-impl Segment {
-    fn protection(&self) -> c_int {
-        let bit = |flag, protection| if self.flags & flag == 0 { 0 } else { protection };
-        bit(libc::PF_R, libc::PROT_READ)
-            | bit(libc::PF_W, libc::PROT_WRITE)
-            | bit(libc::PF_X, libc::PROT_EXEC)
-    }
+fn protection_of(segment: &Segment) -> c_int {
+    let bit = |flag, protection| if segment.flags & flag == 0 { 0 } else { protection };
+    bit(libc::PF_R, libc::PROT_READ) | bit(libc::PF_W, libc::PROT_WRITE) | bit(libc::PF_X, libc::PROT_EXEC)
+}
 
-    fn map(&self, thread: &Tracee, file: &File, base: u64) -> Result<()> {
-        let (page, address) = (page_bytes(), base + self.address);
-        let (start, data_end) = (address - address % page, address + self.file_bytes);
-        let (protection, flags) = (self.protection(), libc::MAP_PRIVATE | libc::MAP_FIXED);
-        let mut mapped_end = start;
-        if self.file_bytes > 0 {
-            mapped_end = data_end.next_multiple_of(page);
-            let offset = self.offset.wrapping_sub(address % page);
-            let arguments = [start, mapped_end - start, protection as u64, flags as u64, 0, offset];
-            thread.call(libc::SYS_mmap, arguments, Some((4, file.as_raw_fd()))).map_err(|no| no.errno())?;
-            if self.memory_bytes > self.file_bytes && self.flags & libc::PF_W != 0 {
-                thread.memory().write(data_end, &vec![0; (mapped_end - data_end) as usize])?;
-            }
+fn map_segment(segment: &Segment, thread: &Tracee, file: &File, base: u64) -> Result<()> {
+    let (page, address) = (page_bytes(), base + segment.address);
+    let (start, data_end) = (address - address % page, address + segment.file_bytes);
+    let (protection, flags) = (protection_of(segment), libc::MAP_PRIVATE | libc::MAP_FIXED);
+    let mut mapped_end = start;
+    if segment.file_bytes > 0 {
+        mapped_end = data_end.next_multiple_of(page);
+        let offset = segment.offset.wrapping_sub(address % page);
+        let arguments = [start, mapped_end - start, protection as u64, flags as u64, 0, offset];
+        thread.call(libc::SYS_mmap, arguments, Some((4, file.as_raw_fd()))).map_err(|no| no.errno())?;
+        if segment.memory_bytes > segment.file_bytes && segment.flags & libc::PF_W != 0 {
+            thread.memory().write(data_end, &vec![0; (mapped_end - data_end) as usize])?;
         }
-        match (address + self.memory_bytes).next_multiple_of(page).saturating_sub(mapped_end) {
-            0 => Ok(()),
-            len => map_zeros(thread, mapped_end, len, protection, flags),
-        }
+    }
+    match (address + segment.memory_bytes).next_multiple_of(page).saturating_sub(mapped_end) {
+        0 => Ok(()),
+        len => map_zeros(thread, mapped_end, len, protection, flags),
     }
 }
 
@@ -103,7 +100,7 @@ impl<'a> LinkedProgram<'a> {
     pub(super) fn map(&self, thread: &Tracee, vector: &mut [[u64; 2]]) -> Result<()> {
         let layout = &self.layout;
         let base = if layout.header.kind == libc::ET_DYN { BASE } else { 0 };
-        layout.loaded().try_for_each(|segment| segment.map(thread, self.file, base))?;
+        layout.loaded().try_for_each(|segment| map_segment(segment, thread, self.file, base))?;
         let registers = thread.registers()?;
         for [key, value] in vector {
             match *key {
@@ -117,7 +114,7 @@ impl<'a> LinkedProgram<'a> {
         let page = page_bytes();
         let stack = layout.segments.iter().find(|segment| segment.kind == libc::PT_GNU_STACK);
         if let Some(stack) = stack.filter(|stack| stack.flags & libc::PF_X != 0) {
-            let (top, protection) = (registers.stack_pointer() / page * page, stack.protection());
+            let (top, protection) = (registers.stack_pointer() / page * page, protection_of(stack));
             let arguments = [top, page, (protection | libc::PROT_GROWSDOWN) as u64, 0, 0, 0];
             thread.call(libc::SYS_mprotect, arguments, None).map_err(|denial| denial.errno())?;
         }
@@ -145,7 +142,7 @@ mod tests {
     #[test]
     #[expect(clippy::disallowed_methods, reason = "programs are real files")]
     fn a_damaged_executable_gives_bounded_addresses_or_none() {
-        let intact = crate::elf::read(&File::open("/proc/self/exe").unwrap(), 0, 1_024).unwrap();
+        let intact = sim_binary::read(&File::open("/proc/self/exe").unwrap(), 0, 1_024).unwrap();
         let (file, mut accepted) = (create_memory_file("program").unwrap(), 0);
         for seed in 0..1_000 {
             let random = |draw: u8| hash_bytes(seed, &[draw]) as usize;

@@ -9,7 +9,6 @@ const LAYERS: &[&str] = &[
     "signal_names",
     "watchpoint",
     "effect",
-    "elf",
     "fork_hooks",
     "test_environment",
     "abi",

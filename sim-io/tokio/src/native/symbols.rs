@@ -4,10 +4,8 @@ use std::ffi::CStr;
 use std::fs::File;
 use std::ops::Range;
 
+use sim_binary::{Elf, find};
 use sim_ordered::CompactSort;
-use sim_process::elf::{self, Header};
-
-const SHT_SYMTAB: u64 = 2;
 
 const SEED_COUNTER_OF_FUTURES: &CStr = c"12futures_util11async_await6random6random9prng_seed7COUNTER";
 
@@ -35,43 +33,28 @@ impl Symbols {
     /// `None` if it is stripped.
     #[expect(clippy::disallowed_methods, reason = "the executable is a real file")]
     pub(super) fn of_executable() -> Option<Self> {
-        let file = File::open("/proc/self/exe").ok()?;
-        let header = Header::of(&file)?;
-        let sections = header.sections(&file);
-        let read = |section: &elf::Section| elf::read(&file, section.offset, section.len);
-        let section_names = read(sections.get(header.names_index)?)?;
-        let named = |name: &[u8]| {
-            let name_of = |section: &elf::Section| section_names.get(section.name_offset as usize..);
-            sections.iter().find(|section| name_of(section).is_some_and(|text| text.starts_with(name)))
-        };
-
-        let table = read(sections.iter().find(|section| section.kind == SHT_SYMTAB)?)?;
-        let names = read(named(b".strtab\0")?).filter(|names| names.last() == Some(&0))?;
-        let constants = named(b".data.rel.ro\0")?;
+        let elf = Elf::of(File::open("/proc/self/exe").ok()?)?;
+        let table = elf.symbols()?;
+        let constants = elf.section(".data.rel.ro")?;
         // SAFETY: only integers.
-        let base = unsafe { libc::getauxval(libc::AT_ENTRY) }.checked_sub(header.entry)?;
+        let base = unsafe { libc::getauxval(libc::AT_ENTRY) }.checked_sub(elf.header.entry)?;
 
         let start = (base + constants.address) as usize;
         let mut symbols = Self { constants: start..start + constants.len as usize, ..Self::default() };
-        for entry in table.as_chunks::<{ size_of::<libc::Elf64_Sym>() }>().0 {
-            // SAFETY: the structure consists of integers.
-            let symbol: libc::Elf64_Sym = unsafe { std::mem::transmute(*entry) };
-            let name = names.get(symbol.st_name as usize..).filter(|name| !name.is_empty())?;
-            // SAFETY: the names end with a zero. Unlike our code, libc's search is fast in a debug build.
-            let find = |part: &CStr| unsafe { libc::strstr(name.as_ptr().cast(), part.as_ptr()) };
-            if symbol.st_size == 8 && !find(SEED_COUNTER_OF_FUTURES).is_null() {
-                symbols.seed_counter_of_futures = Some((base + symbol.st_value) as usize);
+        for symbol in table.iter() {
+            let name = table.name(&symbol);
+            let address = (base + symbol.address) as usize;
+            if symbol.len == 8 && find(name, SEED_COUNTER_OF_FUTURES).is_some() {
+                symbols.seed_counter_of_futures = Some(address);
             }
-            let clone = find(CLONE_OF_ARC_WAKER);
             // Type arguments come after the name of the function, and may name any crate.
-            if !clone.is_null() && (1..clone.addr()).contains(&find(c"futures_").addr()) {
-                symbols.clones_of_futures.push((base + symbol.st_value) as usize);
+            if let Some(clone) = find(name, CLONE_OF_ARC_WAKER)
+                && find(name, c"futures_").is_some_and(|at| at < clone)
+            {
+                symbols.clones_of_futures.push(address);
             }
-            let path = find(c"5tokio");
-            if !path.is_null() {
-                // SAFETY: it is the end of that name.
-                let path = unsafe { CStr::from_ptr(path) }.to_bytes();
-                symbols.add(path, (base + symbol.st_value) as usize, symbol.st_size);
+            if let Some(at) = find(name, c"5tokio") {
+                symbols.add(&name.to_bytes()[at..], address, symbol.len);
             }
         }
 

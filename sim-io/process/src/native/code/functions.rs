@@ -5,6 +5,7 @@
 use std::fs::File;
 use std::sync::OnceLock;
 
+use sim_binary::{Elf, Symbol, SymbolTable, number};
 use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::external::without_watchdog;
 use sim_runtime::rng::hash_name;
@@ -12,7 +13,6 @@ use sim_runtime::rng::hash_name;
 use super::packages::Package;
 use super::shared::{self, SharedSite};
 use super::sites::{Site, sites_in};
-use crate::elf::{self, Header, Section, number};
 
 #[derive(Default)]
 pub(crate) struct Code {
@@ -35,7 +35,7 @@ pub(crate) struct Function {
 impl Function {
     /// A seed needs few functions of a large program, so each is decoded when it is first asked for.
     pub(crate) fn sites(&self, file: &File) -> &[Site] {
-        let decode = || sites_in(&elf::read(file, self.offset, self.len)?, self.offset);
+        let decode = || sites_in(&sim_binary::read(file, self.offset, self.len)?, self.offset);
         sim_guard::unwatched(|| self.sites.get_or_init(|| decode().unwrap_or_default()))
     }
 }
@@ -62,23 +62,19 @@ impl Code {
     }
 
     pub(super) fn read(file: &File) -> Option<Self> {
-        let header = Header::of(file).filter(|header| header.is_native)?;
-        let sections = header.sections(file);
-        let contents = |section: &Section| elf::read(file, section.offset, section.len);
-        let names = contents(sections.get(header.names_index)?)?;
-        let section = |name: &str| sections.iter().find(|it| name_at(&names, it.name_offset) == name);
-        let bytes = |name| section(name).and_then(contents).unwrap_or_default();
-        let text = section(".text")?;
+        let elf = Elf::of(file)?;
+        let bytes = |name| elf.contents(name).unwrap_or_default();
+        let text = elf.section(".text")?;
 
         // Of two entries for one function, the first counts.
         let mut entries = Vec::new();
         for name in [".gopclntab", ".data.rel.ro.gopclntab"] {
             entries.extend(of_go(&bytes(name), text.address).unwrap_or_default());
         }
-        for (table, names) in [(".symtab", ".strtab"), (".dynsym", ".dynstr")] {
-            entries.extend(of_symbols(&bytes(table), &bytes(names)));
+        for table in [elf.symbols(), elf.dynamic_symbols()].iter().flatten() {
+            entries.extend(of_symbols(table));
         }
-        entries.extend(of_frames(&bytes(".eh_frame"), section(".eh_frame").map_or(0, |it| it.address)));
+        entries.extend(of_frames(&bytes(".eh_frame"), elf.section(".eh_frame").map_or(0, |it| it.address)));
         entries.compact_sort_by_key(|(address, ..)| *address);
 
         let (mut code, mut free) = (Self::default(), 0);
@@ -99,16 +95,15 @@ fn number_at(bytes: &[u8], at: u64, len: usize) -> Option<u64> {
     Some(number(bytes.get(at as usize..)?.get(..len)?))
 }
 
-pub(super) fn name_at(names: &[u8], at: u64) -> &str {
+fn name_at(names: &[u8], at: u64) -> &str {
     let name = names.get(at as usize..).and_then(|rest| std::ffi::CStr::from_bytes_until_nul(rest).ok());
     name.and_then(|name| name.to_str().ok()).unwrap_or_default()
 }
 
-fn of_symbols(table: &[u8], names: &[u8]) -> impl Iterator<Item = Entry> {
-    const FUNCTION: u8 = 2;
-    table.as_chunks::<24>().0.iter().filter(|entry| entry[4] & 0xf == FUNCTION).map(|entry| {
-        let name = name_at(names, number(&entry[..4]));
-        (number(&entry[8..16]), number(&entry[16..]), Package::of_symbol(name), Some(lasting_hash(name)))
+fn of_symbols(table: &SymbolTable) -> impl Iterator<Item = Entry> {
+    table.iter().filter(|symbol| symbol.kind() == Symbol::FUNCTION).map(|symbol| {
+        let name = table.name(&symbol).to_str().unwrap_or_default();
+        (symbol.address, symbol.len, Package::of_symbol(name), Some(lasting_hash(name)))
     })
 }
 

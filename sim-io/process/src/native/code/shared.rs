@@ -9,13 +9,13 @@
 use std::ffi::CStr;
 use std::fs::File;
 
+use sim_binary::{Elf, Relocation, Symbol, SymbolTable};
 use sim_ordered::{CompactSort, OrderedSet};
 use sim_runtime::rng::hash_name;
 
-use super::functions::{Code, Function, name_at};
+use super::functions::{Code, Function};
 use super::packages::Package;
 use super::sites::SiteKind;
-use crate::elf::{self, Header, number};
 
 /// A call of these crates is a site of the caller. Their own sites would be hit by every poll.
 const PRIMITIVES: [&str; 5] = ["lock_api", "mio", "parking_lot", "parking_lot_core", "tokio"];
@@ -36,7 +36,6 @@ const SYNCHRONISING: [(&CStr, &[&str]); 8] = [
 /// An optimised build inlines it into the program, so an unoptimised one gets its sites too.
 const OPERATION: [&CStr; 2] = [c"N5tokio4sync", c"$u7b$closure$u7d$"];
 
-const RELATIVE_RELOCATION: u64 = 8;
 const LOCK: u8 = 0xf0;
 
 /// A site, as the place of its function in [`Code::functions`] and its own among the sites of that.
@@ -48,18 +47,12 @@ pub(crate) struct SharedSite {
 
 /// Empty for a file without symbols of Rust.
 pub(super) fn sites(code: &Code, file: &File) -> Option<Vec<SharedSite>> {
-    let header = Header::of(file)?;
-    let sections = header.sections(file);
-    let names = sections.get(header.names_index).and_then(|it| elf::read(file, it.offset, it.len))?;
-    let section = |name: &str| sections.iter().find(|it| name_at(&names, it.name_offset) == name);
-    let bytes = |name| section(name).and_then(|it| elf::read(file, it.offset, it.len)).unwrap_or_default();
-
-    let symbols = bytes(".symtab");
-    let symbol_names = bytes(".strtab");
-    let targets = targets(&symbols, &symbol_names, &bytes(".rela.dyn"));
-    let operations = addresses(&symbols, &symbol_names, is_operation);
-    let text = section(".text")?;
-    let text_bytes = bytes(".text");
+    let elf = Elf::of(file)?;
+    let symbols = elf.symbols().unwrap_or_default();
+    let targets = targets(&symbols, &elf.relative_relocations());
+    let operations = addresses(&symbols, is_operation);
+    let text = elf.section(".text")?;
+    let text_bytes = elf.contents(".text").unwrap_or_default();
     let primitives = PRIMITIVES.map(|name| Package::Other(hash_name(name)));
     let is_of_program = |function: &Function| match function.package {
         package @ Package::Other(_) => package != Package::UNNAMED && !primitives.contains(&package),
@@ -84,13 +77,11 @@ pub(super) fn sites(code: &Code, file: &File) -> Option<Vec<SharedSite>> {
 }
 
 /// The addresses of the functions whose symbols are wanted, in ascending order.
-fn addresses(symbols: &[u8], names: &[u8], is_wanted: fn(&CStr) -> bool) -> Vec<u64> {
-    const FUNCTION: u8 = 2;
+fn addresses(symbols: &SymbolTable, is_wanted: fn(&CStr) -> bool) -> Vec<u64> {
     let mut addresses = Vec::new();
-    for entry in symbols.as_chunks::<24>().0.iter().filter(|entry| entry[4] & 0xf == FUNCTION) {
-        let name = names.get(number(&entry[..4]) as usize..).map(CStr::from_bytes_until_nul);
-        if name.is_some_and(|name| name.is_ok_and(is_wanted)) {
-            addresses.push(number(&entry[8..16]));
+    for symbol in symbols.iter() {
+        if symbol.kind() == Symbol::FUNCTION && is_wanted(symbols.name(&symbol)) {
+            addresses.push(symbol.address);
         }
     }
     addresses.compact_sort();
@@ -98,24 +89,19 @@ fn addresses(symbols: &[u8], names: &[u8], is_wanted: fn(&CStr) -> bool) -> Vec<
 }
 
 /// The addresses of the functions that synchronise, and of the words that point to them, in ascending order.
-fn targets(symbols: &[u8], names: &[u8], relocations: &[u8]) -> Vec<u64> {
-    let mut addresses = addresses(symbols, names, synchronises);
+fn targets(symbols: &SymbolTable, relocations: &[Relocation]) -> Vec<u64> {
+    let mut addresses = addresses(symbols, synchronises);
 
     // Calls of another crate go through the global offset table.
-    let points_to_one = |entry: &&[u8; 24]| {
-        number(&entry[8..16]) == RELATIVE_RELOCATION && addresses.binary_search(&number(&entry[16..])).is_ok()
-    };
-    let words = relocations.as_chunks::<24>().0.iter().filter(points_to_one);
-    let words = Vec::from_iter(words.map(|entry| number(&entry[..8])));
+    let words = relocations.iter().filter(|word| addresses.binary_search(&word.value).is_ok());
+    let words = Vec::from_iter(words.map(|word| word.place));
     addresses.extend(words);
     addresses.compact_sort();
     addresses
 }
 
-#[allow(unsafe_code, reason = "unlike our code, the search of libc is fast in a debug build")]
 fn has(symbol: &CStr, part: &CStr) -> bool {
-    // SAFETY: both texts end with a zero.
-    !unsafe { libc::strstr(symbol.as_ptr(), part.as_ptr()) }.is_null()
+    sim_binary::find(symbol, part).is_some()
 }
 
 fn is_operation(symbol: &CStr) -> bool {
@@ -216,7 +202,7 @@ mod tests {
             for Candidate::Reference(at) | Candidate::Lock(at) in candidates(&bytes, u64::MAX, &[5, 6, 7]) {
                 assert!(at < len);
             }
-            assert!(targets(&bytes, &bytes, &bytes).len() <= 2);
+            assert!(targets(&SymbolTable::new(bytes.clone(), bytes), &[]).len() <= 1);
         }
     }
 }

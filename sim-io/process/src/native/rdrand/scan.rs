@@ -8,8 +8,9 @@ use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 
+use sim_binary::Header;
+
 use super::Instruction;
-use crate::elf::Header;
 use crate::native::code::{ByFile, IS_DECODED};
 
 const OPCODE: [u8; 2] = [0x0f, 0xc7];

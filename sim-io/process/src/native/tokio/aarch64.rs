@@ -1,17 +1,15 @@
 //! The code of the stub, and the conventions of executables, on AArch64.
 #![allow(unsafe_code, reason = "the code is written in assembly")]
 
+use sim_binary::Segment;
+
 use super::stub::{CODE_BYTES, Entry, FRAME_BYTES, IS_BUSY, PASSES};
 use super::tables::WORD;
 use super::task;
-use crate::elf::Segment;
 use crate::native::host_call::HostCall;
 
 /// The address of the stub, near the pages of the clocks. It is the start of a page of any size.
 pub(super) const CODE: u64 = 0x4f_0001_0000;
-
-/// `R_AARCH64_RELATIVE`
-pub(super) const RELATIVE_RELOCATION: u64 = 1_027;
 
 /// From the thread pointer to the executable's thread-local variables, which follow two words of the C library.
 pub(super) fn offset_of_locals(segment: &Segment) -> Option<u64> {

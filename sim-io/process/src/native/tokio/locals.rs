@@ -1,6 +1,9 @@
 //! Thread-local variables of tokio and std. The compiler orders their fields, so those are recognised by their values.
 
-use super::Elf;
+use std::fs::File;
+
+use sim_binary::Elf;
+
 use super::processor::offset_of_locals;
 use super::stub::Stub;
 use super::symbols::Symbols;
@@ -31,7 +34,7 @@ pub(super) struct Places {
 }
 
 impl Places {
-    pub(super) fn of(elf: &Elf<'_>, symbols: &Symbols) -> Self {
+    pub(super) fn of(elf: &Elf<&File>, symbols: &Symbols) -> Self {
         let segment = elf.header.segments(elf.file).into_iter().find(|segment| segment.kind == PT_TLS);
         let first = segment.as_ref().and_then(offset_of_locals);
         let distance = |offset: u64| Some(first?.wrapping_add(offset));

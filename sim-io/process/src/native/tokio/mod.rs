@@ -31,6 +31,8 @@ use std::os::fd::AsRawFd;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use sim_binary::Elf;
+
 pub(crate) use self::locals::Budget;
 pub(crate) use self::stub::{Call, Hook, Question, Reach, RealWaker, Reply, Stub};
 use self::symbols::Symbols;
@@ -38,7 +40,6 @@ use self::tables::Tables;
 pub(crate) use self::tables::WakerKind;
 pub(crate) use self::task::{Sentinel, Task, is_waker_of};
 use super::code::ByFile;
-use crate::elf::{Header, Section};
 
 /// The number of an executable stands above so many bits of an address in it.
 const ADDRESS_BITS: u32 = 48;
@@ -74,10 +75,10 @@ impl Program {
 
         let elf = Elf::of(file)?;
         // The list of compilers has a few bytes. Testing it first spares other languages the search of their symbols.
-        elf.has(".comment", b"rustc").then_some(())?;
+        has(&elf, ".comment", b"rustc").then_some(())?;
         let symbols = Symbols::of(&elf)?;
         let tables = Tables::of(&elf, &symbols)?;
-        if tables.tasks.is_empty() && elf.has(".rodata", MESSAGE_OF_TASKS) {
+        if tables.tasks.is_empty() && has(&elf, ".rodata", MESSAGE_OF_TASKS) {
             return None;
         }
 
@@ -108,37 +109,6 @@ pub(crate) fn executable_of(code: u64) -> Option<(PathBuf, u64)> {
     Some((executables().get(index as usize)?.clone(), code % (1 << ADDRESS_BITS)))
 }
 
-struct Elf<'a> {
-    file: &'a File,
-    header: Header,
-    sections: Vec<Section>,
-    names: Vec<u8>,
-}
-
-impl<'a> Elf<'a> {
-    fn of(file: &'a File) -> Option<Self> {
-        let header = Header::of(file).filter(|header| header.is_native)?;
-        let sections = header.sections(file);
-        let names = sections.get(header.names_index)?;
-        let names = crate::elf::read(file, names.offset, names.len)?;
-        Some(Self { file, header, sections, names })
-    }
-
-    fn section(&self, name: &str) -> Option<&Section> {
-        self.sections.iter().find(|section| string_at(&self.names, section.name_offset) == name.as_bytes())
-    }
-
-    fn contents(&self, name: &str) -> Option<Vec<u8>> {
-        let section = self.section(name)?;
-        crate::elf::read(self.file, section.offset, section.len)
-    }
-
-    fn has(&self, section: &str, text: &[u8]) -> bool {
-        self.contents(section).is_some_and(|bytes| memchr::memmem::find(&bytes, text).is_some())
-    }
-}
-
-fn string_at(strings: &[u8], offset: u64) -> &[u8] {
-    let rest = strings.get(offset as usize..).unwrap_or_default();
-    &rest[..memchr::memchr(0, rest).unwrap_or(0)]
+fn has(elf: &Elf<&File>, section: &str, text: &[u8]) -> bool {
+    elf.contents(section).is_some_and(|bytes| memchr::memmem::find(&bytes, text).is_some())
 }

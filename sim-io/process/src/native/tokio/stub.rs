@@ -13,12 +13,13 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use sim_binary::number;
+
 use super::Program;
 use super::processor::{CODE, thunk};
 use super::tables::{WORD, WakerKind, WakerTable, Word};
 use super::task::{MOST_SENTINELS, SENTINEL_BYTES};
 use crate::abi::{Errno, Result, require};
-use crate::elf::number;
 use crate::native::code::CodeMemory;
 use crate::native::memory::Memory;
 use crate::native::seccomp::SystemCall;

@@ -1,14 +1,12 @@
 //! Finds private functions and variables of tokio and std. Both of rustc's manglings write a path as its parts, each after its length.
 
+use std::fs::File;
+
 use memchr::memmem::{Finder, find};
+use sim_binary::{Elf, Symbol};
 use sim_ordered::{OrderedMap, OrderedSet};
 
 use super::tables::WakerKind;
-use super::{Elf, string_at};
-use crate::elf::number;
-
-const SYMBOL_BYTES: usize = 24;
-const STT_TLS: u8 = 6;
 
 /// A generic function has an address for each of its instances.
 #[derive(Default)]
@@ -28,20 +26,20 @@ pub(super) struct Symbols {
 
 impl Symbols {
     /// `None` unless they show a runtime of tokio without `sim-tokio`.
-    pub(super) fn of(elf: &Elf<'_>) -> Option<Self> {
-        let names = elf.contents(".strtab")?;
-        let has = |part: &[u8]| find(&names, part).is_some();
+    pub(super) fn of(elf: &Elf<&File>) -> Option<Self> {
+        let table = elf.symbols()?;
+        let has = |part: &[u8]| find(table.names(), part).is_some();
         if !has(b"5tokio7runtime") || has(b"9sim_tokio") {
             return None;
         }
 
         let mut symbols = Self { has_libtest: has(b"4test8run_test"), ..Self::default() };
         let [tokio, clone_of_arc] = ["5tokio", "13clone_arc_raw"].map(Finder::new);
-        for entry in elf.contents(".symtab")?.as_chunks::<SYMBOL_BYTES>().0 {
-            let name = string_at(&names, number(&entry[..4]));
-            let address = number(&entry[8..16]);
-            if entry[4] & 15 == STT_TLS {
-                symbols.add_variable(name, address, number(&entry[16..]));
+        for symbol in table.iter() {
+            let name = table.name(&symbol).to_bytes();
+            let address = symbol.address;
+            if symbol.kind() == Symbol::THREAD_LOCAL {
+                symbols.add_variable(name, address, symbol.len);
                 continue;
             }
 

@@ -5,16 +5,15 @@
 //!   waker:  clone, wake, wake_by_ref, drop
 //! ```
 
-use super::Elf;
-use super::processor::RELATIVE_RELOCATION;
+use std::fs::File;
+
+use sim_binary::{Elf, number};
+
 use super::symbols::Symbols;
-use crate::elf::number;
 
 pub(super) const WORD: u64 = 8;
 /// No table of tasks has more words.
 pub(super) const TABLE_WORDS: usize = 12;
-
-const RELOCATION_BYTES: usize = 24;
 
 /// A header has at least four words, and no future is aligned to more than a page.
 const SCHEDULER_OFFSETS: std::ops::RangeInclusive<u64> = 4 * WORD..=4_096;
@@ -67,7 +66,7 @@ pub(super) struct Tables {
 
 impl Tables {
     /// `None` if the functions of a waker have another order.
-    pub(super) fn of(elf: &Elf<'_>, symbols: &Symbols) -> Option<Self> {
+    pub(super) fn of(elf: &Elf<&File>, symbols: &Symbols) -> Option<Self> {
         let (start, words) = constants(elf)?;
         let tables = Self::among(start, &words, symbols);
 
@@ -115,7 +114,7 @@ fn task_table(address: u64, words: &[Word], symbols: &Symbols) -> Option<TaskTab
 }
 
 /// The constants that contain addresses, and the address of the first.
-fn constants(elf: &Elf<'_>) -> Option<(u64, Vec<Word>)> {
+fn constants(elf: &Elf<&File>) -> Option<(u64, Vec<Word>)> {
     const SECTION: &str = ".data.rel.ro";
     let section = elf.section(SECTION)?;
     let start = section.address.checked_add(section.len).map(|_| section.address)?;
@@ -126,16 +125,10 @@ fn constants(elf: &Elf<'_>) -> Option<(u64, Vec<Word>)> {
         stored.map(|(word, index)| Word { value: number(word), source: start + index * WORD }),
     );
 
-    // With packed relocations, the words have their values themselves.
-    let relocations = elf.contents(".rela.dyn").unwrap_or_default();
-    let first = elf.section(".rela.dyn").map_or(0, |section| section.address);
-    for (entry, index) in relocations.as_chunks::<RELOCATION_BYTES>().0.iter().zip(0..) {
-        let place = number(&entry[..8]).wrapping_sub(start) / WORD;
-        if let Some(word) =
-            words.get_mut(place as usize).filter(|_| number(&entry[8..16]) == RELATIVE_RELOCATION)
-        {
-            let source = first.wrapping_add(index * RELOCATION_BYTES as u64 + 2 * WORD);
-            *word = Word { value: number(&entry[16..]), source };
+    for relocation in elf.relative_relocations() {
+        let index = relocation.place.wrapping_sub(start) / WORD;
+        if let Some(word) = words.get_mut(index as usize) {
+            *word = Word { value: relocation.value, source: relocation.source };
         }
     }
     Some((start, words))

@@ -1,17 +1,15 @@
 //! The code of the stub, and the conventions of executables, on x86-64.
 #![allow(unsafe_code, reason = "the code is written in assembly")]
 
+use sim_binary::Segment;
+
 use super::stub::{CODE_BYTES, Entry, FRAME_BYTES, IS_BUSY, PASSES};
 use super::tables::WORD;
 use super::task;
-use crate::elf::Segment;
 use crate::native::host_call::HostCall;
 
 /// The address of the stub, near the vDSO.
 pub(super) const CODE: u64 = 0x6fff_0001_0000;
-
-/// `R_X86_64_RELATIVE`
-pub(super) const RELATIVE_RELOCATION: u64 = 8;
 
 /// From the thread pointer to the executable's thread-local variables, which end there.
 pub(super) fn offset_of_locals(segment: &Segment) -> Option<u64> {

@@ -9,8 +9,9 @@ use std::fs::{self, File};
 use std::io;
 use std::ops::Range;
 
+use sim_binary::Header;
+
 use super::Stub;
-use crate::elf::Header;
 use crate::native::fiber::switch::{real_call, untrapped_code};
 use crate::native::memory::page_bytes;
 

@@ -1,5 +1,4 @@
-//! The headers of a 64-bit little-endian ELF file, for this crate and `sim-debug`. Any number in them may be damaged.
-#![allow(missing_docs, reason = "elf(5) describes the fields")]
+//! The headers of a file, of its segments and of its sections.
 
 use std::fs::File;
 #[cfg(unix)]
@@ -22,7 +21,7 @@ pub struct Header {
     sections_offset: u64,
     section_count: u64,
     /// The index of the section with the names of all sections.
-    pub names_index: usize,
+    pub(crate) names_index: usize,
 }
 
 impl Header {
@@ -81,7 +80,7 @@ impl Segment {
 }
 
 pub struct Section {
-    pub name_offset: u64,
+    pub(crate) name_offset: u64,
     pub kind: u64,
     pub flags: u64,
     pub address: u64,
@@ -97,7 +96,7 @@ impl Section {
     }
 }
 
-pub(crate) fn number(bytes: &[u8]) -> u64 {
+pub fn number(bytes: &[u8]) -> u64 {
     bytes.iter().rev().fold(0, |high, byte| high << 8 | u64::from(*byte))
 }
 

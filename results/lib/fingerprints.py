@@ -33,7 +33,7 @@ CODE = {
     "code of test commands": ("sim-io/faultrun/src/flaky",),
     "code of cluster files": ("sim-io/faultrun/src/file",),
     "code of images": ("sim-io/images/src",),
-    "code of tokio nodes": ("sim-io/tokio/src", "sim-io/process/src/task", "sim-io/process/src/native/fiber"),
+    "code of tokio nodes": ("sim-io/tokio/src", "sim-io/tasks/src", "sim-io/process/src/task", "sim-io/process/src/native/fiber"),
     "code of engines": ("sim-io/engines/src",),
     "code of generated calls": ("sim-runtime/calls/src",),
     "code of checkers": ("oracles/histories/src", "oracles/linearizability/src", "oracles/transactions/src"),

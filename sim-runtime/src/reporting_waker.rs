@@ -15,7 +15,7 @@ struct Reporting<'a> {
 }
 
 /// Calls `poll` with a waker that calls `report` when it is cloned or woken, and is otherwise `waker`. Its clones are those of `waker`.
-pub(crate) fn lend(
+pub fn lend(
     waker: &Waker,
     report: &(dyn Fn() + Sync),
     poll: &mut dyn FnMut(&mut Context<'_>) -> Poll<()>,

@@ -8,7 +8,7 @@
 //! the order in which tokio would run them, so a run without decisions has tokio's own order.
 //!
 //! Invariant: no step is overtaken without end.
-//! Not here: how tokio's tasks are held back (crate `sim-tokio`, and `tokio_tasks` in crate `sim-process`).
+//! Not here: how tokio's tasks are held back (crate `sim-tasks`).
 
 use std::cmp::Reverse;
 use std::sync::OnceLock;
@@ -87,7 +87,8 @@ pub fn open_queue() -> Option<u64> {
 pub struct TestQueue {
     /// For [`Turn::queue`].
     pub number: u64,
-    pub(crate) salt: u64,
+    /// For [`Subject::OfTest`](freedom::Subject::OfTest).
+    pub salt: u64,
 }
 
 /// Makes a queue for the scheduler that is number `ordinal` of its `test`. `None` if this run keeps tokio's order.

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use sim_ordered::OrderedMap;
 
 use super::offer::Offer;
-use super::{Freedom, Subject};
+use super::{Freedom, POLL_FRAME, Subject};
 use crate::cancel::Stack;
 use crate::condition::Override;
 use crate::context;
@@ -44,7 +44,16 @@ pub(crate) enum Request {
 pub(crate) enum Reply {
     Nothing,
     Offer(Offer),
-    Granted { amount: u64, wants_stack: bool },
+    Granted(Grant),
+}
+
+/// A freedom that a node may take.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Grant {
+    /// A timeline can have another one than the node has asked for.
+    pub amount: u64,
+    /// Whether the run wants [`note_stack`] for it.
+    pub wants_stack: bool,
 }
 
 impl Request {
@@ -55,6 +64,32 @@ impl Request {
             None => query::ask(|| Topic::Freedom(self)).map_or(Reply::Nothing, |reply| reply.freedom),
         }
     }
+}
+
+/// Asks for a freedom that the calling node has drawn.
+pub fn take(freedom: Freedom, subject: Subject, amount: u64) -> Option<Grant> {
+    match (Request::Take { freedom, subject, amount }).send() {
+        Reply::Granted(grant) => Some(grant),
+        Reply::Nothing | Reply::Offer(_) => None,
+    }
+}
+
+/// Whether any [`Grant`] of the current run can want a stack.
+pub fn may_want_stacks() -> bool {
+    let world = Handle::current();
+    world.core.decisions.is_some() && world.core.freedoms.has_pins()
+}
+
+/// The poll of the decision with this `key` may end at the present stack. `remote` reads that of a process without our code.
+pub fn note_stack(key: u64, remote: Option<&dyn Fn() -> Vec<StackFrame>>) {
+    let request = Request::Stands { key };
+    match remote {
+        None => request.send(),
+        Some(stack) => {
+            let above_poll = || stack().into_iter().chain([(POLL_FRAME.to_owned(), None)]).collect();
+            Handle::current().hear_of_freedom(request, Some(&above_poll))
+        }
+    };
 }
 
 /// Whether these runs have taken a freedom.
@@ -160,11 +195,14 @@ impl Handle {
 
         self.count(TAKEN, 1);
         self.core.draws.note_choice(key);
-        let Some(log) = &self.core.decisions else { return Reply::Granted { amount, wants_stack: false } };
+        let Some(log) = &self.core.decisions else {
+            return Reply::Granted(Grant { amount, wants_stack: false });
+        };
 
         let decision = Decision { key, value: freedom.value(amount) };
         let taken = TakenFreedom { decision, subject, node: self.owner().node, at_ns: self.now_ns() };
         log.borrow_mut().freedoms.note(taken);
-        Reply::Granted { amount, wants_stack: pins.is_some_and(|pins| pins.len() <= MOST_WITH_STACKS) }
+        let wants_stack = pins.is_some_and(|pins| pins.len() <= MOST_WITH_STACKS);
+        Reply::Granted(Grant { amount, wants_stack })
     }
 }

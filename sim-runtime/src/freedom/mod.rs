@@ -7,32 +7,45 @@
 //! | file | contents |
 //! |---|---|
 //! | `offer.rs` | how often a seed takes each freedom |
-//! | `polls.rs` | the node's part: takes freedoms around the polls of tasks and of marked futures |
-//! | `remote.rs` | the same for a process that has none of our code |
 //! | `grants.rs` | the run's part: obeys a timeline, and logs what is taken |
 //!
 //! The node draws by itself, because a question of a process is a system call. Only under a timeline does it ask at each poll.
 //!
 //! Invariant: each freedom is one that tokio's documentation or the contract of `Future` gives. `design/run.md` in the manual
 //! cites them.
-//! Not here: how tokio is made to comply (crate `sim-tokio`), and the words for a decision (`decision/freedoms.rs`).
+//! Not here: the node's part, which takes freedoms around polls (crate `sim-tasks`), and the words for a decision (`decision/freedoms.rs`).
 
 mod offer;
-mod polls;
-mod remote;
 mod grants;
 
+use std::sync::OnceLock;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::grants::is_taken_in;
+pub use self::grants::{Grant, is_taken_in, may_want_stacks, note_stack, take};
 pub(crate) use self::grants::{Grants, Reply, Request};
-pub use self::polls::{Controls, Freedoms, StepOutcome, note_use_of_waker};
-pub(crate) use self::polls::{POLL_FRAME, poll_marked};
-pub use self::remote::{RemoteFreedoms, RemotePoll, WantedStacks};
+pub use self::offer::Offer;
 use crate::decision::Decision;
+pub use crate::reporting_waker::lend;
 use crate::tokio_order::Step;
+
+/// The name of the function below which a stack has no frame of the polled future.
+pub(crate) const POLL_FRAME: &str = "poll_freely";
+
+/// Polls a future once.
+pub type PollFn<'a> = &'a mut dyn FnMut(&mut Context<'_>) -> Poll<()>;
+
+/// Polls a marked future with the freedoms of the tokio task around it. Only a process that takes freedoms sets it.
+pub static POLL_MARKED: OnceLock<fn(&mut Context<'_>, PollFn<'_>) -> Poll<()>> = OnceLock::new();
+
+pub(crate) fn poll_marked(cx: &mut Context<'_>, poll: PollFn<'_>) -> Poll<()> {
+    match POLL_MARKED.get() {
+        Some(poll_freely) => poll_freely(cx, poll),
+        None => poll(cx),
+    }
+}
 
 /// Something that tokio may do at any time, and usually does not.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -81,7 +94,8 @@ impl Freedom {
 
 /// What a freedom is taken with.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) enum Subject {
+pub enum Subject {
+    /// A step of a node that has one runtime.
     Task(Step),
     /// A step in the [`TestQueue`](crate::tokio_order::TestQueue) with this salt.
     OfTest(u64, Step),
@@ -89,19 +103,19 @@ pub(crate) enum Subject {
     Marked(Step, u64),
     /// The jobs of a node count from 1.
     Job(u64),
+    /// The node's process as a whole.
     Process,
 }
 
 /// How long the blocking job that the calling node is about to begin must wait first.
 pub fn delay_of_job() -> Option<Duration> {
     match Request::Job.send() {
-        Reply::Granted { amount, .. } => Some(Duration::from_nanos(amount)),
+        Reply::Granted(Grant { amount, .. }) => Some(Duration::from_nanos(amount)),
         Reply::Nothing | Reply::Offer(_) => None,
     }
 }
 
 /// The calling node wants no freedoms from now on.
 pub fn renounce() {
-    polls::note_renunciation();
     Request::Renounce.send();
 }

@@ -4,7 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Freedom, Subject};
+use super::{Freedom, Reply, Request, Subject};
 use crate::rng::{hash_name, mix};
 
 /// Rates are so many parts.
@@ -19,8 +19,9 @@ const MOST_DOUBLINGS_OF_BUDGET: u64 = 7;
 /// The delay of a job is this, multiplied by four up to seven times. The longest, 16 ms, is usual on a busy machine.
 const SHORTEST_DELAY_NS: u64 = 1_000;
 
-/// A seed has one of these rates. Tasks rarely exceed their budget or change their wakers in production, but jobs and threads overlap
-/// all the time.
+/// Sixteenths. A seed draws one entry of each row, so five seeds in eight never gather.
+///
+/// Tasks rarely exceed their budget or change their wakers in production, but jobs and threads overlap all the time.
 fn rates_of(freedom: Freedom) -> [u64; 8] {
     match freedom {
         Freedom::Gather => [0, 0, 0, 0, 0, 4, 12, 16],
@@ -33,7 +34,7 @@ fn rates_of(freedom: Freedom) -> [u64; 8] {
 
 /// The freedoms that a run offers to one start of a node.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct Offer {
+pub struct Offer {
     /// Tells the node's keys from those of others.
     owner: u64,
     /// `None` if a timeline decides.
@@ -42,6 +43,14 @@ pub(crate) struct Offer {
 }
 
 impl Offer {
+    /// `None` if the calling node has no freedom in this run.
+    pub fn of_run() -> Option<Self> {
+        match Request::Offer.send() {
+            Reply::Offer(offer) => Some(offer),
+            Reply::Nothing | Reply::Granted(_) => None,
+        }
+    }
+
     pub(super) fn drawn(seed: u64, owner: u64) -> Self {
         let seed = mix(seed, hash_name("freedoms of tokio"));
         let rates = Freedom::ALL.map(|freedom| rates_of(freedom)[(mix(seed, freedom as u64) % 8) as usize]);
@@ -53,7 +62,8 @@ impl Offer {
     }
 
     /// For a process in which fewer freedoms can be taken. More seeds gather then, which most orders of tasks that yield need.
-    pub(super) fn with_more_gathering(mut self) -> Self {
+    #[must_use]
+    pub fn with_more_gathering(mut self) -> Self {
         const RATES: [u64; 8] = [0, 0, 0, 8, 12, 16, 16, 16];
         if let Some(seed) = self.seed {
             self.rates[Freedom::Gather as usize] = RATES[(mix(seed, Freedom::Gather as u64) % 8) as usize];
@@ -61,13 +71,14 @@ impl Offer {
         self
     }
 
+    /// Whether any step may take `freedom`.
     #[inline]
-    pub(super) fn has(&self, freedom: Freedom) -> bool {
+    pub fn has(&self, freedom: Freedom) -> bool {
         self.rates[freedom as usize] > 0
     }
 
     /// The key of a decision. It has no line and no address, so a stored timeline survives an edit.
-    pub(super) fn key(&self, freedom: Freedom, subject: Subject) -> u64 {
+    pub fn key(&self, freedom: Freedom, subject: Subject) -> u64 {
         let of_subject = match subject {
             Subject::Task(step) => mix(step.task, step.polls),
             Subject::OfTest(salt, step) => mix(salt, mix(step.task, step.polls)),
@@ -79,7 +90,7 @@ impl Offer {
     }
 
     /// The amount to ask for, after the freedom has been `taken` so many times. A timeline answers with its own amount, or refuses.
-    pub(super) fn draw(&self, freedom: Freedom, key: u64, taken: u64) -> Option<u64> {
+    pub fn draw(&self, freedom: Freedom, key: u64, taken: u64) -> Option<u64> {
         let Some(seed) = self.seed else { return Some(0) };
         let bits = mix(seed, key);
 

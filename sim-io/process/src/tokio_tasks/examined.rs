@@ -15,10 +15,11 @@ use std::task::{Wake, Waker};
 use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::query::StackReader;
 use sim_runtime::waits::{RemoteProcess, RemoteThread, RemoteWait, Step, TokioTask};
+use sim_tasks::layout::WakerKind;
 
 use super::stacks;
 use crate::abi::{Result, Tid};
-use crate::native::tokio::{Call, Hook, Question, RealWaker, Stub, Task, WakerKind, is_waker_of};
+use crate::native::tokio::{Call, Hook, Question, RealWaker, Stub, Task};
 
 /// A thread at a hook.
 pub(super) struct Place<'a> {
@@ -216,9 +217,9 @@ impl Examination {
         kind: TokioTask,
     ) -> Call {
         // Only the tasks of a `LocalSet` run within a poll of the main future.
-        if thread.is_in_main()
-            && thread.main_waker.is_some_and(|waker| is_waker_of(waker.data, task.scheduler))
-        {
+        let is_of_runtime =
+            thread.main_waker.zip(task.scheduler).is_some_and(|(waker, it)| it.has_waker(waker.data));
+        if thread.is_in_main() && is_of_runtime {
             self.finish_poll(thread, place.stub, false);
         }
 

@@ -10,17 +10,17 @@
 //! |---|---|
 //! | `threads` | the test to which a thread belongs |
 //! | `program` | answers the questions of one process |
-//! | `scheduler` | holds ready tasks back, and lets the run choose one |
+//! | `runtime` | what is kept for one runtime or `LocalSet`, and which of its polls are ordered |
 //! | `examined` | reports polls and wakers to a run that looks for the cause of a hang |
 //! | `stacks` | the frames of one poll |
 //!
 //! Invariant: a question takes no virtual time, and lets no other thread run.
-//! Not here: tokio's layout (`native::tokio`), and the choice (`tokio_order` in crate `sim-runtime`).
+//! Not here: the stub (`native::tokio`), and the scheduler that it drives (crate `sim-tasks`).
 
 mod stacks;
 mod examined;
 mod threads;
-mod scheduler;
+mod runtime;
 mod program;
 
 use std::cell::RefCell;
@@ -31,7 +31,7 @@ use std::time::Duration;
 
 use sim_ordered::OrderedMap;
 use sim_runtime::Handle;
-use sim_runtime::freedom::RemoteFreedoms;
+use sim_runtime::freedom;
 use sim_runtime::rng::hash_name;
 use sim_runtime::waits::{self, RemoteProcess};
 
@@ -162,7 +162,7 @@ impl TokioWatch {
         let examination = RemoteProcess::open();
         let reach = match (examination, state.varies_order) {
             (Some(_), _) => Reach::AllWakers,
-            (None, true) if RemoteFreedoms::may_want_stacks() => Reach::ClonesOfTasks,
+            (None, true) if freedom::may_want_stacks() => Reach::ClonesOfTasks,
             (None, true) => Reach::Order,
             (None, false) => Reach::Nothing,
         };

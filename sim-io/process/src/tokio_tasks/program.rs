@@ -5,14 +5,17 @@ use std::path::{Path, PathBuf};
 use sim_ordered::OrderedMap;
 use sim_runtime::tokio_order::{self, Obstacle};
 use sim_runtime::waits::{RemoteProcess, TokioTask};
+use sim_tasks::layout::header::SchedulerId;
+use sim_tasks::layout::{Header, WakerKind};
+use sim_tasks::scheduler::{Call, Event, ROUNDS_UNTIL_EVENTS};
 
 use super::examined::{Examination, ExaminedThread, Place};
-use super::scheduler::{Chosen, ROUNDS_UNTIL_EVENTS, Scheduler};
+use super::runtime::{Chosen, Runtime};
 use super::threads::{Tests, WatchedThread};
 use crate::abi::{Errno, Result};
 use crate::native::memory::Memory;
 use crate::native::seccomp::SystemCall;
-use crate::native::tokio::{Budget, Hook, Question, RealWaker, Reply, Stub, Task, WakerKind, is_waker_of};
+use crate::native::tokio::{Budget, Hook, Question, RealWaker, Reply, Stub, Task};
 
 /// A process with a known tokio.
 pub(super) struct Running {
@@ -24,10 +27,9 @@ pub(super) struct Running {
     pub(super) polls: u64,
     varies_order: bool,
     budget: Option<Budget>,
-    /// By the owners of their tasks.
-    schedulers: OrderedMap<u64, Scheduler>,
-    /// By the address of each sentinel: its owner.
-    busy: OrderedMap<u64, u64>,
+    runtimes: OrderedMap<SchedulerId, Runtime>,
+    /// By the address of each sentinel.
+    busy: OrderedMap<u64, SchedulerId>,
     examination: Option<Examination>,
 }
 
@@ -41,7 +43,7 @@ impl Running {
             polls: 0,
             varies_order,
             budget: None,
-            schedulers: OrderedMap::new(),
+            runtimes: OrderedMap::new(),
             busy: OrderedMap::new(),
             examination: examined.map(Examination::new),
         }
@@ -72,8 +74,8 @@ impl Running {
 
     /// `thread` has come to rest. If it blocks a main future that has never waited, that `shares_thread` with its tasks or not.
     pub(super) fn note_hang(&mut self, thread: &mut WatchedThread, shares_thread: bool) {
-        let own = self.schedulers.values().filter(|scheduler| scheduler.thread == thread.id);
-        for task in own.flat_map(Scheduler::new_tasks) {
+        let own = self.runtimes.values_mut().filter(|runtime| runtime.thread == thread.id);
+        for task in own.flat_map(Runtime::new_tasks) {
             thread.examined.iter_mut().for_each(|examined| examined.count_task(task));
         }
 
@@ -106,7 +108,7 @@ impl Running {
         match question.hook {
             Hook::Poll(table) => answer.offer(table, tests)?,
             Hook::Turn => answer.turn()?,
-            Hook::Shutdown(table) => answer.shut_down(table)?,
+            Hook::Shutdown(table) => answer.shut_down(table),
             Hook::Wake(table) | Hook::WakeByRef(table) => answer.wake_directly(table),
             Hook::Clone(table) => answer.note_clone(table)?,
             Hook::Polled => answer.note_end_of_poll()?,
@@ -122,43 +124,53 @@ impl Running {
 
     /// Holds the wake, if it is that of a main future whose scheduler has a sentinel.
     fn holds_wake(&mut self, waker: &RealWaker) -> bool {
-        let is_its_own = |scheduler: &Scheduler| {
-            let sentinel =
-                scheduler.sentinel.filter(|it| !scheduler.is_closed && is_waker_of(waker.data, it.scheduler));
-            sentinel.is_some_and(|sentinel| !self.stub.is_dropped(&sentinel))
+        let is_its_own = |id: &&SchedulerId| {
+            let runtime = &self.runtimes[*id];
+            id.has_waker(waker.data) && !runtime.scheduler.is_closed() && !self.has_lost_sentinel(runtime)
         };
-        let owner = self
-            .busy
-            .values()
-            .find(|owner| waker.kind == WakerKind::Runtime && is_its_own(&self.schedulers[*owner]));
-        let Some(&owner) = owner else { return false };
+        if waker.kind != WakerKind::Runtime {
+            return false;
+        }
+        let Some(&id) = self.busy.values().find(is_its_own) else { return false };
 
-        self.scheduler(owner).hold_wake(waker.wake_by_ref);
+        self.runtime(id).hold_wake(waker.wake_by_ref);
         true
     }
 
-    fn scheduler(&mut self, owner: u64) -> &mut Scheduler {
-        self.schedulers.get_mut(&owner).expect("a task of that owner has been offered")
+    fn runtime(&mut self, id: SchedulerId) -> &mut Runtime {
+        self.runtimes.get_mut(&id).expect("one of its tasks has been offered")
     }
 
-    fn free_sentinel(&mut self, address: u64) -> Result<()> {
-        if let Some(owner) = self.busy.remove(&address) {
-            let scheduler = self.scheduler(owner);
-            scheduler.sentinel = None;
-            scheduler.is_releasing = false;
+    /// Whether it has ended with a sentinel in its queue.
+    fn has_lost_sentinel(&self, runtime: &Runtime) -> bool {
+        runtime.sentinel.is_some_and(|sentinel| self.stub.is_dropped(&sentinel))
+    }
+
+    fn free_sentinel(&mut self, id: SchedulerId) -> Result<()> {
+        let runtime = self.runtime(id);
+        assert!(!runtime.scheduler.has_sentinel(), "the scheduler still needs it");
+        runtime.is_releasing = false;
+        if let Some(sentinel) = runtime.sentinel.take() {
+            self.busy.remove(&sentinel.address);
         }
+        self.update_busy()
+    }
+
+    fn forget(&mut self, id: SchedulerId) -> Result<()> {
+        self.runtimes.remove(&id);
+        self.busy.retain(|_, busy| *busy != id);
+        self.update_busy()
+    }
+
+    fn update_busy(&self) -> Result<()> {
         self.stub.set_busy(!self.busy.is_empty() || self.examination.is_some())
     }
 
-    /// Forgets the schedulers that have ended with a sentinel in their queues.
+    /// Frees the places of the sentinels that will not come round.
     fn forget_ended(&mut self) -> Result<()> {
-        let has_ended =
-            |scheduler: &Scheduler| scheduler.sentinel.is_some_and(|it| self.stub.is_dropped(&it));
-        let ended = self.busy.iter().filter(|(_, owner)| has_ended(&self.schedulers[*owner]));
-
-        for (address, owner) in Vec::from_iter(ended.map(|(address, owner)| (*address, *owner))) {
-            self.free_sentinel(address)?;
-            self.schedulers.remove(&owner);
+        let ended = self.busy.values().filter(|id| self.has_lost_sentinel(&self.runtimes[*id]));
+        for id in Vec::from_iter(ended.copied()) {
+            self.forget(id)?;
         }
         Ok(())
     }
@@ -190,126 +202,130 @@ impl Answer<'_> {
             return Ok(());
         };
         tests.note_concurrency(self.thread);
-        if task.owner == 0 {
+        let Some(id) = task.scheduler else {
             self.thread.has_run_job = true;
             self.poll(&task, TokioTask::Job);
             return Ok(());
-        }
+        };
 
         tests.note_task(self.thread);
-        if !self.process.schedulers.contains_key(&task.owner) {
-            self.add_scheduler(task.owner, tests)?;
+        if !self.process.runtimes.contains_key(&id) {
+            self.add_runtime(id, tests)?;
         }
-        let scheduler = self.process.scheduler(task.owner);
-        if !scheduler.takes_offer() {
-            return self.pass(&task);
+        let runtime = self.process.runtime(id);
+        if !runtime.takes_offer() {
+            return self.pass(id, &task);
         }
-        if scheduler.has_threads {
-            scheduler.next_step(&task);
-            return self.poll_with_freedoms(&task);
+        if runtime.has_threads {
+            runtime.next_step(&task);
+            return self.poll_with_freedoms(id, &task);
         }
-        self.hold(task)
+        self.hold(id, task)
     }
 
-    fn add_scheduler(&mut self, owner: u64, tests: &mut Tests) -> Result<()> {
+    fn add_runtime(&mut self, id: SchedulerId, tests: &mut Tests) -> Result<()> {
         let has_threads = self.thread.has_run_job;
         if has_threads && self.process.varies_order {
             tokio_order::note_obstacle(Obstacle::Threads);
         }
 
-        let queue = self.process.varies_order.then(|| tests.open_queue(self.thread)).flatten();
-        self.process.schedulers.insert(owner, Scheduler::new(queue, self.thread.id, has_threads));
+        let queue = if self.process.varies_order { tests.open_queue(self.thread) } else { None };
+        self.process.runtimes.insert(id, Runtime::new(queue, self.thread.id, has_threads));
         self.process.forget_ended()
     }
 
     /// Polls `task` at once. The stub counts the next polls of the gap, unless those polls have to be reported.
-    fn pass(&mut self, task: &Task) -> Result<()> {
-        self.poll_spawned(task);
+    fn pass(&mut self, id: SchedulerId, task: &Task) -> Result<()> {
+        self.poll_spawned(id, task);
         if self.thread.examined.is_some() {
             return Ok(());
         }
-        let passes = self.process.scheduler(task.owner).take_from_gap();
+        let passes = self.process.runtime(id).take_from_gap();
         self.process.polls += passes;
-        self.process.stub.let_pass(task.owner, passes)
+        self.process.stub.let_pass(id.owner, passes)
     }
 
-    fn hold(&mut self, task: Task) -> Result<()> {
+    fn hold(&mut self, id: SchedulerId, task: Task) -> Result<()> {
+        // The places for sentinels are limited, so a task is held only once its sentinel has one.
         let process = &mut *self.process;
-        if process.scheduler(task.owner).sentinel.is_none() {
-            let Some(sentinel) = process.stub.new_sentinel(&task, &|it| process.busy.contains_key(&it))
-            else {
-                return self.pass(&task);
-            };
-            process.scheduler(task.owner).sentinel = Some(sentinel);
-            process.busy.insert(sentinel.address, task.owner);
-            process.stub.set_busy(true)?;
-            let rounds = process.scheduler(task.owner).rounds_after_main();
-            process.stub.set_rounds(&sentinel, rounds)?;
-            self.reply.calls.push(sentinel.schedule);
-        }
-        process.scheduler(task.owner).hold(task);
+        let existing = process.runtime(id).sentinel;
+        let new = || process.stub.new_sentinel(&task, &|it| process.busy.contains_key(&it));
+        let Some(sentinel) = existing.or_else(new) else { return self.pass(id, &task) };
+
+        let runtime = process.runtime(id);
+        let step = runtime.next_step(&task);
+        let Call::SendSentinel = runtime.scheduler.on(Event::Offer(step, task)) else { return Ok(()) };
+        assert!(existing.is_none(), "a scheduler has one sentinel");
+        runtime.sentinel = Some(sentinel);
+        let rounds = runtime.rounds_after_main();
+
+        process.busy.insert(sentinel.address, id);
+        process.update_busy()?;
+        process.stub.set_rounds(&sentinel, rounds)?;
+        self.reply.calls.push(sentinel.schedule);
         Ok(())
     }
 
     /// A sentinel has come round.
     fn turn(&mut self) -> Result<()> {
-        let address = self.question.argument;
-        let Some(&owner) = self.process.busy.get(&address) else { return Ok(()) };
-        if self.process.scheduler(owner).is_releasing {
-            return self.release(owner);
+        let Some(&id) = self.process.busy.get(&self.question.argument) else { return Ok(()) };
+        let runtime = self.process.runtime(id);
+        if runtime.is_releasing {
+            return self.release(id);
         }
 
-        let scheduler = self.process.scheduler(owner);
-        let sentinel = scheduler.sentinel.expect("a busy scheduler has one");
-        let (chosen, holds_tasks) = (scheduler.choose(), scheduler.holds_tasks());
-        match chosen {
-            Some(Chosen::Task(task)) => self.poll_with_freedoms(&task)?,
-            Some(Chosen::Main(wake)) if holds_tasks => {
-                self.reply.calls.push(wake);
-                let rounds = ROUNDS_UNTIL_EVENTS + self.process.scheduler(owner).rounds_after_main();
-                self.process.stub.set_rounds(&sentinel, rounds)?;
-            }
+        let sentinel = runtime.sentinel.expect("a busy scheduler has one");
+        match runtime.take_turn() {
+            // The stub does not ask again at the end of the poll, so the sentinel goes round in any case.
+            Some(Chosen::Task(task)) => self.poll_with_freedoms(id, &task)?,
             Some(Chosen::Main(wake)) => {
                 self.reply.calls.push(wake);
-                return self.process.free_sentinel(address);
+                if let Call::FreeSentinel = runtime.scheduler.on(Event::EndOfTurn) {
+                    return self.process.free_sentinel(id);
+                }
+                let rounds = ROUNDS_UNTIL_EVENTS + runtime.rounds_after_main();
+                self.process.stub.set_rounds(&sentinel, rounds)?;
             }
-            None => return self.process.free_sentinel(address),
+            None => return self.process.free_sentinel(id),
         }
         self.reply.calls.push(sentinel.schedule);
         Ok(())
     }
 
     /// Gives the held tasks back to tokio, in the order that the run chooses.
-    fn release(&mut self, owner: u64) -> Result<()> {
+    fn release(&mut self, id: SchedulerId) -> Result<()> {
         while self.reply.room() > 0 {
-            match self.process.scheduler(owner).choose() {
+            match self.process.runtime(id).take_turn() {
                 Some(Chosen::Task(task)) => self.reply.calls.push(task.schedule),
                 Some(Chosen::Main(wake)) => self.reply.calls.push(wake),
-                None => return self.process.free_sentinel(self.question.argument),
+                None => return self.process.free_sentinel(id),
             }
         }
         self.reply.then = Some((Hook::Turn, self.question.argument));
         Ok(())
     }
 
-    fn poll_with_freedoms(&mut self, task: &Task) -> Result<()> {
+    fn poll_with_freedoms(&mut self, id: SchedulerId, task: &Task) -> Result<()> {
         let budget = self.process.find_budget(self.thread);
-        let scheduler = self.process.scheduler(task.owner);
-        let (freedoms, sentinel) = (scheduler.freedoms_of(task, budget.is_some()), scheduler.sentinel);
+        let runtime = self.process.runtime(id);
+        let plan = runtime.plan_of(task, budget.is_some());
+        let sentinel = runtime.sentinel;
 
-        if let Some((place, operations)) = budget.zip(freedoms.budget) {
+        if let Some((place, operations)) = budget.zip(plan.budget) {
             self.process.stub.set_budget(place, self.thread.pointer, operations.min(128) as u8)?;
         }
-        if let Some(sentinel) = sentinel.filter(|_| freedoms.outcome.is_gather_due) {
+        if plan.outcome.is_gather_due
+            && let Some(sentinel) = sentinel
+        {
             self.process.stub.set_rounds(&sentinel, ROUNDS_UNTIL_EVENTS)?;
         }
-        self.poll_spawned(task);
-        self.thread.wanted_stacks = Some((task.address, freedoms.wanted));
+        self.poll_spawned(id, task);
+        self.thread.wanted_stacks = Some((task.address, plan.wanted));
         Ok(())
     }
 
-    fn poll_spawned(&mut self, task: &Task) {
-        let shares_thread = !self.process.scheduler(task.owner).has_threads;
+    fn poll_spawned(&mut self, id: SchedulerId, task: &Task) {
+        let shares_thread = !self.process.runtime(id).has_threads;
         self.poll(task, TokioTask::Spawned { id: task.id, code: task.code, shares_thread });
     }
 
@@ -333,18 +349,21 @@ impl Answer<'_> {
         self.examined().map_or(Ok(()), |(examination, thread, place)| examination.end_poll(thread, &place))
     }
 
-    fn shut_down(&mut self, table: usize) -> Result<()> {
+    fn shut_down(&mut self, table: usize) {
         let is_in_poll = self.process.is_in_poll(self.thread);
         if let Some((examination, thread, place)) = self.examined() {
             examination.note_shutdown(thread, &place, is_in_poll);
         }
         self.call_original();
 
-        // To poll a task that has ended only drops the reference of its queue.
-        let (owner, id) = self.process.stub.identify_task(table, self.question.argument)?;
-        let held = self.process.schedulers.get_mut(&owner).and_then(|scheduler| scheduler.close(id));
-        self.reply.calls.extend(held.map(|task| task.poll));
-        Ok(())
+        let address = self.question.argument;
+        if let Some((_, Header { scheduler: Some(scheduler), id })) = self.process.stub.header(table, address)
+            && let Some(runtime) = self.process.runtimes.get_mut(&scheduler)
+            && let Some(task) = runtime.close(address, id)
+        {
+            // To poll a task that has ended only drops the reference of its queue.
+            self.reply.calls.push(task.poll);
+        }
     }
 
     /// A waker that is not tracked is woken.
@@ -367,7 +386,7 @@ impl Answer<'_> {
         let waker = self.process.stub.waker(table, self.question.argument);
         if let Some((_, wanted)) = self.thread.wanted_stacks.as_ref().filter(|(task, _)| *task == waker.data)
         {
-            wanted.note_wait(&*self.thread.stack);
+            wanted.note_wait(Some(&*self.thread.stack));
         }
 
         if self.thread.examined.is_some() {

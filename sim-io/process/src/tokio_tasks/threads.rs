@@ -3,9 +3,9 @@
 //! Rust's harness starts a thread for each test, and gives it the name of that test. The threads that a test starts belong to it.
 
 use sim_ordered::OrderedMap;
-use sim_runtime::freedom::WantedStacks;
 use sim_runtime::query::StackReader;
 use sim_runtime::tokio_order::{self, TestQueue};
+use sim_tasks::freedoms::WantedStacks;
 
 use super::Test;
 use super::examined::ExaminedThread;

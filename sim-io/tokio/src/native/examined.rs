@@ -25,9 +25,10 @@ fn shares_thread() -> bool {
 #[cold]
 pub(super) fn poll(task: RawTask) {
     let address = task.address();
-    let kind = match task.owner() {
-        0 => TokioTask::Job,
-        _ => TokioTask::Spawned { id: task.id() as u64, code: task.code(), shares_thread: shares_thread() },
+    let kind = match task.header() {
+        _ if task.is_job() => TokioTask::Job,
+        Some((header, code)) => TokioTask::Spawned { id: header.id, code, shares_thread: shares_thread() },
+        None => return task.poll_unreported(),
     };
     // SAFETY: `task` is such a reference.
     let waker = unsafe { TaskWaker::of_task(address) };

@@ -13,7 +13,6 @@ use sim_process::task;
 use tokio::runtime::{Runtime, RuntimeMetrics};
 
 use super::raw_task::{RawTask, replace_functions};
-use super::symbols::Symbols;
 use super::{order, wakers, workers};
 
 /// Only a node process sets these.
@@ -35,8 +34,9 @@ thread_local! {
     static TEARDOWN: ManuallyDrop<RefCell<Option<Teardown>>> = const { ManuallyDrop::new(RefCell::new(None)) };
 }
 
-pub(super) fn install(symbols: &Symbols) -> bool {
-    replace_functions(symbols, poll, shutdown).inspect(|()| _ = wakers::install(symbols)).is_some()
+pub(super) fn install() {
+    replace_functions(poll, shutdown);
+    wakers::install();
 }
 
 /// In a process whose runtime has one thread. In any other, the workers are jobs too.
@@ -68,7 +68,7 @@ pub(super) fn begin_poll() -> bool {
 }
 
 fn poll(task: RawTask) {
-    let is_job = task.owner() == 0;
+    let is_job = task.is_job();
     if is_job {
         delay_job();
     }
@@ -89,9 +89,15 @@ fn poll(task: RawTask) {
 #[expect(clippy::disallowed_methods, reason = "the sleep of a node process is simulated")]
 fn delay_job() {
     if task::is_inside() {
-        (!task::is_killed()).then(freedom::delay_of_job).flatten().into_iter().for_each(task::delay_job);
-    } else if DELAYS_JOBS.load(Ordering::Relaxed) {
-        freedom::delay_of_job().into_iter().for_each(std::thread::sleep);
+        if !task::is_killed()
+            && let Some(delay) = freedom::delay_of_job()
+        {
+            task::delay_job(delay);
+        }
+    } else if DELAYS_JOBS.load(Ordering::Relaxed)
+        && let Some(delay) = freedom::delay_of_job()
+    {
+        std::thread::sleep(delay);
     }
 }
 
@@ -115,7 +121,7 @@ fn shutdown(task: RawTask) {
 
 impl Teardown {
     fn finish(mut self) {
-        self.tasks.compact_sort_by_key(RawTask::id);
+        self.tasks.compact_sort_by_key(|task| task.header().map(|(header, _)| header.id));
         self.tasks.into_iter().for_each(RawTask::shutdown);
     }
 }

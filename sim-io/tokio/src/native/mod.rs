@@ -2,34 +2,22 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `order` | holds ready tasks back, and polls the one that the run chooses |
+//! | `order` | drives the scheduler of crate `sim-tasks` for a runtime with one thread |
 //! | `gather` | makes tokio offer the tasks that are ready outside its local queue |
 //! | `workers` | polls the tasks of a runtime with several threads |
 //! | `budget` | spends the cooperative budget of a task |
-//! | `self_test` | tries `order` before it is used |
+//! | `self_test` | tries the layout of tasks, and `order`, before they are used |
 //! | `wakers` | our functions in the tables of wakers |
 //! | `examined` | reports polls to a run that looks for the cause of a hang |
 //! | `paused_clock` | notices that a poll has advanced tokio's clock |
 //! | `hooks` | our functions in the tables of tokio's tasks |
-//! | `raw_task` | those tables, and the fields of a task |
+//! | `raw_task` | a reference to a task |
 //! | `statics` | tokio's counters and its pipe for signals |
-//! | `symbols` | finds tokio's private functions and statics in the executable |
+//! | `executable` | tokio's symbols and tables in this process |
 //! | `libc_calls` | the functions of libc that a task node calls most, and those that change files |
 //! | `runtime_use` | whether the body of a test needs its runtime |
 //!
-//! This is what we assume of tokio's private code:
-//!
-//! | assumption | check |
-//! |---|---|
-//! | `task::raw::{poll, schedule, shutdown}` exist, and each type of task has a constant table of them | their symbols are looked up, and their places in the table are measured |
-//! | a task begins with a header, which points to that table, and has the id of its owner | both places are measured, as is the offset of the task's own id |
-//! | each of the three functions takes only a pointer to the header | none: another signature would crash `self_test` |
-//! | each takes over one reference to the task | `self_test` counts the references of a task |
-//! | a task may be polled in place of another one of the same owner | `self_test` reverses three tasks |
-//! | the waker of a task points to its header, whose first word shows whether it is complete | both are tried on a task; otherwise hangs name no tasks |
-//! | the statics `rand::COUNTER` and `task::id::NEXT_ID` count seeds and tasks | each must move when one is made |
-//!
-//! If a check fails, tasks keep tokio's order, and the test warns of that.
+//! Not here: what we assume of tokio's private code (`layout` in crate `sim-tasks`).
 #![allow(unsafe_code, reason = "it calls private functions of tokio, and replaces some of libc")]
 
 mod order;
@@ -43,7 +31,7 @@ mod paused_clock;
 mod hooks;
 mod raw_task;
 mod statics;
-mod symbols;
+mod executable;
 mod libc_calls;
 mod runtime_use;
 
@@ -59,19 +47,19 @@ use std::time::Duration;
 
 use futures::future::LocalBoxFuture;
 use sim_io::runtime::external::{needs_process, without_watchdog};
-use sim_io::runtime::freedom::{self, Controls, Freedoms};
 use sim_io::runtime::guest;
 use sim_io::runtime::tokio_order::{self, Obstacle};
 use sim_io::runtime::words::panic_message;
 use sim_process::fork_hooks::ForkHooks;
 use sim_process::task;
 use sim_process::test_environment::TestEnvironment;
+use sim_tasks::freedoms::{self, Controls, Freedoms};
 use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 
+use self::executable::Executable;
 pub(crate) use self::hooks::let_polls_take_time;
 pub(crate) use self::runtime_use::{note_use_of_runtime, watch_use_of_runtime};
 use self::statics::Statics;
-use self::symbols::Symbols;
 
 type Main<'a> = Pin<&'a mut dyn Future<Output = ()>>;
 
@@ -80,6 +68,9 @@ const THREAD_NAME: &str = "tokio-rt-worker";
 
 const CONTROLS: Controls =
     Controls { spend_budget: budget::leave, advances_clock: paused_clock::is_advanced_by };
+
+/// [`PREPARED`] is the first to use it.
+static EXECUTABLE: LazyLock<Executable> = LazyLock::new(|| Executable::of_process().unwrap_or_default());
 
 /// What this process has found out about its tokio.
 struct Prepared {
@@ -93,10 +84,9 @@ static PREPARED: LazyLock<Prepared> = LazyLock::new(|| {
         sim_guard::watch::set_call_hook(libc_calls::answer);
         tokio_order::NAME_OF_CODE.get_or_init(|| sim_debug::future_polled_by);
 
-        let symbols = Symbols::of_executable().unwrap_or_default();
-        let statics = Statics::find(&symbols);
+        let statics = Statics::find();
         budget::measure();
-        Prepared { statics, can_reorder: hooks::install(&symbols) && self_test::passes() }
+        Prepared { statics, can_reorder: self_test::install_hooks() }
     };
     // On another thread, so that the first run has the same thread-locals as later ones.
     let on_new_thread = || thread::scope(|scope| scope.spawn(prepare).join());
@@ -218,7 +208,7 @@ pub(crate) fn seed_this_thread() {
 
 /// See [`crate::keep_task_order`].
 pub(crate) fn keep_order() {
-    freedom::renounce();
+    freedoms::renounce();
     order::keep();
     hooks::leave_foreign_runtimes_alone();
 }

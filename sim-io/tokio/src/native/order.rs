@@ -1,19 +1,9 @@
-//! Holds the ready tasks of a runtime back, and polls the one that the run chooses.
+//! Drives the scheduler of crate `sim-tasks` for a runtime with one thread, from within its process.
 //!
-//! ```text
-//!   tokio's queue ──offer──► held ──the sentinel has come round: a turn──► the chosen task is polled
-//!         ▲                    │
-//!         └────the sentinel────┘
-//! ```
+//! The sentinel is one of the held tasks, which goes through tokio's queue without being polled. Before some turns it takes a longer
+//! way, on which it gathers the tasks that are ready elsewhere (`gather.rs`). The main future is polled from here, so also in a turn.
 //!
-//! tokio's queue cannot be read. So one held task, the *sentinel*, goes to its end again. When it comes round, all tasks that were in
-//! that queue have been offered. The sentinel also keeps the runtime from going to sleep, or from moving a paused clock. Before some
-//! turns it takes a longer way, on which it gathers the tasks that are ready elsewhere (`gather.rs`).
-//!
-//! The main future takes part as task 0. Each `LocalSet` has turns of its own, within the poll of the main future.
-//!
-//! Invariant: while a scheduler has held tasks, one of its tasks is being polled or is its sentinel.
-//! Not here: the choice (`tokio_order.rs` in crate `sim-runtime`).
+//! Each `LocalSet` has a scheduler of its own, whose turns are within the poll that runs it.
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::future::poll_fn;
@@ -23,15 +13,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, Wake, Waker};
 
-use sim_io::runtime::freedom::{Freedoms, StepOutcome};
 use sim_io::runtime::tokio_order::{self, Step, Turn};
 use sim_ordered::OrderedMap;
+use sim_tasks::freedoms::{Freedoms, StepOutcome};
+use sim_tasks::layout::Header;
+use sim_tasks::layout::header::SchedulerId;
+use sim_tasks::scheduler::{Call, Choice, Event, Scheduler};
+use sim_tasks::steps::Steps;
 use tokio::runtime::{Runtime, RuntimeMetrics};
 
+use super::executable::address_of;
 use super::raw_task::RawTask;
 use super::{Main, gather};
-
-pub(super) const MAIN: u64 = 0;
 
 #[derive(Copy, Clone)]
 enum Mode {
@@ -62,62 +55,59 @@ impl Chooser {
     pub(super) fn with(choose: fn(Turn) -> u64) -> Self {
         Self { queue: 0, choose }
     }
-}
 
-/// The ready tasks of a runtime or of a `LocalSet`.
-struct Scheduler {
-    chooser: Chooser,
-    /// By their numbers, without the sentinel.
-    held: OrderedMap<u64, RawTask>,
-    /// Its number and its address.
-    sentinel: Option<(u64, usize)>,
-    /// The sentinel is on its longer way. Tasks that are woken with it may come behind it.
-    is_gathering: bool,
-    /// The steps that the chooser has not heard of, and the number of those that it has.
-    arrived: Vec<Step>,
-    announced: usize,
-}
-
-impl Scheduler {
-    fn new(chooser: Chooser) -> RefCell<Self> {
-        RefCell::new(Self {
-            chooser,
-            held: OrderedMap::new(),
-            sentinel: None,
-            is_gathering: false,
-            arrived: Vec::new(),
-            announced: 0,
-        })
-    }
-
-    /// See [`Turn`] for `last`.
-    fn choose(&mut self, last: Option<Step>) -> u64 {
+    fn choose(&self, choice: Choice) -> u64 {
         // Most turns have no choice, and in a process a question is a system call.
-        if let ([only], 0, None) = (&self.arrived[..], self.announced, last) {
-            let only = only.task;
-            self.arrived.clear();
-            return only;
-        }
-
-        self.announced += self.arrived.len();
-        let turn = Turn { queue: self.chooser.queue, arrived: std::mem::take(&mut self.arrived), last };
-        let chosen = (self.chooser.choose)(turn);
-        if last.is_none_or(|last| last.task != chosen) {
-            self.announced -= 1;
-        }
-        chosen
-    }
-
-    fn send_sentinel(&mut self, number: u64, task: RawTask) {
-        self.sentinel = Some((number, task.address()));
-        task.schedule();
+        choice.obvious().unwrap_or_else(|| (self.choose)(choice.into_turn(self.queue)))
     }
 }
 
-impl Drop for Scheduler {
+/// A task that tokio has offered.
+struct Offered {
+    task: RawTask,
+    id: u64,
+}
+
+/// The ready tasks of the runtime or of a `LocalSet`.
+struct Queue {
+    scheduler: RefCell<Scheduler<Offered>>,
+    chooser: Chooser,
+    /// The address of the held task that is in tokio's queue. That queue has its reference meanwhile.
+    sentinel: Cell<Option<usize>>,
+}
+
+impl Queue {
+    fn new(chooser: Chooser) -> Self {
+        Self { scheduler: RefCell::default(), chooser, sentinel: Cell::new(None) }
+    }
+
+    fn on(&self, event: Event<Offered>) -> Call<Offered> {
+        let mut scheduler = self.scheduler.borrow_mut();
+        match scheduler.on(event) {
+            Call::Ask(choice) => scheduler.on(Event::Chosen(self.chooser.choose(choice))),
+            call => call,
+        }
+    }
+
+    /// Returns the reference of a held task, which the caller must put into tokio's queue.
+    fn lend_sentinel(&self) -> RawTask {
+        let scheduler = self.scheduler.borrow();
+        let Offered { task, .. } = scheduler.held().next().expect("only a held task needs a sentinel");
+        let earlier = self.sentinel.replace(Some(task.address()));
+        assert_eq!(earlier, None, "a scheduler has one sentinel");
+
+        // SAFETY: a held task is polled only in a turn, and by then the sentinel has come back.
+        unsafe { task.alias() }
+    }
+}
+
+impl Drop for Queue {
     fn drop(&mut self) {
-        while let Some((_, task)) = self.held.pop_first() {
-            task.schedule();
+        for Offered { task, .. } in self.scheduler.get_mut().held() {
+            if self.sentinel.get() != Some(task.address()) {
+                // SAFETY: the scheduler is not used again.
+                unsafe { task.alias() }.schedule();
+            }
         }
     }
 }
@@ -135,38 +125,21 @@ impl Wake for MainWaker {
     }
 }
 
-#[derive(Copy, Clone, PartialEq, Eq)]
-enum MainState {
-    Waiting,
-    /// tokio has offered it, so it is among the runtime's ready steps.
-    Ready,
-    Running,
-    Returned,
-}
-
-/// The task at an address, which can be reused once that task is freed.
-struct KnownTask {
-    id: usize,
-    step: Step,
-    /// Of its latest poll.
-    outcome: StepOutcome,
-}
-
 struct Order<'a> {
     main: RefCell<Main<'a>>,
-    main_state: Cell<MainState>,
-    main_polls: Cell<u64>,
+    has_returned: Cell<bool>,
     main_outcome: Cell<StepOutcome>,
     main_waker: OnceCell<(Arc<MainWaker>, Waker)>,
     metrics: RuntimeMetrics,
-    runtime: RefCell<Scheduler>,
-    /// By their [`RawTask::owner`].
-    local_sets: RefCell<OrderedMap<usize, Rc<RefCell<Scheduler>>>>,
-    tasks: RefCell<OrderedMap<usize, KnownTask>>,
-    task_count: Cell<u64>,
+    /// See [`SchedulerId::address`].
+    address: u64,
+    runtime: Queue,
+    /// Any other scheduler that runs on this thread.
+    nested: RefCell<OrderedMap<SchedulerId, Rc<Queue>>>,
+    /// Of all those schedulers together, since the keys of freedoms name only the node and the step.
+    steps: RefCell<Steps>,
     is_kept: Cell<bool>,
     freedoms: Option<Rc<Freedoms>>,
-    is_gather_due: Cell<bool>,
 }
 
 /// Calls `block_on` with a future that stands for `main`. Without a `chooser`, tasks keep tokio's order.
@@ -190,18 +163,16 @@ pub(super) fn with_order(
     };
     let order = Order {
         main: RefCell::new(main),
-        main_state: Cell::new(MainState::Waiting),
-        main_polls: Cell::new(0),
+        has_returned: Cell::new(false),
         main_outcome: Cell::default(),
         main_waker: OnceCell::new(),
         metrics: runtime.metrics(),
-        runtime: Scheduler::new(chooser),
-        local_sets: RefCell::default(),
-        tasks: RefCell::default(),
-        task_count: Cell::new(0),
+        address: address_of(runtime.handle()),
+        runtime: Queue::new(chooser),
+        nested: RefCell::default(),
+        steps: RefCell::default(),
         is_kept: Cell::new(false),
         freedoms,
-        is_gather_due: Cell::new(false),
     };
     let _restore = Restore(MODE.replace(Mode::Chosen((&raw const order).cast())));
     block_on(pin!(poll_fn(|cx| order.offer_main(cx))));
@@ -228,125 +199,102 @@ pub(super) fn keep() {
 
 impl Order<'_> {
     fn offer(&self, task: RawTask) {
-        if self.main_state.get() != MainState::Running {
-            return self.offer_to(&self.runtime, task);
+        let Some((Header { scheduler: Some(scheduler), id }, code)) = task.header() else {
+            return task.poll();
+        };
+        if scheduler.address == self.address {
+            return self.offer_to(&self.runtime, Offered { task, id }, code);
         }
 
-        let new = || Rc::new(Scheduler::new(Chooser::of_run().expect("a run orders all schedulers or none")));
-        let local_set = self.local_sets.borrow_mut().entry(task.owner()).or_insert_with(new).clone();
-        self.offer_to(&local_set, task);
+        let new = || Rc::new(Queue::new(Chooser::of_run().expect("a run orders all schedulers or none")));
+        let nested = self.nested.borrow_mut().entry(scheduler).or_insert_with(new).clone();
+        self.offer_to(&nested, Offered { task, id }, code);
     }
 
-    fn offer_to(&self, scheduler: &RefCell<Scheduler>, task: RawTask) {
-        let mut ready = scheduler.borrow_mut();
-        if let Some((number, _)) = ready.sentinel.take_if(|(_, address)| *address == task.address()) {
-            drop(ready);
-            return self.take_turn(scheduler, number, task);
+    fn is_runtime(&self, queue: &Queue) -> bool {
+        std::ptr::eq(queue, &self.runtime)
+    }
+
+    fn offer_to(&self, queue: &Queue, offered: Offered, code: u64) {
+        let address = offered.task.address();
+        if queue.sentinel.get() == Some(address) {
+            // The scheduler still has the task, and now its reference too.
+            queue.sentinel.set(None);
+            return self.take_turn(queue);
         }
         if self.is_kept.get() {
-            drop(ready);
-            return task.poll();
+            return offered.task.poll();
         }
 
-        let step = self.next_step(&task);
-        if self.has_no_rival() {
-            drop(ready);
-            return self.poll(task);
+        let step = self.steps.borrow_mut().next(address as u64, offered.id, code);
+        if self.is_runtime(queue) && self.has_no_rival() {
+            return self.poll(queue, offered);
         }
-
-        ready.arrived.push(step);
-        if ready.sentinel.is_none() {
-            ready.send_sentinel(step.task, task);
-        } else {
-            ready.held.insert(step.task, task);
+        if let Call::SendSentinel = queue.on(Event::Offer(step, offered)) {
+            queue.lend_sentinel().schedule();
         }
     }
 
-    /// Whether the offered task is the only one, and the main future sleeps.
+    /// Whether the offered task is the only one of the runtime, and the main future sleeps.
     fn has_no_rival(&self) -> bool {
+        self.report_wake_of_main();
         self.metrics.num_alive_tasks() == 1
-            && self.main_state.get() == MainState::Waiting
-            && !self.is_main_woken()
-            && !self.is_gather_due.get()
+            && !self.has_returned.get()
+            && self.runtime.scheduler.borrow().is_idle()
     }
 
-    fn poll(&self, task: RawTask) {
+    fn poll(&self, queue: &Queue, Offered { task, id }: Offered) {
         let Some(freedoms) = &self.freedoms else { return task.poll() };
-        let address = task.address();
-        let known = self.tasks.borrow().get(&address).map(|known| (known.step, known.outcome));
-        let (step, previous) = known.expect("an offered task has a step");
+        let address = task.address() as u64;
+        let latest = *self.steps.borrow_mut().latest(address, id).expect("an offered task has a step");
 
-        let outcome = freedoms.poll_task(step, previous, || task.poll());
-        self.is_gather_due.set(outcome.is_gather_due);
-        if let Some(known) = self.tasks.borrow_mut().get_mut(&address) {
-            known.outcome = outcome;
+        let outcome = freedoms.poll_task(latest.step, latest.outcome, || task.poll());
+        queue.on(Event::Polled { is_gather_due: outcome.is_gather_due });
+        if let Some(latest) = self.steps.borrow_mut().latest(address, id) {
+            latest.outcome = outcome;
         }
     }
 
-    /// Tasks are numbered as they are first offered, which is the order of their spawning.
-    fn next_step(&self, task: &RawTask) -> Step {
-        let id = task.id();
-        let mut tasks = self.tasks.borrow_mut();
-        if let Some(known) = tasks.get_mut(&task.address()).filter(|known| known.id == id) {
-            known.step.polls += 1;
-            return known.step;
-        }
-
-        self.task_count.set(self.task_count.get() + 1);
-        let step = Step { task: self.task_count.get(), polls: 0, code: task.code() };
-        tasks.insert(task.address(), KnownTask { id, step, outcome: StepOutcome::default() });
-        step
-    }
-
-    fn take_turn(&self, scheduler: &RefCell<Scheduler>, number: u64, sentinel: RawTask) {
-        let mut ready = scheduler.borrow_mut();
-        if self.main_state.get() == MainState::Returned {
-            ready.held.insert(number, sentinel);
+    fn take_turn(&self, queue: &Queue) {
+        // tokio runs the rest of its queue before it sees that the main future has returned. Held tasks would go round for ever.
+        if self.has_returned.get() {
             return;
         }
-
-        if std::mem::take(&mut ready.is_gathering) {
-            return ready.send_sentinel(number, sentinel);
-        }
-        if self.is_gather_due.take() {
-            ready.is_gathering = true;
-            ready.sentinel = Some((number, sentinel.address()));
-            drop(ready);
-            gather::let_jobs_run();
-            return gather::defer(sentinel);
+        if self.is_runtime(queue) {
+            self.report_wake_of_main();
         }
 
-        let chosen = ready.choose(self.is_main_woken().then(|| self.main_step()));
-        let task = if chosen == number {
-            Some(sentinel)
-        } else {
-            ready.held.insert(number, sentinel);
-            ready.held.remove(&chosen)
-        };
-        drop(ready);
-        match task {
-            Some(task) => self.poll(task),
-            None => self.poll_main(),
+        match queue.on(Event::Turn) {
+            Call::SendSentinel => return queue.lend_sentinel().schedule(),
+            Call::Gather => {
+                let sentinel = queue.lend_sentinel();
+                gather::let_jobs_run();
+                return gather::defer(sentinel);
+            }
+            Call::Poll(offered) => self.poll(queue, offered),
+            Call::PollMain(step) => self.poll_main(step),
+            _ => unreachable!("the sentinel is a held task, so one is ready"),
         }
 
-        let mut ready = scheduler.borrow_mut();
-        if let Some((number, task)) = ready.held.pop_first() {
-            ready.send_sentinel(number, task);
+        if let Call::SendSentinel = queue.on(Event::EndOfTurn) {
+            queue.lend_sentinel().schedule();
         }
-        if let (MainState::Ready | MainState::Returned, Some((waker, _))) =
-            (self.main_state.get(), self.main_waker.get())
-        {
-            waker.runtime.wake_by_ref();
+        if self.has_returned.get() || queue.scheduler.borrow().holds_main() {
+            self.repeat_main();
         }
     }
 
-    fn main_step(&self) -> Step {
-        Step { task: MAIN, polls: self.main_polls.get(), code: 0 }
+    /// Any thread can wake the main future, so the scheduler hears of that only before it decides.
+    fn report_wake_of_main(&self) {
+        if self.main_waker.get().is_some_and(|(waker, _)| waker.is_woken.load(Ordering::Acquire)) {
+            self.runtime.on(Event::WakeMain);
+        }
     }
 
-    fn is_main_woken(&self) -> bool {
-        self.main_state.get() == MainState::Waiting
-            && self.main_waker.get().is_some_and(|(waker, _)| waker.is_woken.load(Ordering::Acquire))
+    /// Has tokio call [`Self::offer_main`] again.
+    fn repeat_main(&self) {
+        let (waker, _) = self.main_waker.get().expect("tokio polls the main future first");
+        waker.runtime.wake_by_ref();
     }
 
     /// tokio wants to poll the main future.
@@ -355,35 +303,30 @@ impl Order<'_> {
             let waker = Arc::new(MainWaker { is_woken: AtomicBool::new(true), runtime: cx.waker().clone() });
             (waker.clone(), waker.into())
         });
-
-        if self.is_main_woken() {
-            if self.is_kept.get() || self.metrics.num_alive_tasks() == 0 {
-                self.poll_main();
-            } else {
-                // It is its own sentinel: tokio offers it again after the tasks that are ready.
-                self.runtime.borrow_mut().arrived.push(self.main_step());
-                self.main_state.set(MainState::Ready);
-                cx.waker().wake_by_ref();
-            }
-        } else if self.main_state.get() == MainState::Ready && self.runtime.borrow().sentinel.is_none() {
-            if self.is_gather_due.take() {
-                gather::let_jobs_run();
-                cx.waker().wake_by_ref();
-            } else {
-                self.runtime.borrow_mut().choose(None);
-                self.poll_main();
-            }
+        if self.has_returned.get() {
+            return Poll::Ready(());
         }
-        if self.main_state.get() == MainState::Returned { Poll::Ready(()) } else { Poll::Pending }
+
+        self.report_wake_of_main();
+        let has_rivals = !self.is_kept.get() && self.metrics.num_alive_tasks() > 0;
+        match self.runtime.on(Event::OfferMain { has_rivals }) {
+            Call::PollMain(step) => self.poll_main(step),
+            Call::RepeatMain => self.repeat_main(),
+            // tokio collects the tasks that are ready elsewhere before it offers the main future again.
+            Call::Gather => {
+                gather::let_jobs_run();
+                self.repeat_main();
+            }
+            Call::Return => {}
+            _ => unreachable!("a task is polled only in a turn"),
+        }
+        if self.has_returned.get() { Poll::Ready(()) } else { Poll::Pending }
     }
 
-    fn poll_main(&self) {
+    fn poll_main(&self, step: Step) {
         let (shared, waker) = self.main_waker.get().expect("tokio polls the main future first");
         shared.is_woken.store(false, Ordering::Release);
-        let step = self.main_step();
-        self.main_polls.set(step.polls + 1);
 
-        self.main_state.set(MainState::Running);
         let mut poll_once = |cx: &mut Context<'_>| self.main.borrow_mut().as_mut().poll(cx);
         let poll = match &self.freedoms {
             None => poll_once(&mut Context::from_waker(waker)),
@@ -391,10 +334,10 @@ impl Order<'_> {
                 let (poll, outcome) =
                     freedoms.poll_main(step, self.main_outcome.get(), waker, &mut poll_once);
                 self.main_outcome.set(outcome);
-                self.is_gather_due.set(outcome.is_gather_due);
+                self.runtime.on(Event::Polled { is_gather_due: outcome.is_gather_due });
                 poll
             }
         };
-        self.main_state.set(if poll.is_ready() { MainState::Returned } else { MainState::Waiting });
+        self.has_returned.set(poll.is_ready());
     }
 }

@@ -1,4 +1,4 @@
-//! Tries the replaced functions on runtimes of its own, before any program's tasks are held back.
+//! Tries what we assume of tokio (`layout` in crate `sim-tasks`) on runtimes of its own, before any program's tasks are held back.
 
 use std::cell::RefCell;
 use std::future::poll_fn;
@@ -7,17 +7,38 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Poll, Waker};
 
 use sim_io::runtime::tokio_order::{Step, Turn};
+use sim_tasks::layout::Header;
+use sim_tasks::scheduler::MAIN;
 use tokio::runtime::{Builder, Runtime};
 
-use super::Main;
-use super::order::{Chooser, MAIN, with_order};
+use super::executable::address_of;
+use super::order::{Chooser, with_order};
+use super::raw_task::header_at;
+use super::{Main, hooks};
 
 /// More references to a task than the few calls of the test could release by mistake.
 const SPARE_WAKERS: usize = 16;
 
-pub(super) fn passes() -> bool {
+/// Replaces the functions of tokio's tasks if they look as expected. Returns whether tasks can be ordered then.
+pub(super) fn install_hooks() -> bool {
+    if has_known_header() != Some(true) {
+        return false;
+    }
+    hooks::install();
+
     // First, because this test survives functions that release too many references.
     keeps_count_of_references() && reverses_three_tasks()
+}
+
+/// Whether the header of a task has the id and the runtime that tokio's interface reports.
+fn has_known_header() -> Option<bool> {
+    let runtime = Builder::new_current_thread().build().ok()?;
+    // SAFETY: a task is alive during its poll, and its waker points to it.
+    let task = runtime.spawn(poll_fn(|cx| Poll::Ready(unsafe { header_at(cx.waker().data().cast()) })));
+    let id = task.id().to_string().parse::<u64>().ok()?;
+
+    let (Header { scheduler, id: in_header }, _) = runtime.block_on(task).ok()??;
+    Some(in_header == id && scheduler?.address == address_of(runtime.handle()))
 }
 
 fn run_youngest_first(runtime: &Runtime, main: Main<'_>) {

@@ -17,8 +17,7 @@ use futures::FutureExt;
 use futures::future::ready;
 use tokio::runtime::{Builder, Handle};
 
-use super::libc_calls;
-use super::symbols::Symbols;
+use super::{EXECUTABLE, libc_calls};
 
 pub(super) struct Statics {
     seed_counter: Option<&'static AtomicU32>,
@@ -29,11 +28,18 @@ pub(super) struct Statics {
 }
 
 impl Statics {
-    pub(super) fn find(symbols: &Symbols) -> Self {
+    pub(super) fn find() -> Self {
+        let symbols = &EXECUTABLE.symbols;
         // SAFETY: the symbols are statics of these sizes. They are written only if they count as expected.
-        let counters = symbols.seed_counter.iter().map(|at| unsafe { AtomicU32::from_ptr(*at as *mut u32) });
+        let counters = symbols
+            .seed_counter
+            .iter()
+            .map(|at| unsafe { AtomicU32::from_ptr(EXECUTABLE.loaded(*at) as *mut u32) });
         // SAFETY: as above.
-        let ids = symbols.next_task_id.iter().map(|at| unsafe { AtomicU64::from_ptr(*at as *mut u64) });
+        let ids = symbols
+            .next_task_id
+            .iter()
+            .map(|at| unsafe { AtomicU64::from_ptr(EXECUTABLE.loaded(*at) as *mut u64) });
 
         let (runtime, signal_pipe) =
             libc_calls::with_high_socket_pair(|| Builder::new_current_thread().enable_all().build());
@@ -53,7 +59,7 @@ impl Statics {
             // SAFETY: the symbol is a static of this size, whose every value is a valid seed.
             seed_counter_of_futures: symbols
                 .seed_counter_of_futures
-                .map(|at| unsafe { AtomicU64::from_ptr(at as *mut u64) }),
+                .map(|at| unsafe { AtomicU64::from_ptr(EXECUTABLE.loaded(at) as *mut u64) }),
             signal_pipe,
         }
     }

@@ -3,33 +3,26 @@
 //! The wakers of tokio's tasks always report their clones. The rest is replaced only once a run is examined, which few processes see.
 
 use std::mem::transmute;
-use std::ops::Range;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Once, OnceLock};
-use std::task::{Poll, RawWaker, RawWakerVTable, Waker};
+use std::task::{Poll, RawWaker, Waker};
 
-use sim_io::runtime::{freedom, waits};
+use sim_io::runtime::waits;
+use sim_tasks::freedoms;
+use sim_tasks::layout::header::{COMPLETE, RUNNING};
+use sim_tasks::layout::{WakerKind, WakerTable};
 use tokio::runtime::Builder;
 
-use super::symbols::Symbols;
+use super::EXECUTABLE;
 
 type CloneFunction = unsafe fn(*const ()) -> RawWaker;
 type WakeFunction = unsafe fn(*const ());
-type Words = [usize; size_of::<RawWakerVTable>() / size_of::<usize>()];
-
-/// In the first word of a task's header.
-const RUNNING: usize = 0b01;
-const COMPLETE: usize = 0b10;
 
 struct Original {
     clone: CloneFunction,
     wake_by_ref: WakeFunction,
-    /// The address of that function's place in tokio's table.
-    wake_slot: usize,
+    table: &'static WakerTable,
     shows_completion: bool,
-    /// The functions that clone a waker of the crate `futures`, and the memory with their tables.
-    clones_of_futures: Vec<usize>,
-    constants: Range<usize>,
 }
 
 static ORIGINAL: OnceLock<Original> = OnceLock::new();
@@ -41,7 +34,7 @@ fn original() -> &'static Original {
 /// # Safety
 /// As for the function that it replaces.
 unsafe fn reporting_clone(task: *const ()) -> RawWaker {
-    freedom::note_use_of_waker();
+    freedoms::note_use_of_waker();
     // SAFETY: the caller keeps the contract of the original.
     unsafe { tracked((original().clone)(task), false) }
 }
@@ -96,51 +89,36 @@ unsafe fn clone_nested(number: usize, data: *const ()) -> RawWaker {
 }
 
 /// # Safety
-/// `address` is that of a word among the constants, which have been made writable.
-unsafe fn slot(address: usize) -> &'static AtomicUsize {
-    // SAFETY: says the caller. Another thread sees the old function or the new, and both work.
-    unsafe { AtomicUsize::from_ptr(address as *mut usize) }
-}
-
-/// # Safety
 /// `waker` is that of a task of tokio.
-unsafe fn state_of(waker: &Waker) -> usize {
+unsafe fn state_of(waker: &Waker) -> u64 {
     // SAFETY: the waker keeps the header alive, which has at least one word.
-    unsafe { AtomicUsize::from_ptr(waker.data().cast_mut().cast()) }.load(Ordering::Acquire)
+    unsafe { AtomicU64::from_ptr(waker.data().cast_mut().cast()) }.load(Ordering::Acquire)
         & (RUNNING | COMPLETE)
 }
 
-/// After the constants have been made writable. Without a result, explanations lack some lines, and hangs their tasks.
-pub(super) fn install(symbols: &Symbols) -> Option<()> {
+/// Without a result, explanations lack some lines, and hangs their tasks.
+pub(super) fn install() -> Option<()> {
     let runtime = Builder::new_current_thread().build().ok()?;
     // SAFETY: it is the waker of a task.
     let of_task =
         std::future::poll_fn(|cx| Poll::Ready((cx.waker().clone(), unsafe { state_of(cx.waker()) })));
     let (waker, state_in_poll) = runtime.block_on(runtime.spawn(of_task)).ok()?;
-    let table =
-        Some(std::ptr::from_ref(waker.vtable()).addr()).filter(|at| symbols.constants.contains(at))?;
 
-    let clone = reporting_clone as CloneFunction;
-    let wake = reporting_wake as WakeFunction;
-    // SAFETY: a table consists of four function pointers, in an order that this finds out.
-    let words = unsafe { transmute::<RawWakerVTable, Words>(RawWakerVTable::new(clone, drop, wake, drop)) };
-    let place =
-        |function| Some(table + words.iter().position(|word| *word == function)? * size_of::<usize>());
-    let clone_slot = place(clone as usize)?;
-    let wake_slot = place(wake as usize)?;
+    // Another copy of tokio has a table of its own.
+    let address = std::ptr::from_ref(waker.vtable()).addr();
+    let table =
+        EXECUTABLE.tables.wakers.iter().find(|table| EXECUTABLE.loaded(table.clone.source) == address)?;
 
     // SAFETY: those words of tokio's table are its `clone` and its `wake_by_ref`, and the waker is that of a task.
     unsafe {
         let original = Original {
-            clone: transmute::<usize, CloneFunction>(slot(clone_slot).load(Ordering::Relaxed)),
-            wake_by_ref: transmute::<usize, WakeFunction>(slot(wake_slot).load(Ordering::Relaxed)),
-            wake_slot,
+            clone: transmute::<usize, CloneFunction>(EXECUTABLE.loaded(table.clone.value)),
+            wake_by_ref: transmute::<usize, WakeFunction>(EXECUTABLE.loaded(table.wake_by_ref.value)),
+            table,
             shows_completion: state_in_poll == RUNNING && state_of(&waker) == COMPLETE,
-            clones_of_futures: symbols.clones_of_futures.clone(),
-            constants: symbols.constants.clone(),
         };
         ORIGINAL.set(original).ok()?;
-        slot(clone_slot).store(clone as usize, Ordering::Release);
+        EXECUTABLE.replace(table.clone, reporting_clone as CloneFunction as usize);
     }
     Some(())
 }
@@ -151,19 +129,15 @@ pub(super) fn prepare_examination() -> bool {
 
     let Some(original) = ORIGINAL.get().filter(|original| original.shows_completion) else { return false };
     REPLACED.call_once(|| {
-        let functions =
-            &original.clones_of_futures[..original.clones_of_futures.len().min(NESTED_CLONES.len())];
-        for (stored, function) in NESTED_ORIGINALS.iter().zip(functions) {
-            stored.store(*function, Ordering::Release);
-        }
+        // SAFETY: it calls the original function.
+        unsafe { EXECUTABLE.replace(original.table.wake_by_ref, reporting_wake as WakeFunction as usize) };
 
-        // SAFETY: all these words are among the constants. One that points to such a function is part of a table of wakers.
-        unsafe {
-            slot(original.wake_slot).store(reporting_wake as WakeFunction as usize, Ordering::Release);
-            for word in original.constants.clone().step_by(size_of::<usize>()).map(|address| slot(address)) {
-                if let Ok(number) = functions.binary_search(&word.load(Ordering::Relaxed)) {
-                    word.store(NESTED_CLONES[number] as usize, Ordering::Release);
-                }
+        let clones = EXECUTABLE.symbols.clones.iter().filter(|(_, kind)| *kind == WakerKind::Nested);
+        for (number, (function, _)) in clones.take(NESTED_CLONES.len()).enumerate() {
+            NESTED_ORIGINALS[number].store(EXECUTABLE.loaded(*function), Ordering::Release);
+            for table in EXECUTABLE.tables.wakers.iter().filter(|table| table.clone.value == *function) {
+                // SAFETY: it calls the function that was just stored.
+                unsafe { EXECUTABLE.replace(table.clone, NESTED_CLONES[number] as usize) };
             }
         }
     });

@@ -9,9 +9,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 
-use sim_io::runtime::freedom::{Freedoms, StepOutcome};
 use sim_io::runtime::tokio_order::{self, Obstacle, Step};
 use sim_ordered::OrderedMap;
+use sim_tasks::freedoms::{Freedoms, StepOutcome};
+use sim_tasks::layout::Header;
 use tokio::runtime::Runtime;
 
 use super::raw_task::RawTask;
@@ -22,7 +23,7 @@ static HAS_WORKERS: AtomicBool = AtomicBool::new(false);
 static IS_VARIED: AtomicBool = AtomicBool::new(false);
 
 /// By the id of a task, which counts from 1 in a process: its polls so far, and the outcome of the latest.
-static TASKS: Mutex<OrderedMap<usize, (u64, StepOutcome)>> = Mutex::new(OrderedMap::new());
+static TASKS: Mutex<OrderedMap<u64, (u64, StepOutcome)>> = Mutex::new(OrderedMap::new());
 
 thread_local! {
     static FREEDOMS: Option<Rc<Freedoms>> = Freedoms::of_run(CONTROLS, false);
@@ -60,19 +61,19 @@ pub(super) fn poll(task: RawTask) {
     }
     thread::yield_now();
     let Ok(Some(freedoms)) = FREEDOMS.try_with(Clone::clone) else { return task.poll() };
+    let Some((Header { id, .. }, code)) = task.header() else { return task.poll() };
 
     // Another worker may poll the task again before this poll's outcome is known, so it is assumed to spend the budget.
-    let id = task.id();
     let (polls, previous) = tasks().get(&id).copied().unwrap_or_default();
     tasks().insert(id, (polls + 1, StepOutcome { has_spent_budget: true, ..previous }));
 
-    let step = Step { task: id as u64, polls, code: task.code() };
+    let step = Step { task: id, polls, code };
     let outcome = freedoms.poll_task(step, previous, || task.poll());
     if let Some((_, latest)) = tasks().get_mut(&id).filter(|(count, _)| *count == polls + 1) {
         *latest = outcome;
     }
 }
 
-fn tasks() -> MutexGuard<'static, OrderedMap<usize, (u64, StepOutcome)>> {
+fn tasks() -> MutexGuard<'static, OrderedMap<u64, (u64, StepOutcome)>> {
     TASKS.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -2,9 +2,9 @@
 #![allow(unsafe_code, reason = "the code is written in assembly")]
 
 use sim_binary::Segment;
+use sim_tasks::layout::{WORD, header};
 
 use super::stub::{CODE_BYTES, Entry, FRAME_BYTES, IS_BUSY, PASSES};
-use super::tables::WORD;
 use super::task;
 use crate::native::host_call::HostCall;
 
@@ -108,7 +108,7 @@ std::arch::global_asm!(
     clone = const Entry::Clone as u64,
     sentinel = const Entry::Sentinel as u64,
     code_bytes = const CODE_BYTES,
-    owner = const task::OWNER as u64 * WORD,
+    owner = const header::OWNER as u64 * WORD,
     passes = const PASSES - CODE,
     is_busy = const IS_BUSY - CODE,
     rounds = const task::ROUNDS as u64 * WORD,

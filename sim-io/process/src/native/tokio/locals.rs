@@ -3,12 +3,11 @@
 use std::fs::File;
 
 use sim_binary::Elf;
+use sim_tasks::layout::header::is_waker_of;
+use sim_tasks::layout::{Symbols, WORD};
 
 use super::processor::offset_of_locals;
 use super::stub::Stub;
-use super::symbols::Symbols;
-use super::tables::WORD;
-use super::task::is_waker_of;
 use crate::abi::Result;
 
 const PT_TLS: u32 = 7;
@@ -39,8 +38,11 @@ impl Places {
         let first = segment.as_ref().and_then(offset_of_locals);
         let distance = |offset: u64| Some(first?.wrapping_add(offset));
 
-        let context =
-            symbols.context.filter(|(_, len)| (SMALL_FIELD_BYTES..=MOST_CONTEXT_BYTES).contains(len));
+        let context = symbols
+            .contexts
+            .last()
+            .copied()
+            .filter(|(_, len)| (SMALL_FIELD_BYTES..=MOST_CONTEXT_BYTES).contains(len));
         Self {
             context: context.and_then(|(offset, len)| Some((distance(offset)?, len))),
             current_thread: symbols.current_thread.iter().filter_map(|offset| distance(*offset)).collect(),

@@ -6,18 +6,14 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `symbols` | the functions and thread-local variables of tokio and std |
-//! | `tables` | the tables of tasks and wakers, and the check of their layout |
 //! | `stub` | the code that is added to the process |
 //! | `processor` | its assembly, and all else that differs between x86-64 and AArch64 |
-//! | `task` | the header of a task, and the sentinel that imitates one |
+//! | `task` | an offered task, and the sentinel that imitates one |
 //! | `locals` | a thread's budget and its whole name |
 //!
 //! Invariant: files never change.
-//! Not here: what is done at each call (`tokio_tasks`).
+//! Not here: tokio's layout (crate `sim-tasks`), and what is done at each call (`tokio_tasks`).
 
-mod symbols;
-mod tables;
 mod stub;
 #[cfg_attr(target_arch = "x86_64", path = "x86_64.rs")]
 #[cfg_attr(target_arch = "aarch64", path = "aarch64.rs")]
@@ -32,13 +28,11 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use sim_binary::Elf;
+use sim_tasks::layout::{Symbols, Tables};
 
 pub(crate) use self::locals::Budget;
 pub(crate) use self::stub::{Call, Hook, Question, Reach, RealWaker, Reply, Stub};
-use self::symbols::Symbols;
-use self::tables::Tables;
-pub(crate) use self::tables::WakerKind;
-pub(crate) use self::task::{Sentinel, Task, is_waker_of};
+pub(crate) use self::task::{Sentinel, Task};
 use super::code::ByFile;
 
 /// The number of an executable stands above so many bits of an address in it.
@@ -76,8 +70,14 @@ impl Program {
         let elf = Elf::of(file)?;
         // The list of compilers has a few bytes. Testing it first spares other languages the search of their symbols.
         has(&elf, ".comment", b"rustc").then_some(())?;
-        let symbols = Symbols::of(&elf)?;
-        let tables = Tables::of(&elf, &symbols)?;
+        let table = elf.symbols()?;
+        let has_symbol = |part: &[u8]| memchr::memmem::find(table.names(), part).is_some();
+        if !has_symbol(b"5tokio7runtime") || has_symbol(b"9sim_tokio") {
+            return None;
+        }
+
+        let symbols = Symbols::of(&table);
+        let tables = Tables::of_file(&elf, &symbols)?;
         if tables.tasks.is_empty() && has(&elf, ".rodata", MESSAGE_OF_TASKS) {
             return None;
         }
@@ -89,7 +89,7 @@ impl Program {
             text: text.address..text.address.checked_add(text.len)?,
             tables,
             locals: locals::Places::of(&elf, &symbols),
-            has_libtest: symbols.has_libtest,
+            has_libtest: has_symbol(b"4test8run_test"),
         })
     }
 }

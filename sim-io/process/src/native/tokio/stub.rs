@@ -14,10 +14,10 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use sim_binary::number;
+use sim_tasks::layout::{WORD, WakerKind, WakerTable, Word};
 
 use super::Program;
 use super::processor::{CODE, thunk};
-use super::tables::{WORD, WakerKind, WakerTable, Word};
 use super::task::{MOST_SENTINELS, SENTINEL_BYTES};
 use crate::abi::{Errno, Result, require};
 use crate::native::code::CodeMemory;

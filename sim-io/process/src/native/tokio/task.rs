@@ -1,26 +1,16 @@
-//! The header of a task, and the sentinel: a task of our own, which tokio's schedulers take for one of theirs.
+//! An offered task, and the sentinel: a task of our own, which tokio's schedulers take for one of theirs.
 //!
 //! ```text
 //!   task:      state, next, table, owner, .. │ scheduler, id, .. │ future │ trailer
 //!   sentinel:  state, next, table, owner, .. │ scheduler, id, .. │ rounds │ its table
 //! ```
 
+use sim_tasks::layout::header::{COMPLETE, NEXT, NOTIFIED, STATE, SchedulerId, TABLE};
+use sim_tasks::layout::{Header, TABLE_WORDS, WORD};
+
 use super::ADDRESS_BITS;
 use super::stub::{Call, Hook, SENTINELS, Stub};
-use super::tables::{TABLE_WORDS, WORD};
 use crate::abi::Result;
-
-/// The indices of words in a header.
-const STATE: usize = 0;
-const NEXT: usize = 1;
-const TABLE: usize = 2;
-pub(super) const OWNER: usize = 3;
-
-/// Bits of the state. The number of references stands above them.
-const COMPLETE: u64 = 0b010;
-const NOTIFIED: u64 = 0b100;
-/// tokio counts its runtimes, so a larger number is an address.
-const MOST_OWNERS: u64 = 1 << 32;
 
 /// The indices of words in a sentinel.
 const OWN_SCHEDULER: usize = 8;
@@ -39,10 +29,8 @@ pub(super) const MOST_SENTINELS: u64 = 1_024;
 pub(crate) struct Task {
     /// It can be reused once the task is freed.
     pub(crate) address: u64,
-    /// Names its runtime or `LocalSet`. A job of `spawn_blocking` has 0.
-    pub(crate) owner: u64,
-    /// The address of that scheduler.
-    pub(crate) scheduler: u64,
+    /// `None` for a job of `spawn_blocking`.
+    pub(crate) scheduler: Option<SchedulerId>,
     /// Ids grow in the order of spawning.
     pub(crate) id: u64,
     /// Names its type of future: see [`super::executable_of`].
@@ -53,33 +41,22 @@ pub(crate) struct Task {
     table: usize,
 }
 
-/// Whether the waker with this data is that of the main future of the runtime at `scheduler`, which is an `Arc`.
-pub(crate) fn is_waker_of(data: u64, scheduler: u64) -> bool {
-    [16, 32, 64, 128].contains(&data.wrapping_sub(scheduler))
-}
-
 impl Stub {
     /// The task that tokio offers for a poll. `None` if its header does not look as the picture shows.
     pub(crate) fn offered_task(&self, table: usize, address: u64) -> Option<Task> {
-        let functions = &self.program.tables.tasks[table];
-        let words = self.memory.array::<u64>(address, (functions.id_offset / WORD) as usize + 1).ok()?;
-        let owner = words[OWNER];
-        let has_known_core = owner == 0 || functions.id_offset == functions.scheduler_offset + WORD;
-        let has_known_header = words[TABLE] == self.loaded(functions.address)
-            && words[STATE] & NOTIFIED != 0
-            && owner < MOST_OWNERS;
+        let (state, Header { scheduler, id }) = self.header(table, address)?;
+        if state & NOTIFIED == 0 {
+            return None;
+        }
 
+        let functions = &self.program.tables.tasks[table];
+        let number = self.program.number;
         let call = |function| Call { function: self.loaded(function), argument: address };
-        (has_known_header && has_known_core).then(|| Task {
+        Some(Task {
             address,
-            owner,
-            scheduler: words[(functions.scheduler_offset / WORD) as usize],
-            id: words[words.len() - 1],
-            code: if self.program.number == 0 {
-                0
-            } else {
-                self.program.number << ADDRESS_BITS | functions.poll.value
-            },
+            scheduler,
+            id,
+            code: if number == 0 { 0 } else { number << ADDRESS_BITS | functions.poll.value },
             poll: call(functions.poll.value),
             schedule: call(functions.schedule),
             shutdown: call(functions.shutdown.value),
@@ -87,10 +64,11 @@ impl Stub {
         })
     }
 
-    /// The owner and the id of any task.
-    pub(crate) fn identify_task(&self, table: usize, address: u64) -> Result<(u64, u64)> {
-        let id_offset = self.program.tables.tasks[table].id_offset;
-        Ok((self.memory.get(address + OWNER as u64 * WORD)?, self.memory.get(address + id_offset)?))
+    /// The state and the header of any task.
+    pub(crate) fn header(&self, table: usize, address: u64) -> Option<(u64, Header)> {
+        let table = &self.program.tables.tasks[table];
+        let words = self.memory.array::<u64>(address, (table.id_offset / WORD) as usize + 1).ok()?;
+        Some((words[STATE], Header::read(table, self.base, |index| words[index])?))
     }
 
     /// For a task that is still allocated.
@@ -124,11 +102,7 @@ impl Stub {
         }
 
         self.memory.put(address, words).ok()?;
-        Some(Sentinel {
-            address,
-            scheduler: task.scheduler,
-            schedule: Call { argument: address, ..task.schedule },
-        })
+        Some(Sentinel { address, schedule: Call { argument: address, ..task.schedule } })
     }
 
     /// The sentinel goes through its queue so many times before it asks again.
@@ -145,8 +119,6 @@ impl Stub {
 #[derive(Copy, Clone)]
 pub(crate) struct Sentinel {
     pub(crate) address: u64,
-    /// See [`Task::scheduler`].
-    pub(crate) scheduler: u64,
-    /// Puts it at the end of that scheduler's queue.
+    /// Puts it at the end of its scheduler's queue.
     pub(crate) schedule: Call,
 }

@@ -1,12 +1,4 @@
-//! The node's part: takes freedoms around the polls of tasks, of the main future and of marked futures.
-//!
-//! | freedom | spawned task | main future | marked future |
-//! |---|---|---|---|
-//! | gather | yes | yes | with its task |
-//! | budget | yes | no: tests assert that their futures are ready | yes |
-//! | new waker | no: tokio gives a task one waker | yes | yes |
-//!
-//! Invariant: after a poll with a spent budget, the next poll of that task has the budget for at least one operation.
+//! Takes freedoms around the polls of tasks, of the main future and of marked futures, in the process that makes those polls.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -14,24 +6,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, Wake, Waker};
 
-use super::grants::{Reply, Request};
-use super::offer::Offer;
-use super::{Freedom, Subject};
-use crate::reporting_waker;
-use crate::tokio_order::Step;
+use sim_runtime::freedom::{self, Freedom, POLL_MARKED, PollFn, Subject};
+use sim_runtime::tokio_order::Step;
 
-/// The name of the function below which a stack has no frame of the polled future.
-pub(crate) const POLL_FRAME: &str = "poll_freely";
-
-const OF_POLLS: [Freedom; 3] = [Freedom::Gather, Freedom::Budget, Freedom::NewWaker];
-
-type PollFn<'a> = &'a mut dyn FnMut(&mut Context<'_>) -> Poll<()>;
+use super::{Draws, PollPlan, StepOutcome, WantedStacks};
 
 thread_local! {
     /// The step that this thread is polling.
     static RUNNING: RefCell<Option<Running>> = const { RefCell::new(None) };
-    /// The keys of the decisions of that step whose stacks the run wants. Without a destructor, since wakers are used in destructors.
-    static WANTED: Cell<[Option<u64>; OF_POLLS.len()]> = const { Cell::new([None; OF_POLLS.len()]) };
+    /// Those of that step. Without a destructor, since wakers are used in destructors.
+    static WANTED: Cell<WantedStacks> = const { Cell::new(WantedStacks::NONE) };
 }
 
 struct Running {
@@ -50,15 +34,6 @@ enum Budget {
     Spent,
 }
 
-/// What the runtime must know after a step.
-#[derive(Copy, Clone, Default)]
-pub struct StepOutcome {
-    /// To be passed to the next step of the same task.
-    pub has_spent_budget: bool,
-    /// See [`Freedom::Gather`].
-    pub is_gather_due: bool,
-}
-
 /// The functions through which freedoms reach tokio.
 #[derive(Copy, Clone)]
 pub struct Controls {
@@ -70,31 +45,25 @@ pub struct Controls {
 
 /// The freedoms of one thread of a runtime.
 pub struct Freedoms {
-    offer: Offer,
+    draws: Draws,
     controls: Controls,
     can_gather: bool,
-    taken: [Cell<u64>; OF_POLLS.len()],
     is_renounced: Cell<bool>,
 }
 
 impl Freedoms {
     /// `None` if the polls of the calling node have none in this run.
     pub fn of_run(controls: Controls, can_gather: bool) -> Option<Rc<Self>> {
-        let Reply::Offer(offer) = Request::Offer.send() else { return None };
-        let freedoms =
-            Self { offer, controls, can_gather, taken: Default::default(), is_renounced: Cell::new(false) };
-        OF_POLLS.into_iter().any(|freedom| offer.has(freedom)).then(|| Rc::new(freedoms))
+        let draws = Draws::of_run()?;
+        POLL_MARKED.get_or_init(|| poll_marked);
+        Some(Rc::new(Self { draws, controls, can_gather, is_renounced: Cell::new(false) }))
     }
 
     /// `poll` polls a spawned task. `previous` is the outcome of that task's previous step.
     pub fn poll_task(self: &Rc<Self>, step: Step, previous: StepOutcome, poll: impl FnOnce()) -> StepOutcome {
+        let plan = self.draws.plan(Subject::Task(step), previous, &|freedom| self.is_possible(freedom));
         let mut poll = Some(poll);
-        self.poll_freely(step, previous, &mut || {
-            if let Some(left) = self.take(Freedom::Budget, Subject::Task(step)) {
-                self.leave_budget(left.max(previous.has_spent_budget.into()));
-            }
-            poll.take().into_iter().for_each(|poll| poll());
-        })
+        self.poll_freely(step, previous, &plan, &mut || poll.take().expect("a step has one poll")())
     }
 
     /// The same for the main future, which has no waker of tokio's.
@@ -105,22 +74,31 @@ impl Freedoms {
         waker: &Waker,
         poll: PollFn<'_>,
     ) -> (Poll<()>, StepOutcome) {
+        let is_possible = |freedom| freedom != Freedom::Budget && self.is_possible(freedom);
+        let plan = self.draws.plan(Subject::Task(step), previous, &is_possible);
+
         let mut result = Poll::Pending;
-        let outcome = self.poll_freely(step, previous, &mut || {
+        let outcome = self.poll_freely(step, previous, &plan, &mut || {
             result = self.poll_future(Subject::Task(step), waker, poll);
         });
         (result, outcome)
     }
 
+    fn is_possible(&self, freedom: Freedom) -> bool {
+        freedom != Freedom::Gather || self.can_gather
+    }
+
+    /// Explanations cut a stack at the name of this function.
     #[inline(never)]
     fn poll_freely(
         self: &Rc<Self>,
         step: Step,
         previous: StepOutcome,
+        plan: &PollPlan,
         poll: &mut dyn FnMut(),
     ) -> StepOutcome {
-        /// The tasks of a `LocalSet` run within a step of the main future, which may panic.
-        struct Outer(Option<Running>, [Option<u64>; OF_POLLS.len()]);
+        /// The tasks of a `LocalSet` run within another step, which may panic.
+        struct Outer(Option<Running>, WantedStacks);
         impl Drop for Outer {
             fn drop(&mut self) {
                 RUNNING.set(self.0.take());
@@ -130,14 +108,18 @@ impl Freedoms {
 
         let budget = if previous.has_spent_budget { Budget::Protected } else { Budget::Untouched };
         let running = Running { freedoms: self.clone(), step, marks: 0, budget };
-        let _outer = Outer(RUNNING.replace(Some(running)), WANTED.take());
+        let _outer = Outer(RUNNING.replace(Some(running)), WANTED.replace(plan.wanted));
 
-        // Before the poll, so that the run learns where the task has yielded.
-        let is_gather_due = self.can_gather && self.take(Freedom::Gather, Subject::Task(step)).is_some();
+        if let Some(operations) = plan.budget {
+            self.leave_budget(operations);
+        }
         poll();
 
         let has_spent_budget = with_running(|running| running.budget == Budget::Spent) == Some(true);
-        StepOutcome { has_spent_budget, is_gather_due: is_gather_due && !self.is_renounced.get() }
+        StepOutcome {
+            has_spent_budget,
+            is_gather_due: plan.outcome.is_gather_due && !self.is_renounced.get(),
+        }
     }
 
     fn poll_future(&self, subject: Subject, waker: &Waker, poll: PollFn<'_>) -> Poll<()> {
@@ -163,23 +145,12 @@ impl Freedoms {
         (self.controls.spend_budget)(operations);
     }
 
-    /// Returns the amount, if the seed or the timeline takes `freedom` here.
+    /// Takes `freedom` within the running step.
     fn take(&self, freedom: Freedom, subject: Subject) -> Option<u64> {
-        if !self.offer.has(freedom) {
-            return None;
-        }
-
-        let (key, taken) = (self.offer.key(freedom, subject), &self.taken[freedom as usize]);
-        let amount = self.offer.draw(freedom, key, taken.get())?;
-        let Reply::Granted { amount, wants_stack } = Request::Take { freedom, subject, amount }.send() else {
-            return None;
-        };
-
-        taken.set(taken.get() + 1);
         let mut wanted = WANTED.get();
-        wanted[freedom as usize] = wants_stack.then_some(key);
+        let amount = self.draws.take(freedom, subject, &|_| true, &mut wanted);
         WANTED.set(wanted);
-        Some(amount)
+        amount
     }
 }
 
@@ -189,35 +160,35 @@ fn with_running<R>(use_it: impl FnOnce(&mut Running) -> R) -> Option<R> {
 
 fn forget_wanted(freedom: Freedom) {
     let mut wanted = WANTED.get();
-    wanted[freedom as usize] = None;
+    wanted.0[freedom as usize] = None;
     WANTED.set(wanted);
 }
 
 fn poll_with(waker: &Waker, poll: PollFn<'_>) -> Poll<()> {
-    if WANTED.get() == [None; OF_POLLS.len()] {
+    if WANTED.get().is_empty() {
         poll(&mut Context::from_waker(waker))
     } else {
-        reporting_waker::lend(waker, &note_use_of_waker, poll)
+        freedom::lend(waker, &note_use_of_waker, poll)
     }
 }
 
 /// The waker of the running task is being cloned, so the stack has the `.await`s that lead to a wait.
 #[inline]
 pub fn note_use_of_waker() {
-    if let [None, None, None] = WANTED.get() {
-        return;
-    }
-    for key in WANTED.get().into_iter().flatten() {
-        Request::Stands { key }.send();
+    let wanted = WANTED.get();
+    if !wanted.is_empty() {
+        wanted.note_wait(None);
     }
 }
 
-pub(super) fn note_renunciation() {
+/// The calling node wants no freedoms from now on.
+pub fn renounce() {
     with_running(|running| running.freedoms.is_renounced.set(true));
+    freedom::renounce();
 }
 
 /// Polls a marked future: with the freedoms of its step if that is one of tokio, and otherwise plainly.
-pub(crate) fn poll_marked(cx: &mut Context<'_>, poll: PollFn<'_>) -> Poll<()> {
+fn poll_marked(cx: &mut Context<'_>, poll: PollFn<'_>) -> Poll<()> {
     let next_mark = |running: &mut Running| {
         running.marks += 1;
         (running.freedoms.clone(), Subject::Marked(running.step, running.marks), running.budget)

@@ -1,0 +1,112 @@
+//! Finds private functions and variables of tokio and std. Both of rustc's manglings write a path as its parts, each after its length.
+
+use std::ffi::CStr;
+
+use sim_binary::{Symbol, SymbolTable, find};
+use sim_ordered::CompactSort;
+
+use super::WakerKind;
+
+/// Addresses in the file. A list has one for each instance of a generic function, and for each copy of tokio.
+#[derive(Default)]
+pub struct Symbols {
+    /// These four are in ascending order.
+    pub(super) poll: Vec<u64>,
+    pub(super) schedule: Vec<u64>,
+    pub(super) shutdown: Vec<u64>,
+    pub(super) wake_of_task_by_ref: Vec<u64>,
+    /// The functions that clone a waker, in ascending order.
+    pub clones: Vec<(u64, WakerKind)>,
+    /// Of 32 bits. It enters the seed of each runtime.
+    pub seed_counter: Vec<u64>,
+    /// Of 64 bits.
+    pub next_task_id: Vec<u64>,
+    /// Of 64 bits. It enters the seed of `futures::select!` on each thread.
+    pub seed_counter_of_futures: Option<u64>,
+    /// The offset and the size of tokio's thread-local state.
+    pub contexts: Vec<(u64, u64)>,
+    /// The offsets of the thread-local variables that may point to std's `Thread`.
+    pub current_thread: Vec<u64>,
+}
+
+impl Symbols {
+    /// Looks at each symbol of `table`.
+    pub fn of(table: &SymbolTable) -> Self {
+        let mut symbols = Self::default();
+        for symbol in table.iter() {
+            let name = table.name(&symbol);
+            if symbol.kind() == Symbol::THREAD_LOCAL {
+                symbols.add_thread_local(name, &symbol);
+            } else if !symbols.add_of_futures(name, &symbol)
+                && let Some(at) = find(name, c"5tokio")
+            {
+                symbols.add_of_tokio(&name.to_bytes()[at + "5tokio".len()..], &symbol);
+            }
+        }
+
+        let Self { poll, schedule, shutdown, wake_of_task_by_ref, clones, .. } = &mut symbols;
+        for addresses in [poll, schedule, shutdown, wake_of_task_by_ref] {
+            addresses.compact_sort();
+        }
+        clones.compact_sort_by_key(|(address, _)| *address);
+        symbols
+    }
+
+    fn add_thread_local(&mut self, name: &CStr, symbol: &Symbol) {
+        let has = |part| find(name, part).is_some();
+        if has(c"5tokio7runtime7context7CONTEXT") {
+            self.contexts.push((symbol.address, symbol.len));
+        } else if has(c"3std6thread") && has(c"7CURRENT") {
+            self.current_thread.push(symbol.address);
+        }
+    }
+
+    /// Returns whether it is one that we look for.
+    fn add_of_futures(&mut self, name: &CStr, symbol: &Symbol) -> bool {
+        const SEED_COUNTER: &CStr = c"12futures_util11async_await6random6random9prng_seed7COUNTER";
+        if symbol.len == 8 && find(name, SEED_COUNTER).is_some() {
+            self.seed_counter_of_futures = Some(symbol.address);
+            return true;
+        }
+
+        // Type arguments come after the name of the function, and may name any crate.
+        let Some(function) = find(name, c"13clone_arc_raw") else { return false };
+        let is_of_futures = find(name, c"futures_").is_some_and(|at| at < function);
+        if is_of_futures {
+            self.clones.push((symbol.address, WakerKind::Nested));
+        }
+        is_of_futures
+    }
+
+    /// `path` begins after the name of the crate.
+    fn add_of_tokio(&mut self, path: &[u8], &Symbol { address, len, .. }: &Symbol) {
+        const CLONES: [(&[u8], WakerKind); 3] = [
+            (b"7runtime9scheduler14current_thread11clone_waker", WakerKind::Runtime),
+            (b"4util4wake13clone_arc_raw", WakerKind::Runtime),
+            (b"7runtime4park5clone", WakerKind::Thread),
+        ];
+
+        let is_next_id = || path.windows(8).any(|part| part == b"7NEXT_ID");
+        match path.strip_prefix(b"7runtime4task") {
+            Some(rest) if rest.starts_with(b"3raw4poll") => self.poll.push(address),
+            Some(rest) if rest.starts_with(b"3raw8schedule") => self.schedule.push(address),
+            Some(rest) if rest.starts_with(b"3raw8shutdown") => self.shutdown.push(address),
+            Some(rest) if rest.starts_with(b"5waker11wake_by_ref") => self.wake_of_task_by_ref.push(address),
+            Some(rest) if rest.starts_with(b"5waker11clone_waker") => {
+                self.clones.push((address, WakerKind::Task))
+            }
+            Some(rest) if len == 8 && rest.starts_with(b"2id") && is_next_id() => {
+                self.next_task_id.push(address)
+            }
+            Some(_) => {}
+            None if len == 4 && path.starts_with(b"4loom3std4rand7COUNTER") => {
+                self.seed_counter.push(address)
+            }
+            None => {
+                if let Some((_, kind)) = CLONES.iter().find(|(start, _)| path.starts_with(start)) {
+                    self.clones.push((address, *kind));
+                }
+            }
+        }
+    }
+}

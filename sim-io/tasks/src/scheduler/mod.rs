@@ -1,0 +1,332 @@
+//! Holds the ready tasks of one runtime or `LocalSet` back, until the run chooses one. It is a pure state machine.
+//!
+//! ```text
+//!   tokio's queue ──Offer──► held ──the sentinel has come round: Turn──► Ask ──Chosen──► Poll
+//!         ▲                                                                               │
+//!         └────────────────────────────────SendSentinel◄───────────────────────EndOfTurn──┘
+//! ```
+//!
+//! tokio's queue cannot be read. So the driver puts a *sentinel* at its end, and when that comes round, all tasks before it have been
+//! offered. The sentinel also keeps the runtime from going to sleep, or from moving a paused clock.
+//!
+//! The main future takes part as task 0. tokio polls it outside its queue, so it has events of its own.
+//!
+//! Invariants: while a task is held, the scheduler has a sentinel; the run hears of each ready step at most once.
+//! Not here: what a sentinel is made of, and how a task is polled (the drivers); the choice (`tokio_order` in crate `sim-runtime`).
+
+#[cfg(test)]
+mod tests;
+
+use sim_ordered::OrderedMap;
+use sim_runtime::tokio_order::{Step, Turn};
+
+use crate::layout::EVENT_INTERVAL;
+
+/// The number of the main future.
+pub const MAIN: u64 = 0;
+
+/// A sentinel that goes round so often lets tokio look at its events. The tasks that it finds are offered in the last two rounds.
+pub const ROUNDS_UNTIL_EVENTS: u64 = EVENT_INTERVAL + 2;
+
+/// What a driver has seen. `T` is its reference to a ready task.
+#[derive(Copy, Clone, Debug)]
+pub enum Event<T> {
+    /// tokio wants to poll a task.
+    Offer(Step, T),
+    /// The main future is woken.
+    WakeMain,
+    /// tokio wants to poll the main future. A driver that cannot poll it holds its wake back instead, and never has this event.
+    OfferMain {
+        /// Whether any task may run before it.
+        has_rivals: bool,
+    },
+    /// The sentinel has come round.
+    Turn,
+    /// The run has answered [`Call::Ask`] with the number of a task.
+    Chosen(u64),
+    /// A poll has ended.
+    Polled {
+        /// Whether the tasks that are ready outside tokio's queue are to compete in the next turn.
+        is_gather_due: bool,
+    },
+    /// The poll of a turn has ended. A driver that does not see that sends the sentinel again in any case.
+    EndOfTurn,
+    /// tokio shuts its tasks down, and has come to the one with this number, if that has one.
+    Close(Option<u64>),
+}
+
+/// What the driver does next.
+#[derive(PartialEq, Eq, Debug)]
+pub enum Call<T> {
+    /// It returns to tokio.
+    Return,
+    /// It puts the sentinel at the end of tokio's queue.
+    SendSentinel,
+    /// It no longer needs the sentinel.
+    FreeSentinel,
+    /// It lets tokio collect the tasks that have yielded or were woken from outside, and then repeats the event.
+    Gather,
+    /// It asks the run, and answers with [`Event::Chosen`].
+    Ask(Choice),
+    /// It polls this task.
+    Poll(T),
+    /// It polls the main future, or lets tokio do so.
+    PollMain(Step),
+    /// It has tokio offer the main future again, which happens after the tasks in the queue.
+    RepeatMain,
+    /// It gives up its reference to this task.
+    Release(T),
+}
+
+/// The question of one turn.
+#[derive(PartialEq, Eq, Debug)]
+pub struct Choice {
+    arrived: Vec<Step>,
+    last: Option<Step>,
+    /// The number of steps that can win.
+    candidates: usize,
+}
+
+impl Choice {
+    /// The winner, if it has no rival and the run has not heard of it. The run then need not be asked.
+    pub fn obvious(&self) -> Option<u64> {
+        match (&self.arrived[..], self.candidates) {
+            ([only], 1) => Some(only.task),
+            _ => None,
+        }
+    }
+
+    /// As a question for the run's queue with this number.
+    pub fn into_turn(self, queue: u64) -> Turn {
+        Turn { queue, arrived: self.arrived, last: self.last }
+    }
+}
+
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+enum Main {
+    Asleep,
+    /// tokio would run all tasks first, also later ones. It has waited so many turns.
+    Woken(u64),
+    /// It has a place among the ready steps.
+    Ready,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+enum Gather {
+    NotDue,
+    Due,
+    /// The sentinel is on its longer way.
+    Begun,
+}
+
+/// The ready steps of a runtime or a `LocalSet`.
+pub struct Scheduler<T> {
+    /// By their numbers. Invariant: unless it is empty, `has_sentinel` is set.
+    held: OrderedMap<u64, T>,
+    /// The steps that the run has not heard of. Invariant: each is of a held task or of a ready main future, unless `is_closed`.
+    arrived: Vec<Step>,
+    /// It is in tokio's queue, or its turn is under way.
+    has_sentinel: bool,
+    /// The latest call was [`Call::Ask`].
+    is_asking: bool,
+    main: Main,
+    main_polls: u64,
+    gather: Gather,
+    is_closed: bool,
+}
+
+impl<T> Default for Scheduler<T> {
+    fn default() -> Self {
+        Self {
+            held: OrderedMap::new(),
+            arrived: Vec::new(),
+            has_sentinel: false,
+            is_asking: false,
+            main: Main::Asleep,
+            main_polls: 0,
+            gather: Gather::NotDue,
+            is_closed: false,
+        }
+    }
+}
+
+impl<T> Scheduler<T> {
+    /// # Panics
+    /// If the driver has broken the order of the picture, or the run has chosen a task that is not ready.
+    pub fn on(&mut self, event: Event<T>) -> Call<T> {
+        let is_answer = matches!(event, Event::Chosen(_));
+        assert_eq!(is_answer, self.is_asking, "an answer follows each question, and nothing else");
+        self.is_asking = false;
+
+        let call = match event {
+            Event::Offer(step, task) => self.hold(step, task),
+            Event::WakeMain => self.wake_main(),
+            Event::OfferMain { has_rivals } => self.offer_main(has_rivals),
+            Event::Turn => self.take_turn(),
+            Event::Chosen(number) => self.run(number),
+            Event::Polled { is_gather_due } => {
+                self.gather = if is_gather_due { Gather::Due } else { Gather::NotDue };
+                Call::Return
+            }
+            Event::EndOfTurn => self.end_turn(),
+            Event::Close(number) => self.close(number),
+        };
+
+        assert!(
+            self.has_sentinel || self.held.is_empty() || self.is_closed,
+            "nothing leads to the held tasks"
+        );
+        call
+    }
+
+    /// Whether the sentinel is in tokio's queue, or has its turn.
+    pub fn has_sentinel(&self) -> bool {
+        self.has_sentinel
+    }
+
+    /// Whether tokio has begun to shut its tasks down.
+    pub fn is_closed(&self) -> bool {
+        self.is_closed
+    }
+
+    /// Whether nothing is ready or due. A task that has no rival in tokio's queue either can then be polled without a turn.
+    pub fn is_idle(&self) -> bool {
+        !self.has_sentinel && self.main == Main::Asleep && self.gather == Gather::NotDue
+    }
+
+    /// Whether the main future waits for [`Event::OfferMain`], should no turn choose it.
+    pub fn holds_main(&self) -> bool {
+        self.main == Main::Ready
+    }
+
+    /// In the order of their spawning.
+    pub fn held(&self) -> impl Iterator<Item = &T> {
+        self.held.values()
+    }
+
+    fn hold(&mut self, step: Step, task: T) -> Call<T> {
+        assert_ne!(step.task, MAIN, "the main future is not in tokio's queue");
+        let earlier = self.held.insert(step.task, task);
+        assert!(earlier.is_none(), "task {} is offered while it is held", step.task);
+        self.arrived.push(step);
+
+        if self.has_sentinel {
+            return Call::Return;
+        }
+        self.has_sentinel = true;
+        Call::SendSentinel
+    }
+
+    fn wake_main(&mut self) -> Call<T> {
+        if self.main == Main::Asleep {
+            self.main = Main::Woken(0);
+        }
+        Call::Return
+    }
+
+    fn offer_main(&mut self, has_rivals: bool) -> Call<T> {
+        match self.main {
+            Main::Asleep => Call::Return,
+            Main::Woken(_) if !has_rivals => self.poll_main(),
+            // Tasks in tokio's queue may not have been offered yet. Until they are, the main future is its own sentinel.
+            Main::Woken(_) => {
+                self.enqueue_main();
+                Call::RepeatMain
+            }
+            Main::Ready if self.has_sentinel => Call::Return,
+            Main::Ready if self.gather == Gather::Due => {
+                self.gather = Gather::NotDue;
+                Call::Gather
+            }
+            Main::Ready => self.ask(None),
+        }
+    }
+
+    fn take_turn(&mut self) -> Call<T> {
+        assert!(self.has_sentinel, "a sentinel that was not sent has come round");
+        let is_any_ready = !self.held.is_empty() || self.main != Main::Asleep;
+        if self.is_closed || !is_any_ready {
+            self.has_sentinel = false;
+            return Call::FreeSentinel;
+        }
+
+        match self.gather {
+            Gather::Due => {
+                self.gather = Gather::Begun;
+                Call::Gather
+            }
+            // Tasks that were woken together with the sentinel may be behind it.
+            Gather::Begun => {
+                self.gather = Gather::NotDue;
+                Call::SendSentinel
+            }
+            Gather::NotDue => {
+                let last = self.age_main();
+                self.ask(last)
+            }
+        }
+    }
+
+    /// Counts a turn of a woken main future. Returns its step while that comes after all tasks.
+    fn age_main(&mut self) -> Option<Step> {
+        let Main::Woken(turns) = self.main else { return None };
+
+        // tokio lets later tasks overtake the main future, but not for ever.
+        if turns + 1 == EVENT_INTERVAL {
+            self.enqueue_main();
+            return None;
+        }
+        self.main = Main::Woken(turns + 1);
+        Some(self.main_step())
+    }
+
+    fn enqueue_main(&mut self) {
+        self.arrived.push(self.main_step());
+        self.main = Main::Ready;
+    }
+
+    fn ask(&mut self, last: Option<Step>) -> Call<T> {
+        let ready = self.held.len() + usize::from(self.main == Main::Ready);
+        assert!(self.arrived.len() <= ready, "{:?} have arrived, but {ready} steps are ready", self.arrived);
+
+        self.is_asking = true;
+        let candidates = ready + usize::from(last.is_some());
+        Call::Ask(Choice { arrived: std::mem::take(&mut self.arrived), last, candidates })
+    }
+
+    fn run(&mut self, number: u64) -> Call<T> {
+        if number == MAIN {
+            return self.poll_main();
+        }
+        match self.held.remove(&number) {
+            Some(task) => Call::Poll(task),
+            None => panic!("task {number} is chosen, but not held"),
+        }
+    }
+
+    fn poll_main(&mut self) -> Call<T> {
+        assert_ne!(self.main, Main::Asleep, "the main future is chosen, but not woken");
+        let step = self.main_step();
+        self.main = Main::Asleep;
+        self.main_polls += 1;
+        Call::PollMain(step)
+    }
+
+    fn main_step(&self) -> Step {
+        Step { task: MAIN, polls: self.main_polls, code: 0 }
+    }
+
+    fn end_turn(&mut self) -> Call<T> {
+        assert!(self.has_sentinel, "a turn ends that has not begun");
+        self.has_sentinel = !self.held.is_empty();
+        if self.has_sentinel { Call::SendSentinel } else { Call::FreeSentinel }
+    }
+
+    fn close(&mut self, number: Option<u64>) -> Call<T> {
+        self.is_closed = true;
+        match number.and_then(|number| self.held.remove(&number)) {
+            Some(task) => Call::Release(task),
+            None => Call::Return,
+        }
+    }
+}

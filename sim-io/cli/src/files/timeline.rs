@@ -41,7 +41,7 @@ pub(crate) use origin::Origin;
 pub(crate) use traced_run::TracedRun;
 
 /// The version of the simulator. Increase the last number with every change that makes a stored timeline run differently.
-const SIMULATOR: &str = concat!(env!("CARGO_PKG_VERSION"), "+13");
+const SIMULATOR: &str = concat!(env!("CARGO_PKG_VERSION"), "+14");
 
 /// Stands in place of the evidence.
 const WITHHELD: &str = "not recorded, since it may quote a secret";

@@ -26,7 +26,8 @@ pub(super) struct Running {
     /// Those that have been made or let pass since this was last reset.
     pub(super) polls: u64,
     varies_order: bool,
-    budget: Option<Budget>,
+    /// Of each copy of tokio, once it is found.
+    budgets: Vec<Option<Budget>>,
     runtimes: OrderedMap<SchedulerId, Runtime>,
     /// By the address of each sentinel.
     busy: OrderedMap<u64, SchedulerId>,
@@ -37,12 +38,12 @@ impl Running {
     pub(super) fn new(stub: Stub, path: &Path, varies_order: bool, examined: Option<RemoteProcess>) -> Self {
         let is_known = examined.is_none() || stub.set_busy(true).is_ok();
         Self {
+            budgets: vec![None; stub.copies()],
             stub,
             path: path.to_owned(),
             is_known,
             polls: 0,
             varies_order,
-            budget: None,
             runtimes: OrderedMap::new(),
             busy: OrderedMap::new(),
             examination: examined.map(Examination::new),
@@ -86,13 +87,28 @@ impl Running {
         }
     }
 
+    /// The budget of the poll that has just begun on `thread`.
     fn find_budget(&mut self, thread: &WatchedThread) -> Option<Budget> {
-        self.budget = self.budget.or_else(|| self.stub.find_budget(thread.pointer));
-        self.budget
+        for (copy, budget) in self.budgets.iter_mut().enumerate() {
+            *budget = budget.or_else(|| self.stub.find_budget(copy, thread.pointer));
+        }
+        if let [only] = self.budgets[..] {
+            return only;
+        }
+
+        // If a poll of one copy runs within a poll of another, nothing shows which is the inner one.
+        let mut given = self.budgets.iter().flatten().filter(|it| self.stub.has_budget(**it, thread.pointer));
+        match (given.next(), given.next()) {
+            (Some(budget), None) => Some(*budget),
+            _ => None,
+        }
     }
 
+    /// `None` until a budget is found.
     fn is_in_poll(&self, thread: &WatchedThread) -> Option<bool> {
-        Some(self.stub.has_budget(self.budget?, thread.pointer))
+        let mut budgets = self.budgets.iter().flatten().peekable();
+        budgets.peek()?;
+        Some(budgets.any(|budget| self.stub.has_budget(*budget, thread.pointer)))
     }
 
     pub(super) fn answer(
@@ -123,7 +139,7 @@ impl Running {
     }
 
     /// Holds the wake, if it is that of a main future whose scheduler has a sentinel.
-    fn holds_wake(&mut self, waker: &RealWaker) -> bool {
+    fn holds_wake(&mut self, thread: &WatchedThread, waker: &RealWaker) -> bool {
         let is_its_own = |id: &&SchedulerId| {
             let runtime = &self.runtimes[*id];
             id.has_waker(waker.data) && !runtime.scheduler.is_closed() && !self.has_lost_sentinel(runtime)
@@ -133,7 +149,10 @@ impl Running {
         }
         let Some(&id) = self.busy.values().find(is_its_own) else { return false };
 
-        self.runtime(id).hold_wake(waker.wake_by_ref);
+        // Outside a poll, the wake comes from tokio's look at its events.
+        let is_early = self.stub.has_paused_clock(thread.pointer) && self.is_in_poll(thread) == Some(false);
+        let event = if is_early { Event::WakeMainEarly } else { Event::WakeMain };
+        self.runtime(id).hold_wake(waker.wake_by_ref, event);
         true
     }
 
@@ -144,6 +163,19 @@ impl Running {
     /// Whether it has ended with a sentinel in its queue.
     fn has_lost_sentinel(&self, runtime: &Runtime) -> bool {
         runtime.sentinel.is_some_and(|sentinel| self.stub.is_dropped(&sentinel))
+    }
+
+    /// Whether what is kept under `id` cannot be of the scheduler that `thread` runs. Once a scheduler has ended, one of another copy of
+    /// tokio can have both its number and its address.
+    fn is_of_other_copy(&self, id: SchedulerId, thread: &WatchedThread) -> bool {
+        let Some(kept) = self.runtimes.get(&id).filter(|_| self.stub.copies() > 1) else { return false };
+        if kept.sentinel.is_some() {
+            return self.has_lost_sentinel(kept);
+        }
+        if kept.has_threads {
+            return !thread.has_run_job;
+        }
+        kept.scheduler.is_closed() || kept.thread != thread.id
     }
 
     fn free_sentinel(&mut self, id: SchedulerId) -> Result<()> {
@@ -209,6 +241,9 @@ impl Answer<'_> {
         };
 
         tests.note_task(self.thread);
+        if self.process.is_of_other_copy(id, self.thread) {
+            self.process.forget(id)?;
+        }
         if !self.process.runtimes.contains_key(&id) {
             self.add_runtime(id, tests)?;
         }
@@ -257,13 +292,20 @@ impl Answer<'_> {
         let Call::SendSentinel = runtime.scheduler.on(Event::Offer(step, task)) else { return Ok(()) };
         assert!(existing.is_none(), "a scheduler has one sentinel");
         runtime.sentinel = Some(sentinel);
-        let rounds = runtime.rounds_after_main();
+        let rounds = self.rounds_after_main(id);
 
+        let process = &mut *self.process;
         process.busy.insert(sentinel.address, id);
         process.update_busy()?;
         process.stub.set_rounds(&sentinel, rounds)?;
         self.reply.calls.push(sentinel.schedule);
         Ok(())
+    }
+
+    fn rounds_after_main(&mut self, id: SchedulerId) -> u64 {
+        let Running { stub, runtimes, .. } = &mut *self.process;
+        let runtime = runtimes.get_mut(&id).expect("one of its tasks has been offered");
+        runtime.rounds_after_main(&|| stub.has_paused_clock(self.thread.pointer))
     }
 
     /// A sentinel has come round.
@@ -283,7 +325,7 @@ impl Answer<'_> {
                 if let Call::FreeSentinel = runtime.scheduler.on(Event::EndOfTurn) {
                     return self.process.free_sentinel(id);
                 }
-                let rounds = ROUNDS_UNTIL_EVENTS + runtime.rounds_after_main();
+                let rounds = ROUNDS_UNTIL_EVENTS + self.rounds_after_main(id);
                 self.process.stub.set_rounds(&sentinel, rounds)?;
             }
             None => return self.process.free_sentinel(id),
@@ -307,8 +349,9 @@ impl Answer<'_> {
 
     fn poll_with_freedoms(&mut self, id: SchedulerId, task: &Task) -> Result<()> {
         let budget = self.process.find_budget(self.thread);
-        let runtime = self.process.runtime(id);
-        let plan = runtime.plan_of(task, budget.is_some());
+        let Running { stub, runtimes, .. } = &mut *self.process;
+        let runtime = runtimes.get_mut(&id).expect("one of its tasks has been offered");
+        let plan = runtime.plan_of(task, budget.is_some(), &|| stub.has_paused_clock(self.thread.pointer));
         let sentinel = runtime.sentinel;
 
         if let Some((place, operations)) = budget.zip(plan.budget) {
@@ -375,7 +418,7 @@ impl Answer<'_> {
         }
         self.process.examination.iter_mut().for_each(|examination| examination.note_wake(&waker));
 
-        if !self.process.holds_wake(&waker) {
+        if !self.process.holds_wake(self.thread, &waker) {
             self.call_original();
         } else if self.question.hook == Hook::Wake(table) {
             self.reply.calls.push(waker.drop);
@@ -416,7 +459,7 @@ impl Answer<'_> {
         {
             if !delivery.is_wake {
                 self.reply.calls.push(delivery.waker.drop);
-            } else if !self.process.holds_wake(&delivery.waker) {
+            } else if !self.process.holds_wake(self.thread, &delivery.waker) {
                 self.reply.calls.push(delivery.waker.wake_by_ref);
             }
         }

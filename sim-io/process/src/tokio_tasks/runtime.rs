@@ -98,9 +98,9 @@ impl Runtime {
         self.steps.next(task.address, task.id, task.code)
     }
 
-    pub(super) fn hold_wake(&mut self, call: Call) {
+    pub(super) fn hold_wake(&mut self, call: Call, event: Event<Task>) {
         self.held_wake.get_or_insert(call);
-        self.scheduler.on(Event::WakeMain);
+        self.scheduler.on(event);
     }
 
     /// tokio shuts down a task. Returns it, if it is held.
@@ -138,18 +138,27 @@ impl Runtime {
 
     /// The rounds for a poll of the main future that has just ended or is about to begin, if the tasks that have yielded are to compete
     /// at once after it. The main future may be one of them.
-    pub(super) fn rounds_after_main(&mut self) -> u64 {
+    pub(super) fn rounds_after_main(&mut self, has_paused_clock: &dyn Fn() -> bool) -> u64 {
         let step = Step { task: MAIN, polls: self.main_ends, code: 0 };
         self.main_ends += 1;
 
-        let plan = self.plan(step, StepOutcome::default(), &|freedom| freedom == Freedom::Gather);
+        let plan = self
+            .plan(step, StepOutcome::default(), &|freedom| freedom == Freedom::Gather && !has_paused_clock());
         if plan.outcome.is_gather_due { ROUNDS_UNTIL_EVENTS } else { 0 }
     }
 
     /// The freedoms for the latest step of `task`.
-    pub(super) fn plan_of(&mut self, task: &Task, has_budget: bool) -> PollPlan {
+    pub(super) fn plan_of(
+        &mut self,
+        task: &Task,
+        has_budget: bool,
+        has_paused_clock: &dyn Fn() -> bool,
+    ) -> PollPlan {
         let latest = *self.steps.latest(task.address, task.id).expect("an offered task has a step");
-        let is_possible = |freedom| if freedom == Freedom::Budget { has_budget } else { !self.has_threads };
+        let is_possible = |freedom| match freedom {
+            Freedom::Budget => has_budget,
+            _ => !self.has_threads && !has_paused_clock(),
+        };
 
         let plan = self.plan(latest.step, latest.outcome, &is_possible);
         self.steps.latest(task.address, task.id).expect("it is still there").outcome = plan.outcome;

@@ -6,6 +6,9 @@
 //! | budget | yes | no: tests assert that their futures are ready | yes |
 //! | new waker | no: tokio gives a task one waker | only in `polls.rs` | yes |
 //!
+//! A paused clock needs a runtime with one thread, where a task that yields lets all ready tasks run. Most tests with such a clock rely
+//! on that. So nothing is gathered there, and a new waker comes only when a task that has yielded would go on.
+//!
 //! This file decides, for both drivers. `polls.rs` carries the decisions out in a process that has our code.
 //!
 //! Invariant: after a poll with a spent budget, the next poll of that task has the budget for at least one operation.

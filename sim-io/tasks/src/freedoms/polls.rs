@@ -39,8 +39,10 @@ enum Budget {
 pub struct Controls {
     /// Spends the budget of the current task, but for so many operations.
     pub spend_budget: fn(u64),
-    /// Calls a poll, and returns whether that has advanced a paused clock.
-    pub advances_clock: fn(&mut dyn FnMut()) -> bool,
+    /// Whether the clock of the current runtime is paused.
+    pub has_paused_clock: fn() -> bool,
+    /// Has tokio wake a waker together with those of the tasks that have yielded.
+    pub defer: fn(&Waker),
 }
 
 /// The freedoms of one thread of a runtime.
@@ -85,7 +87,7 @@ impl Freedoms {
     }
 
     fn is_possible(&self, freedom: Freedom) -> bool {
-        freedom != Freedom::Gather || self.can_gather
+        freedom != Freedom::Gather || self.can_gather && !(self.controls.has_paused_clock)()
     }
 
     /// Explanations cut a stack at the name of this function.
@@ -116,10 +118,10 @@ impl Freedoms {
         poll();
 
         let has_spent_budget = with_running(|running| running.budget == Budget::Spent) == Some(true);
-        StepOutcome {
-            has_spent_budget,
-            is_gather_due: plan.outcome.is_gather_due && !self.is_renounced.get(),
-        }
+        // The poll may have paused the clock.
+        let is_gather_due =
+            plan.outcome.is_gather_due && self.is_possible(Freedom::Gather) && !self.is_renounced.get();
+        StepOutcome { has_spent_budget, is_gather_due }
     }
 
     fn poll_future(&self, subject: Subject, waker: &Waker, poll: PollFn<'_>) -> Poll<()> {
@@ -128,12 +130,16 @@ impl Freedoms {
         }
 
         let former = Arc::new(FormerWaker { task: waker.clone(), is_replaced: AtomicBool::new(false) });
-        let mut result = Poll::Pending;
-        let has_advanced =
-            (self.controls.advances_clock)(&mut || result = poll_with(&former.clone().into(), poll));
+        let result = poll_with(&former.clone().into(), poll);
         forget_wanted(Freedom::NewWaker);
-        if result.is_ready() || has_advanced || self.is_renounced.get() {
+        if result.is_ready() || self.is_renounced.get() {
             return result;
+        }
+
+        // The future may have yielded, and a second poll would end that at once.
+        if (self.controls.has_paused_clock)() {
+            (self.controls.defer)(&Arc::new(Replacement(former)).into());
+            return Poll::Pending;
         }
 
         former.is_replaced.store(true, Ordering::Release);
@@ -214,5 +220,15 @@ impl Wake for FormerWaker {
         if !self.is_replaced.load(Ordering::Acquire) {
             self.task.wake_by_ref();
         }
+    }
+}
+
+/// Ends a former waker, and has its future polled again.
+struct Replacement(Arc<FormerWaker>);
+
+impl Wake for Replacement {
+    fn wake(self: Arc<Self>) {
+        self.0.is_replaced.store(true, Ordering::Release);
+        self.0.task.wake_by_ref();
     }
 }

@@ -7,6 +7,7 @@
 //! | a task begins with a header, which points to that table | `header.rs` | [`Header::read`] |
 //! | each of the three functions takes a pointer to the header, and one reference with it | | the self-test counts the references of a task |
 //! | a task may be polled in place of another one of the same scheduler | | the self-test reverses three tasks |
+//! | a runtime contains its clock | `clock.rs` | none: a clock that is not found counts as running |
 //!
 //! The self-test needs to call tokio, so it is `native/self_test.rs` in crate `sim-tokio`. If a check fails, tasks keep tokio's order, and
 //! the report says so.
@@ -14,6 +15,7 @@
 mod symbols;
 mod tables;
 pub mod header;
+pub mod clock;
 
 pub use self::header::Header;
 pub use self::symbols::Symbols;

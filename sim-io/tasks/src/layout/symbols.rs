@@ -21,6 +21,8 @@ pub struct Symbols {
     pub seed_counter: Vec<u64>,
     /// Of 64 bits.
     pub next_task_id: Vec<u64>,
+    /// Of one byte, which is set once any clock was paused. Only a tokio with the feature `test-util` has it.
+    pub did_pause_clock: Vec<u64>,
     /// Of 64 bits. It enters the seed of `futures::select!` on each thread.
     pub seed_counter_of_futures: Option<u64>,
     /// The offset and the size of tokio's thread-local state.
@@ -101,6 +103,9 @@ impl Symbols {
             Some(_) => {}
             None if len == 4 && path.starts_with(b"4loom3std4rand7COUNTER") => {
                 self.seed_counter.push(address)
+            }
+            None if len == 1 && path.starts_with(b"4time5clock15DID_PAUSE_CLOCK") => {
+                self.did_pause_clock.push(address)
             }
             None => {
                 if let Some((_, kind)) = CLONES.iter().find(|(start, _)| path.starts_with(start)) {

@@ -35,6 +35,9 @@ pub enum Event<T> {
     Offer(Step, T),
     /// The main future is woken.
     WakeMain,
+    /// tokio has woken the main future while tasks were ready, in a runtime with a paused clock. It may have yielded to them, and
+    /// without the rounds of the sentinel, tokio would have run them first.
+    WakeMainEarly,
     /// tokio wants to poll the main future. A driver that cannot poll it holds its wake back instead, and never has this event.
     OfferMain {
         /// Whether any task may run before it.
@@ -105,6 +108,8 @@ impl Choice {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Main {
     Asleep,
+    /// It does not compete while tasks are ready. It has waited so many turns.
+    Yielding(u64),
     /// tokio would run all tasks first, also later ones. It has waited so many turns.
     Woken(u64),
     /// It has a place among the ready steps.
@@ -160,7 +165,8 @@ impl<T> Scheduler<T> {
 
         let call = match event {
             Event::Offer(step, task) => self.hold(step, task),
-            Event::WakeMain => self.wake_main(),
+            Event::WakeMain => self.wake_main(Main::Woken(0)),
+            Event::WakeMainEarly => self.wake_main(Main::Yielding(0)),
             Event::OfferMain { has_rivals } => self.offer_main(has_rivals),
             Event::Turn => self.take_turn(),
             Event::Chosen(number) => self.run(number),
@@ -196,7 +202,7 @@ impl<T> Scheduler<T> {
 
     /// Whether the main future waits for [`Event::OfferMain`], should no turn choose it.
     pub fn holds_main(&self) -> bool {
-        self.main == Main::Ready
+        matches!(self.main, Main::Ready | Main::Yielding(_))
     }
 
     /// In the order of their spawning.
@@ -217,9 +223,9 @@ impl<T> Scheduler<T> {
         Call::SendSentinel
     }
 
-    fn wake_main(&mut self) -> Call<T> {
+    fn wake_main(&mut self, woken: Main) -> Call<T> {
         if self.main == Main::Asleep {
-            self.main = Main::Woken(0);
+            self.main = woken;
         }
         Call::Return
     }
@@ -227,9 +233,15 @@ impl<T> Scheduler<T> {
     fn offer_main(&mut self, has_rivals: bool) -> Call<T> {
         match self.main {
             Main::Asleep => Call::Return,
-            Main::Woken(_) if !has_rivals => self.poll_main(),
+            Main::Woken(_) | Main::Yielding(_) if !has_rivals => self.poll_main(),
+            Main::Yielding(_) if self.has_sentinel => Call::Return,
+            // The tasks that it waits for are still in tokio's queue.
+            Main::Yielding(0) => {
+                self.main = Main::Yielding(1);
+                Call::RepeatMain
+            }
             // Tasks in tokio's queue may not have been offered yet. Until they are, the main future is its own sentinel.
-            Main::Woken(_) => {
+            Main::Woken(_) | Main::Yielding(_) => {
                 self.enqueue_main();
                 Call::RepeatMain
             }
@@ -269,11 +281,15 @@ impl<T> Scheduler<T> {
 
     /// Counts a turn of a woken main future. Returns its step while that comes after all tasks.
     fn age_main(&mut self) -> Option<Step> {
-        let Main::Woken(turns) = self.main else { return None };
+        let (Main::Woken(turns) | Main::Yielding(turns)) = self.main else { return None };
 
         // tokio lets later tasks overtake the main future, but not for ever.
-        if turns + 1 == EVENT_INTERVAL {
+        if turns + 1 >= EVENT_INTERVAL {
             self.enqueue_main();
+            return None;
+        }
+        if matches!(self.main, Main::Yielding(_)) && !self.held.is_empty() {
+            self.main = Main::Yielding(turns + 1);
             return None;
         }
         self.main = Main::Woken(turns + 1);

@@ -94,6 +94,24 @@ fn a_woken_main_future_comes_last_until_tokio_would_look_at_it() {
 }
 
 #[test]
+fn a_main_future_that_is_woken_early_lets_all_ready_tasks_run() {
+    play([
+        (WakeMainEarly, Return),
+        (WITH_RIVALS, RepeatMain),
+        (Offer(A, 'a'), SendSentinel),
+        (WakeMain, Return),
+        (WITH_RIVALS, Return),
+        (Event::Turn, ask(&[A], None, 1)),
+        (Chosen(1), Poll('a')),
+        (Offer(B, 'b'), Return),
+        (Event::Turn, ask(&[B], None, 1)),
+        (Chosen(2), Poll('b')),
+        (Event::Turn, ask(&[], Some(M), 1)),
+        (Chosen(MAIN), PollMain(M)),
+    ]);
+}
+
+#[test]
 fn a_gather_comes_before_the_next_choice() {
     play([
         (GATHER_IS_DUE, Return),

@@ -31,8 +31,12 @@ pub(super) fn let_jobs_run() {
 
 /// Within a poll: tokio offers `task` again when it has collected all others.
 pub(super) fn defer(task: RawTask) {
-    let waker = Waker::from(Arc::new(Deferred(Some(task))));
-    let _ = pin!(tokio::task::yield_now()).poll(&mut Context::from_waker(&waker));
+    defer_wake(&Arc::new(Deferred(Some(task))).into());
+}
+
+/// Within a poll: tokio wakes `waker` together with the tasks that have yielded.
+pub(super) fn defer_wake(waker: &Waker) {
+    let _ = pin!(tokio::task::yield_now()).poll(&mut Context::from_waker(waker));
 }
 
 /// Schedules its task when its last waker is gone, which is when tokio has woken it or ends.

@@ -72,6 +72,10 @@ fn poll(task: RawTask) {
     if is_job {
         delay_job();
     }
+    // The rounds of a sentinel take no time.
+    if order::has_round_left(&task) && !task::is_killed() {
+        return task.schedule();
+    }
     if !begin_poll() {
         return task.shutdown();
     }

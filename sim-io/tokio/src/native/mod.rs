@@ -9,7 +9,7 @@
 //! | `self_test` | tries the layout of tasks, and `order`, before they are used |
 //! | `wakers` | our functions in the tables of wakers |
 //! | `examined` | reports polls to a run that looks for the cause of a hang |
-//! | `paused_clock` | notices that a poll has advanced tokio's clock |
+//! | `paused_clock` | whether tokio's clock is paused |
 //! | `hooks` | our functions in the tables of tokio's tasks |
 //! | `raw_task` | a reference to a task |
 //! | `statics` | tokio's counters and its pipe for signals |
@@ -66,8 +66,11 @@ type Main<'a> = Pin<&'a mut dyn Future<Output = ()>>;
 /// tokio's own name for its threads.
 const THREAD_NAME: &str = "tokio-rt-worker";
 
-const CONTROLS: Controls =
-    Controls { spend_budget: budget::leave, advances_clock: paused_clock::is_advanced_by };
+const CONTROLS: Controls = Controls {
+    spend_budget: budget::leave,
+    has_paused_clock: paused_clock::is_paused,
+    defer: gather::defer_wake,
+};
 
 /// [`PREPARED`] is the first to use it.
 static EXECUTABLE: LazyLock<Executable> = LazyLock::new(|| Executable::of_process().unwrap_or_default());
@@ -86,6 +89,7 @@ static PREPARED: LazyLock<Prepared> = LazyLock::new(|| {
 
         let statics = Statics::find();
         budget::measure();
+        paused_clock::measure();
         Prepared { statics, can_reorder: self_test::install_hooks() }
     };
     // On another thread, so that the first run has the same thread-locals as later ones.

@@ -3,7 +3,8 @@
 //! The sentinel is one of the held tasks, which goes through tokio's queue without being polled. Before some turns it takes a longer
 //! way, on which it gathers the tasks that are ready elsewhere (`gather.rs`). The main future is polled from here, so also in a turn.
 //!
-//! Each `LocalSet` has a scheduler of its own, whose turns are within the poll that runs it.
+//! Each `LocalSet` has a scheduler of its own, whose turns are within the poll that runs it. So has a runtime of another copy of tokio.
+//! That poll may block until its tasks have ended, so their sentinel never waits for our runtime: it gathers by going round.
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::future::poll_fn;
@@ -16,15 +17,15 @@ use std::task::{Context, Poll, Wake, Waker};
 use sim_io::runtime::tokio_order::{self, Step, Turn};
 use sim_ordered::OrderedMap;
 use sim_tasks::freedoms::{Freedoms, StepOutcome};
-use sim_tasks::layout::Header;
 use sim_tasks::layout::header::SchedulerId;
-use sim_tasks::scheduler::{Call, Choice, Event, Scheduler};
+use sim_tasks::layout::{EVENT_INTERVAL, Header};
+use sim_tasks::scheduler::{Call, Choice, Event, ROUNDS_UNTIL_EVENTS, Scheduler};
 use sim_tasks::steps::Steps;
 use tokio::runtime::{Runtime, RuntimeMetrics};
 
 use super::executable::address_of;
 use super::raw_task::RawTask;
-use super::{Main, gather};
+use super::{Main, gather, paused_clock};
 
 #[derive(Copy, Clone)]
 enum Mode {
@@ -136,6 +137,10 @@ struct Order<'a> {
     runtime: Queue,
     /// Any other scheduler that runs on this thread.
     nested: RefCell<OrderedMap<SchedulerId, Rc<Queue>>>,
+    /// By the address and the id of a sentinel of those: the rounds that are left of its gather.
+    rounds: RefCell<OrderedMap<(usize, u64), u64>>,
+    /// The polls that the runtime has made since it has offered the main future.
+    polls_since_main: Cell<u64>,
     /// Of all those schedulers together, since the keys of freedoms name only the node and the step.
     steps: RefCell<Steps>,
     is_kept: Cell<bool>,
@@ -170,6 +175,8 @@ pub(super) fn with_order(
         address: address_of(runtime.handle()),
         runtime: Queue::new(chooser),
         nested: RefCell::default(),
+        rounds: RefCell::default(),
+        polls_since_main: Cell::new(0),
         steps: RefCell::default(),
         is_kept: Cell::new(false),
         freedoms,
@@ -189,6 +196,28 @@ pub(super) fn offer(task: RawTask) -> Result<(), RawTask> {
     Ok(())
 }
 
+/// Counts a round, if `task` is a sentinel that has only to go through its queue again.
+pub(super) fn has_round_left(task: &RawTask) -> bool {
+    let Mode::Chosen(order) = MODE.get() else { return false };
+    // SAFETY: `with_order` has not returned.
+    let mut rounds = unsafe { &*order }.rounds.borrow_mut();
+    if rounds.is_empty() {
+        return false;
+    }
+
+    let Some(key) = key_of(task) else { return false };
+    let Some(left) = rounds.remove(&key) else { return false };
+    if left > 1 {
+        rounds.insert(key, left - 1);
+    }
+    true
+}
+
+/// A `LocalSet` can end in the middle of a gather, and another task can get the address of its sentinel.
+fn key_of(task: &RawTask) -> Option<(usize, u64)> {
+    Some((task.address(), task.header()?.0.id))
+}
+
 /// See [`crate::keep_task_order`].
 pub(super) fn keep() {
     if let Mode::Chosen(order) = MODE.get() {
@@ -203,6 +232,7 @@ impl Order<'_> {
             return task.poll();
         };
         if scheduler.address == self.address {
+            self.polls_since_main.update(|polls| polls + 1);
             return self.offer_to(&self.runtime, Offered { task, id }, code);
         }
 
@@ -266,11 +296,7 @@ impl Order<'_> {
 
         match queue.on(Event::Turn) {
             Call::SendSentinel => return queue.lend_sentinel().schedule(),
-            Call::Gather => {
-                let sentinel = queue.lend_sentinel();
-                gather::let_jobs_run();
-                return gather::defer(sentinel);
-            }
+            Call::Gather => return self.gather(queue),
             Call::Poll(offered) => self.poll(queue, offered),
             Call::PollMain(step) => self.poll_main(step),
             _ => unreachable!("the sentinel is a held task, so one is ready"),
@@ -284,9 +310,25 @@ impl Order<'_> {
         }
     }
 
+    fn gather(&self, queue: &Queue) {
+        let sentinel = queue.lend_sentinel();
+        gather::let_jobs_run();
+        if self.is_runtime(queue) {
+            return gather::defer(sentinel);
+        }
+
+        let key = key_of(&sentinel).expect("a held task has a known header");
+        self.rounds.borrow_mut().insert(key, ROUNDS_UNTIL_EVENTS);
+        sentinel.schedule();
+    }
+
+    fn is_main_woken(&self) -> bool {
+        self.main_waker.get().is_some_and(|(waker, _)| waker.is_woken.load(Ordering::Acquire))
+    }
+
     /// Any thread can wake the main future, so the scheduler hears of that only before it decides.
     fn report_wake_of_main(&self) {
-        if self.main_waker.get().is_some_and(|(waker, _)| waker.is_woken.load(Ordering::Acquire)) {
+        if self.is_main_woken() {
             self.runtime.on(Event::WakeMain);
         }
     }
@@ -305,6 +347,12 @@ impl Order<'_> {
         });
         if self.has_returned.get() {
             return Poll::Ready(());
+        }
+
+        // tokio has looked at its events because of the number of polls, about half of which were rounds of the sentinel.
+        let is_early = self.polls_since_main.take() >= EVENT_INTERVAL;
+        if is_early && self.is_main_woken() && paused_clock::is_paused() {
+            self.runtime.on(Event::WakeMainEarly);
         }
 
         self.report_wake_of_main();

@@ -4,7 +4,7 @@ use std::fs::File;
 
 use sim_binary::Elf;
 use sim_tasks::layout::header::is_waker_of;
-use sim_tasks::layout::{Symbols, WORD};
+use sim_tasks::layout::{Symbols, WORD, clock};
 
 use super::processor::offset_of_locals;
 use super::stub::Stub;
@@ -27,8 +27,8 @@ const LONGEST_NAME: u64 = 4_096;
 /// The distances of variables from the thread pointer. A negative one wraps around.
 #[derive(Default)]
 pub(super) struct Places {
-    /// With its size.
-    context: Option<(u64, u64)>,
+    /// Of each copy of tokio, with its size.
+    contexts: Vec<(u64, u64)>,
     current_thread: Vec<u64>,
 }
 
@@ -38,13 +38,10 @@ impl Places {
         let first = segment.as_ref().and_then(offset_of_locals);
         let distance = |offset: u64| Some(first?.wrapping_add(offset));
 
-        let context = symbols
-            .contexts
-            .last()
-            .copied()
-            .filter(|(_, len)| (SMALL_FIELD_BYTES..=MOST_CONTEXT_BYTES).contains(len));
+        let contexts =
+            symbols.contexts.iter().filter(|(_, len)| (SMALL_FIELD_BYTES..=MOST_CONTEXT_BYTES).contains(len));
         Self {
-            context: context.and_then(|(offset, len)| Some((distance(offset)?, len))),
+            contexts: contexts.filter_map(|(offset, len)| Some((distance(*offset)?, *len))).collect(),
             current_thread: symbols.current_thread.iter().filter_map(|offset| distance(*offset)).collect(),
         }
     }
@@ -55,9 +52,14 @@ impl Places {
 pub(crate) struct Budget(u64);
 
 impl Stub {
-    /// For a thread whose poll has just begun.
-    pub(crate) fn find_budget(&self, thread_pointer: u64) -> Option<Budget> {
-        let (context, len) = self.program.locals.context?;
+    /// The number of copies of tokio. Each has its own budget, and counts its runtimes from 1.
+    pub(crate) fn copies(&self) -> usize {
+        self.program.locals.contexts.len()
+    }
+
+    /// For a thread on which a poll of that `copy` has just begun.
+    pub(crate) fn find_budget(&self, copy: usize, thread_pointer: u64) -> Option<Budget> {
+        let (context, len) = self.program.locals.contexts[copy];
         let first = context.wrapping_add(len - SMALL_FIELD_BYTES);
         let bytes: [u8; SMALL_FIELD_BYTES as usize] =
             self.memory.get(thread_pointer.wrapping_add(first)).ok()?;
@@ -84,14 +86,34 @@ impl Stub {
 
     /// Whether the waker with this data is that of the main future of the runtime which the thread has entered.
     pub(crate) fn is_waker_of_current_runtime(&self, data: u64, thread_pointer: u64) -> bool {
-        let words = |(distance, len): (u64, u64)| {
-            self.memory.array::<u64>(thread_pointer.wrapping_add(distance), (len / WORD) as usize).ok()
-        };
-        self.program
-            .locals
-            .context
-            .and_then(words)
-            .is_some_and(|words| words.iter().any(|it| is_waker_of(data, *it)))
+        self.words_of_contexts(thread_pointer).any(|word| is_waker_of(data, word))
+    }
+
+    /// Whether the thread has entered a runtime whose clock is paused.
+    pub(crate) fn has_paused_clock(&self, thread_pointer: u64) -> bool {
+        let is_set = |flag: &u64| self.memory.get::<u8>(self.loaded(*flag)) == Ok(1);
+        if !self.program.did_pause_clock.iter().any(is_set) {
+            return false;
+        }
+
+        // The context also points to the stack, which can have a stale copy of a clock. A runtime begins with the counts of its `Arc`.
+        let is_arc =
+            |[strong, weak]: [u64; 2]| (1..1 << 32).contains(&strong) && (1..1 << 32).contains(&weak);
+        let mut runtimes =
+            self.words_of_contexts(thread_pointer).filter(|it| self.memory.get(*it).is_ok_and(is_arc));
+        runtimes.any(|address| {
+            self.memory
+                .array::<u64>(address, clock::SEARCHED_WORDS)
+                .is_ok_and(|words| clock::has_paused(&words))
+        })
+    }
+
+    fn words_of_contexts(&self, thread_pointer: u64) -> impl Iterator<Item = u64> {
+        self.program.locals.contexts.iter().flat_map(move |(distance, len)| {
+            self.memory
+                .array::<u64>(thread_pointer.wrapping_add(*distance), (len / WORD) as usize)
+                .unwrap_or_default()
+        })
     }
 
     /// The name of a thread of std, of which Linux gets only the `start`.

@@ -9,7 +9,7 @@
 //! | `stub` | the code that is added to the process |
 //! | `processor` | its assembly, and all else that differs between x86-64 and AArch64 |
 //! | `task` | an offered task, and the sentinel that imitates one |
-//! | `locals` | a thread's budget and its whole name |
+//! | `locals` | a thread's budget, the clock of its runtime, and its whole name |
 //!
 //! Invariant: files never change.
 //! Not here: tokio's layout (crate `sim-tasks`), and what is done at each call (`tokio_tasks`).
@@ -52,6 +52,8 @@ pub(crate) struct Program {
     text: Range<u64>,
     tables: Tables,
     locals: locals::Places,
+    /// See [`Symbols::did_pause_clock`].
+    did_pause_clock: Vec<u64>,
     /// Whether it has Rust's test harness.
     pub(crate) has_libtest: bool,
 }
@@ -89,6 +91,7 @@ impl Program {
             text: text.address..text.address.checked_add(text.len)?,
             tables,
             locals: locals::Places::of(&elf, &symbols),
+            did_pause_clock: symbols.did_pause_clock,
             has_libtest: has_symbol(b"4test8run_test"),
         })
     }

@@ -98,6 +98,31 @@ fn slow_correct_tests_pass_and_repeat() {
 
 #[test]
 #[ignore = "slow"]
+fn slow_with_a_paused_clock_a_yield_lets_the_ready_tasks_run() {
+    let project = project("paused", include_str!("paused.rs.txt"));
+    let (_, tests) = failed_tests(&project, "--seeds 32 -- cargo test --offline");
+    let names = Vec::from_iter(tests.iter().map(|test| test["name"].as_str().unwrap()));
+    assert_eq!(names, ["z_a_running_clock_has_no_such_rule"], "{tests:#?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn slow_the_runtimes_of_two_copies_of_tokio_are_told_apart() {
+    let project = project("copies", "#[test] fn plain() {} // ::test]");
+    let fork = r#"cargo vendor --offline --quiet all >/dev/null && mv all/tokio fork && rm -r all &&
+        sed -i '0,/^version = .*/s//version = "1.999.0"/' fork/Cargo.toml &&
+        sed -i '1a dependencies.fork = { package = "tokio", path = "fork", features = ["rt", "sync"] }' Cargo.toml"#;
+    shell(&project, fork).expect(0, &[]);
+
+    let project = project.with("tests/copies.rs", include_str!("copies.rs.txt"));
+    let (_, tests) = failed_tests(&project, "--seeds 24 -- cargo test --offline --test copies");
+    let mut names = Vec::from_iter(tests.iter().map(|test| test["name"].as_str().unwrap()));
+    names.sort();
+    assert_eq!(names, ["a_race_on_the_fork", "a_race_on_the_published_crate"], "{tests:#?}");
+}
+
+#[test]
+#[ignore = "slow"]
 fn slow_a_busy_wait_for_a_timer_is_no_hang() {
     let project = project("busy", include_str!("busy.rs.txt"));
     let (ended, _) = failed_tests(&project, "--seeds 8 --fail-fast -- cargo test --offline may_wait");

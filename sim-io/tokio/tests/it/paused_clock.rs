@@ -1,0 +1,79 @@
+//! With a paused clock, a task that yields lets the ready tasks run.
+
+use std::future::poll_fn;
+use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
+use std::sync::{Arc, Mutex};
+use std::task::{Poll, Waker};
+use std::time::Duration;
+
+use sim_tokio::cancellable;
+use tokio::task::{unconstrained, yield_now};
+use tokio::time::{Instant, advance, sleep, sleep_until, timeout};
+
+const MS: Duration = Duration::from_millis(1);
+
+async fn yield_to(tasks: u32) {
+    let count = Arc::new(AtomicU32::new(0));
+    for round in 1..=3 {
+        for count in vec![count.clone(); tasks as usize] {
+            tokio::spawn(async move { count.fetch_add(1, SeqCst) });
+        }
+        yield_now().await;
+        assert!(count.load(SeqCst) == round * tasks, "a task has not run");
+    }
+}
+
+#[sim_tokio::test(start_paused = true)]
+async fn a_yield_after_advance_lets_the_woken_task_run() {
+    let alarm = tokio::spawn(unconstrained(sleep_until(Instant::now() + 30 * MS)));
+    sleep(MS).await;
+    advance(40 * MS).await;
+    yield_now().await;
+    assert!(alarm.is_finished());
+}
+
+/// tokio runs 61 tasks before it looks at those that have yielded. The rounds of the sentinel must not count.
+#[sim_tokio::test(start_paused = true)]
+async fn a_yield_lets_many_tasks_run() {
+    yield_to(50).await;
+}
+
+#[sim_tokio::test]
+async fn the_rule_begins_with_a_pause() {
+    tokio::time::pause();
+    yield_to(2).await;
+}
+
+#[sim_tokio::test(start_paused = true)]
+async fn the_rule_holds_in_a_task_and_in_a_marked_future() {
+    tokio::spawn(yield_to(2)).await.unwrap();
+    cancellable(yield_to(2)).await;
+}
+
+#[sim_tokio::test(start_paused = true)]
+#[should_panic(expected = "a task has not run")]
+async fn the_rule_ends_when_the_clock_runs_again() {
+    tokio::time::resume();
+    yield_to(2).await;
+}
+
+#[sim_tokio::test(start_paused = true)]
+#[should_panic(expected = "the wake is lost")]
+async fn a_future_still_gets_a_new_waker() {
+    let state = Arc::new(Mutex::new((false, None::<Waker>)));
+    let of_task = state.clone();
+    tokio::spawn(async move {
+        sleep(MS).await;
+        let (_, waker) = std::mem::replace(&mut *of_task.lock().unwrap(), (true, None));
+        waker.into_iter().for_each(Waker::wake);
+    });
+
+    let with_first_waker = poll_fn(move |cx| {
+        let mut state = state.lock().unwrap();
+        state.1.get_or_insert_with(|| cx.waker().clone());
+        if state.0 { Poll::Ready(()) } else { Poll::Pending }
+    });
+    let began = Instant::now();
+    let _ = timeout(100 * MS, with_first_waker).await;
+    assert!(began.elapsed() < 50 * MS, "the wake is lost");
+}

@@ -9,6 +9,8 @@ pub struct Report {
     pub tests: Vec<Test>,
     /// Whether the list lacks a test, because the whole name of its thread was not found.
     pub has_unnamed_test: bool,
+    /// The tests with the attribute that need a simulation of their own. Their harness reports a pass, but they have not run.
+    pub left_out: Vec<String>,
     /// Whether tokio has offered any task. That is seen only while their order is varied.
     pub has_tasks: bool,
     /// The executables whose symbols show a known tokio, and whether their tasks have had the expected layout.

@@ -23,7 +23,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::{env, fs, process, thread};
 
 use crate::determinism::Fresh;
-use crate::{refused, should_panic};
+use crate::{nested, refused, should_panic};
 
 /// Starts the process of a test. An executable that has one runs each test with the attribute [`test`](macro@crate::test) in a
 /// process of its own.
@@ -115,6 +115,9 @@ pub fn start_again(variables: &[(&str, &str)]) -> ! {
 pub fn run(path: &str, test: impl FnOnce()) {
     HAS_TESTS.fetch_or(thread::current().name() == Some(path), Ordering::Relaxed);
     let Some(file) = env::var_os(FAILURE) else {
+        if let Some(outer) = nested::outer() {
+            return outer.leave_out(path);
+        }
         return match inventory::iter::<Starter>.into_iter().next() {
             Some(starter) if !is_alone() => run_alone(path, starter, Vec::new()),
             _ => test(),

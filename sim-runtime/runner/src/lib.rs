@@ -19,6 +19,7 @@
 //! | [`isolation`] | a new thread for each run |
 //! | `fork_gate` | no run is under way while the process forks |
 //! | [`alone`] | tests in processes of their own |
+//! | `nested` | tests that run under `faultrun test` |
 //! | `workers` | threads that make runs, and their watchdog |
 //! | [`campaign`] | many seeds on many threads |
 //! | `conclusion` | whether runs are a pass |
@@ -51,6 +52,8 @@ pub mod overrun;
 pub mod isolation;
 mod fork_gate;
 pub mod alone;
+#[doc(hidden)]
+pub mod nested;
 mod workers;
 pub mod campaign;
 #[doc(hidden)]

@@ -60,10 +60,11 @@ pub(crate) fn seeds() -> Result<Option<RangeInclusive<u64>>, String> {
 }
 
 /// The kinds of node in which the body of a tokio test can run.
-#[doc(hidden)]
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum TokioNode {
+    /// A runtime within the simulator.
     Task,
+    /// A runtime in a process.
     Process,
 }
 
@@ -78,7 +79,6 @@ impl TokioNode {
 const NATIVE: &str = "native";
 
 /// Whether the body of a tokio test is to run as under `#[tokio::test]`.
-#[doc(hidden)]
 pub fn wants_native_tokio() -> bool {
     std::env::var_os("SIM_TOKIO").is_some_and(|value| value == NATIVE)
 }
@@ -87,7 +87,6 @@ pub fn wants_native_tokio() -> bool {
 ///
 /// # Errors
 /// The message for an invalid value.
-#[doc(hidden)]
 pub fn tokio_node() -> Result<Option<TokioNode>, String> {
     let kinds = [TokioNode::Task, TokioNode::Process];
     if wants_native_tokio() {
@@ -124,7 +123,6 @@ pub fn progress_after() -> Result<Option<Duration>, String> {
 ///
 /// # Errors
 /// The message for an invalid value.
-#[doc(hidden)]
 pub fn memory_limit_bytes() -> Result<Option<u64>, String> {
     let parse = |text: &str| {
         let (number, unit) = text.split_at(text.find(|letter: char| !letter.is_ascii_digit())?);

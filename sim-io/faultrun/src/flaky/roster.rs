@@ -61,10 +61,11 @@ pub(super) fn add_programs(real_paths: impl Iterator<Item = PathBuf>) {
     }
 }
 
-pub(super) fn add_tokio(TokioUse { order, programs, has_tasks, division }: TokioUse) {
+pub(super) fn add_tokio(TokioUse { order, programs, has_tasks, left_out, division }: TokioUse) {
     let Some(Collected { tokio, .. }) = &mut *collected() else { return };
     tokio.order = order;
     tokio.has_tasks |= has_tasks;
+    tokio.left_out.extend(left_out);
     tokio.division = division;
     for (program, is_known) in programs.into_iter().take(MOST_NAMES - tokio.programs.len()) {
         *tokio.programs.entry(program).or_insert(true) &= is_known;
@@ -73,13 +74,17 @@ pub(super) fn add_tokio(TokioUse { order, programs, has_tasks, division }: Tokio
 
 pub(super) fn finish(command: &[String]) -> Roster {
     let all = collected().take().unwrap_or_default();
-    if let Some(warning) = all.tokio.warning(&all.programs) {
+    for warning in [all.tokio.warning(&all.programs), all.tokio.warning_of_left_out()].into_iter().flatten() {
         print_error(&warning);
     }
 
     let notes = all.tokio.notes().into_iter().chain(all.order.note(command));
+    // nextest puts the name of the executable before that of a test.
+    let is_left_out = |name: &str| all.tokio.left_out.contains(name.rsplit(' ').next().unwrap_or(name));
+    let judged =
+        |test: NamedResult| NamedResult { is_judged: test.is_judged && !is_left_out(&test.name), ..test };
     Roster {
-        tests: all.tests.into_values().collect(),
+        tests: all.tests.into_values().map(judged).collect(),
         note: notes.reduce(|all, note| format!("{all}\nnote: {note}")),
     }
 }

@@ -63,6 +63,8 @@ struct Progress {
     of_all_steps: Vec<String>,
     has_passed_test: bool,
     hung_tests: Vec<String>,
+    /// See `Report::left_out`.
+    left_out: u64,
     pipelines: Pipelines,
     /// A debugger still finds the processes of a command that does not end.
     endless: Option<Process>,
@@ -162,6 +164,7 @@ impl TestCommand {
             of_all_steps,
             has_passed_test,
             hung_tests,
+            left_out,
             pipelines,
             endless: _endless,
         } = progress;
@@ -170,7 +173,9 @@ impl TestCommand {
         let mut verdicts = output.transcript.lock().verdicts.clone();
         if verdicts.is_empty() {
             unjudged::forget(world.seed());
-            self.judge_success(&Success::of_output(&of_passed_steps).with_pipelines(&pipelines));
+            self.judge_success(
+                &Success::of_output(&of_passed_steps).with_pipelines(&pipelines).with_left_out(left_out),
+            );
         } else {
             world.count(Repetition::NOTHING_PASSED, (!has_passed_test).into());
         }
@@ -209,6 +214,7 @@ impl TestCommand {
             all.tests.extend(report.tests);
             all.programs.extend(report.programs);
             all.has_unnamed_test |= report.has_unnamed_test;
+            all.left_out.extend(report.left_out);
             all.has_tasks |= report.has_tasks;
 
             let has_time = Duration::from_nanos(Handle::current().now_ns()) < LONGEST_RUN / 2;
@@ -231,12 +237,14 @@ impl TestCommand {
                 is_complete && !all.has_unnamed_test,
             );
         }
+        progress.left_out += all.left_out.len() as u64;
         let programs =
             all.programs.iter().map(|(program, is_known)| (self.view.real_path(program), *is_known));
         roster::add_tokio(TokioUse {
             order: self.order,
             programs: programs.collect(),
             has_tasks: all.has_tasks,
+            left_out: all.left_out.into_iter().collect(),
             division: self.suite.division(),
         });
         flow

@@ -17,9 +17,6 @@ use super::suite::SEEDS_PER_WHOLE_RUN;
 /// Each `block_on` of tokio can panic with this message. Unlike tokio's symbols, the message is also in a stripped executable.
 const TOKIO_MESSAGE: &str = "Cannot start a runtime from within a runtime.";
 
-/// The crate's name in a symbol, in both of rustc's manglings.
-const SIM_TOKIO_SYMBOL: &str = "9sim_tokio";
-
 /// Whether a run sees tokio in its executables, and what it does with their tasks.
 #[derive(Copy, Clone, PartialEq, Eq, Default)]
 pub(super) enum TaskOrder {
@@ -38,6 +35,8 @@ pub(super) struct TokioUse {
     pub(super) programs: BTreeMap<PathBuf, bool>,
     /// Whether tokio has offered any task to be ordered.
     pub(super) has_tasks: bool,
+    /// See `Report::left_out`.
+    pub(super) left_out: BTreeSet<String>,
     /// See `Suite::division`.
     pub(super) division: Option<(usize, usize)>,
 }
@@ -67,6 +66,25 @@ impl TokioUse {
         Some(format!("warning: not covered: all orders of tokio's tasks: `{name}` {reason}{HELP}{help}"))
     }
 
+    pub(super) fn warning_of_left_out(&self) -> Option<String> {
+        const MOST_NAMES: usize = 3;
+        if self.left_out.is_empty() {
+            return None;
+        }
+
+        let mut names =
+            Vec::from_iter(self.left_out.iter().take(MOST_NAMES).map(|name| format!("`{}`", escaped(name))));
+        if self.left_out.len() > MOST_NAMES {
+            names.push("..".to_owned());
+        }
+        Some(format!(
+            "warning: not covered: {} ({}): a test that needs a simulation of its own cannot run within this one{HELP}run such \
+             tests with plain `cargo test`, where they have their own seeds",
+            counted(self.left_out.len() as u64, "test"),
+            names.join(", "),
+        ))
+    }
+
     pub(super) fn notes(&self) -> Vec<String> {
         let order = match self.order {
             _ if !self.programs.values().any(|is_known| *is_known) => None,
@@ -94,7 +112,7 @@ fn has_unordered_tasks(program: &Path) -> bool {
 
     // The list of compilers has a few bytes. Testing it first spares other languages the search of their constants.
     let is_rust = contains(".comment", "rustc");
-    is_rust && contains(".rodata", TOKIO_MESSAGE) && !contains(".strtab", SIM_TOKIO_SYMBOL)
+    is_rust && contains(".rodata", TOKIO_MESSAGE)
 }
 
 fn read_section(program: &Path, name: &str) -> Option<Vec<u8>> {

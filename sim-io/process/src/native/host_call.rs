@@ -27,11 +27,13 @@ pub(crate) enum HostCall {
     SilentQuestion,
     /// The same from the stub in a program with tokio: see [`super::tokio`].
     Tokio,
+    /// A test asks whether `faultrun test` runs it, or sends its name if it is left out: see `sim_runner::nested`.
+    NestedTest,
 }
 
 impl HostCall {
     /// In the order of their numbers.
-    const ALL: [Self; 8] = [
+    const ALL: [Self; 9] = [
         Self::Exported,
         Self::Returned,
         Self::Busy,
@@ -40,12 +42,18 @@ impl HostCall {
         Self::Reading,
         Self::SilentQuestion,
         Self::Tokio,
+        Self::NestedTest,
     ];
 
     /// Sends `bytes`.
     pub(crate) fn send(self, bytes: &[u8]) {
+        self.try_send(bytes);
+    }
+
+    /// The same, and returns whether a simulation has accepted them.
+    pub(crate) fn try_send(self, bytes: &[u8]) -> bool {
         // SAFETY: the bytes are there. No other kernel than the simulation takes them.
-        unsafe { libc::syscall(libc::SYS_write, self as c_int, bytes.as_ptr(), bytes.len()) };
+        unsafe { libc::syscall(libc::SYS_write, self as c_int, bytes.as_ptr(), bytes.len()) >= 0 }
     }
 
     /// Sends `bytes`, which the simulation overwrites with its answer.

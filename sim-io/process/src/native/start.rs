@@ -32,8 +32,10 @@ use rustix::net::{
 use rustix::process::{Pid, WaitOptions, waitpid};
 use sim_runner::alone::{self, Starter};
 use sim_runner::isolation;
+use sim_runner::nested::Outer;
 
 use super::exec::prepare_test;
+use super::host_call::HostCall;
 use super::memory::Memory;
 use super::policy::Policy;
 use super::ptrace::{self, Resume};
@@ -148,8 +150,14 @@ fn send_listener(simulation: &UnixStream, listener: i32) -> io::Result<()> {
     Ok(())
 }
 
-// In the module of `start`, so that the linker keeps it.
+// In the module of `start`, so that the linker keeps them.
 inventory::submit! { Starter(start_test) }
+inventory::submit! {
+    Outer {
+        is_present: || HostCall::NestedTest.try_send(&[]),
+        note_left_out: |name| HostCall::NestedTest.send(name.as_bytes()),
+    }
+}
 
 /// Starts the process of a test that runs alone. C code there finds no clock but the simulation's, and the same addresses each time.
 fn start_test(command: &mut Command) -> io::Result<Child> {

@@ -41,6 +41,14 @@ pub(crate) fn receive(ctx: &Context, message: HostCall) -> Result<()> {
             ctx.process.end(Ended::Returned(error));
         }
         HostCall::Tokio => super::tokio::answer(ctx)?,
+        HostCall::NestedTest => {
+            let watch = ctx.process.launch.tokio.as_ref().ok_or(Errno(libc::EBADF))?;
+            if len > 0 {
+                watch.note_left_out(&String::from_utf8_lossy(
+                    &ctx.memory.bytes(address, len.min(MAX_COPY_BYTES))?,
+                ));
+            }
+        }
         HostCall::Busy | HostCall::Stack | HostCall::Reading => {}
     }
     Ok(())

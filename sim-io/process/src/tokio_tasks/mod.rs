@@ -62,6 +62,7 @@ struct State {
     processes: OrderedMap<Pid, Running>,
     threads: OrderedMap<Tid, WatchedThread>,
     tests: Tests,
+    left_out: Vec<String>,
     /// Whether each of those programs has had the known layout so far.
     programs: OrderedMap<PathBuf, bool>,
     /// In polls: see [`TokioWatch::work`].
@@ -94,6 +95,7 @@ impl TokioWatch {
         Report {
             tests: state.tests.all.clone(),
             has_unnamed_test: state.tests.has_unnamed,
+            left_out: state.left_out.clone(),
             has_tasks: state.tests.has_tasks,
             programs: state.programs.iter().map(|(path, is_known)| (path.clone(), *is_known)).collect(),
         }
@@ -211,6 +213,11 @@ impl TokioWatch {
         if name.is_some_and(|name| focus.is_none_or(|focus| focus == hash_name(name))) {
             process.examine(thread);
         }
+    }
+
+    /// See [`Report::left_out`].
+    pub(crate) fn note_left_out(&self, test: &str) {
+        self.0.borrow_mut().left_out.push(test.to_owned());
     }
 
     /// `thread` makes a system call.

@@ -30,7 +30,7 @@ use sim_io::runtime::words::printable;
 use sim_runner::campaign::FailedRun;
 use sim_runner::testing::{self, Outcome, Supervision, Test};
 use sim_runner::variables::{self, TokioNode};
-use sim_runner::{alone, should_panic};
+use sim_runner::{alone, nested, should_panic};
 pub use tokio::runtime::Builder;
 
 use self::body::Body;
@@ -90,13 +90,22 @@ fn run_body(test: &Test, main: body::Main, settings: Settings) {
     let place = Location::caller();
     let chosen = testing::valid(variables::check_for_runs().and(variables::tokio_node()));
 
+    if let Some(outer) = nested::outer() {
+        return unsimulated::run_nested(test, &main, settings, outer);
+    }
+
+    // Before the test gets a process of its own, which takes `ptrace`.
+    let reason = unsimulated::reason().filter(|_| chosen.is_none());
+    if let (Some(reason), None) = (reason, settings.simulated) {
+        return unsimulated::run(test, main, settings, place, reason);
+    }
+
     alone::run(&test.path(), || {
-        match (unsimulated::reason().filter(|_| chosen.is_none()), settings.simulated) {
-            (Some(reason), None) => return unsimulated::run(test, main, settings, place, reason),
-            (Some(_), Some(what)) if cfg!(nodes) && env::var_os(STAGE).is_none() => {
-                eprintln!("{}: note: the body stays in the simulation, which its {what} needs", test.path());
-            }
-            _ => {}
+        if let (Some(_), Some(what)) = (reason, settings.simulated)
+            && cfg!(nodes)
+            && env::var_os(STAGE).is_none()
+        {
+            eprintln!("{}: note: the body stays in the simulation, which its {what} needs", test.path());
         }
 
         let body = Body::new(main, settings, place);

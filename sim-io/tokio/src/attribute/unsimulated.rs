@@ -1,15 +1,17 @@
-//! Runs a body once, as `#[tokio::test]` does: where nodes cannot run, and for `SIM_TOKIO=native`.
+//! Runs a body once, as `#[tokio::test]` does: where nodes cannot run, for `SIM_TOKIO=native`, and under `faultrun test`.
 //!
 //! A body that turns out to call `sim-io` starts again as under `#[sim_io::test]`, which needs no node.
 
 use std::panic::{AssertUnwindSafe, Location, catch_unwind, resume_unwind};
+use std::thread;
 
 use sim_io::runtime::guest::NO_WORLD;
 use sim_io::runtime::words::panic_message;
 use sim_runner::campaign::FailedRun;
+use sim_runner::nested::Outer;
 use sim_runner::refused::print_uncaptured;
 use sim_runner::testing::{self, Supervision, Test};
-use sim_runner::variables;
+use sim_runner::{should_panic, variables};
 use tokio::runtime::Builder;
 
 use super::Settings;
@@ -32,13 +34,8 @@ pub(super) fn run(
     place: &'static Location<'static>,
     reason: &str,
 ) {
-    let builder = settings.flavor.map_or(Builder::new_current_thread as fn() -> Builder, |it| it.builder);
-    let runtime = builder().enable_all().build().expect("tokio can build a runtime");
-    let result = catch_unwind(AssertUnwindSafe(|| runtime.block_on(future_of(&main, &settings))));
-    drop(runtime);
-
-    let failure = result.as_ref().map_or_else(|panic| Some(panic_message(&**panic)), Option::as_deref);
-    if failure.is_some_and(|text| text.contains(NO_WORLD)) {
+    let result = run_once(&main, &settings);
+    if calls_sim_io(&result) {
         return run_on_our_executor(test, main, place, reason);
     }
 
@@ -46,6 +43,36 @@ pub(super) fn run(
         "{}: warning: not covered: all seeds: the body has run once, with real files, sockets and time: {reason}\n",
         test.path()
     ));
+    end_with(result);
+}
+
+/// The seeds of the simulation around this process take the place of the test's own.
+pub(super) fn run_nested(test: &Test, main: &Main, settings: Settings, outer: &Outer) {
+    // `#[should_panic]` asks only for a failure in one seed, and the outer seeds choose the date.
+    if should_panic::expected().is_some() || settings.start_date.is_some() {
+        return outer.leave_out(&test.path());
+    }
+
+    let result = run_once(main, &settings);
+    if calls_sim_io(&result) {
+        return outer.leave_out(&test.path());
+    }
+    end_with(result);
+}
+
+/// Returns the error of the body, or its panic.
+fn run_once(main: &Main, settings: &Settings) -> thread::Result<Option<String>> {
+    let builder = settings.flavor.map_or(Builder::new_current_thread as fn() -> Builder, |it| it.builder);
+    let runtime = builder().enable_all().build().expect("tokio can build a runtime");
+    catch_unwind(AssertUnwindSafe(|| runtime.block_on(future_of(main, settings))))
+}
+
+fn calls_sim_io(result: &thread::Result<Option<String>>) -> bool {
+    let failure = result.as_ref().map_or_else(|panic| Some(panic_message(&**panic)), Option::as_deref);
+    failure.is_some_and(|text| text.contains(NO_WORLD))
+}
+
+fn end_with(result: thread::Result<Option<String>>) {
     if let Some(error) = result.unwrap_or_else(|panic| resume_unwind(panic)) {
         testing::end_without_verdict(format!("Error: {error}"));
     }

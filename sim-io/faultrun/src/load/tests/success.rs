@@ -41,6 +41,15 @@ impl Success {
         Self { hidden_failure: pipelines.hidden_failure(self.totals.is_some()), ..self }
     }
 
+    /// So many of the tests that the runner counts as passed have not run.
+    pub(crate) fn with_left_out(mut self, tests: u64) -> Self {
+        if let Some(totals) = &mut self.totals {
+            totals.ran = totals.ran.saturating_sub(tests);
+            totals.skipped += tests;
+        }
+        self
+    }
+
     pub(crate) fn report(&self, check: &CheckHandle) {
         let named = self.failed_test.as_ref().map(|name| format!("prints that the test `{name}` has failed"));
         let in_totals =

@@ -104,14 +104,14 @@ fn commands_that_test_no_race_are_reported_as_that() {
 
 /// The programs have only the marks of rustc, tokio and `sim-tokio`, because a build with those crates takes a minute.
 #[test]
-fn a_program_with_an_unknown_tokio_causes_one_warning_unless_it_uses_sim_tokio() {
+fn a_program_with_an_unknown_tokio_causes_one_warning() {
     let source = r#"
         __asm__(".ident \"rustc version 1.95.0\"");
         const char MESSAGE[] = "Cannot start a runtime from within a runtime. This happens because ..";
         void FUNCTION(void) {}
         int main(void) { return 0; }"#;
     let project = Project::empty().with("unit.c", source);
-    let build = "cc -s unit.c -o plain && cc unit.c -o unknown && cc -DFUNCTION=_ZN9sim_tokio3runE unit.c -o ordered && cp plain cargo-nextest";
+    let build = "cc -s unit.c -o plain && cc unit.c -o unknown && cc -DFUNCTION=_ZN9sim_tokio3runE unit.c -o attribute && cp plain cargo-nextest";
     shell(&project, build).expect(0, &[]);
 
     let stderr =
@@ -124,8 +124,9 @@ fn a_program_with_an_unknown_tokio_causes_one_warning_unless_it_uses_sim_tokio()
     );
     assert!(warned.contains("is stripped"), "{warned}");
     assert!(stderr("./unknown").contains("`unknown` contains a tokio whose layout faultrun does not know"));
+    assert!(stderr("./attribute").contains("`attribute` contains a tokio whose layout"));
 
-    let silent = stderr("./ordered") + &stderr("./cargo-nextest") + &stderr("--keep-task-order ./plain");
+    let silent = stderr("./cargo-nextest") + &stderr("--keep-task-order ./plain");
     assert!(!silent.contains("tokio"), "{silent}");
 }
 

@@ -59,7 +59,7 @@ pub(crate) struct Program {
 }
 
 impl Program {
-    /// `None` without tokio, without symbols, with an unknown layout, and with `sim-tokio`, which orders the tasks itself.
+    /// `None` without tokio, without symbols, and with an unknown layout.
     pub(crate) fn of(file: &File) -> Option<Arc<Self>> {
         static KNOWN: ByFile<Option<Arc<Program>>> = ByFile::new();
         KNOWN.get(file, || Self::read(file).map(Arc::new))
@@ -74,7 +74,7 @@ impl Program {
         has(&elf, ".comment", b"rustc").then_some(())?;
         let table = elf.symbols()?;
         let has_symbol = |part: &[u8]| memchr::memmem::find(table.names(), part).is_some();
-        if !has_symbol(b"5tokio7runtime") || has_symbol(b"9sim_tokio") {
+        if !has_symbol(b"5tokio7runtime") {
             return None;
         }
 

@@ -277,7 +277,7 @@ impl Handle {
             owner,
             salt,
             is_of_test: of_test.is_some(),
-            ranking: Ranking::new(Schedule::Shuffled, self.seed()),
+            ranking: Ranking::new(Schedule::Shuffled, self.seed_of_tokio()),
             pins,
             ready: OrderedMap::new(),
             by_rank: OrderedSet::new(),

@@ -56,6 +56,28 @@ fn a_test_that_needs_its_own_simulation_is_no_failure_and_no_pass() {
     assert!(text.contains("the command has skipped 3 tests, and run none"), "{text}");
 }
 
+#[test]
+fn a_failure_that_needs_an_empty_budget_is_a_warning() {
+    let (text, result) = search(32, &["empty_budget"], &[], 0);
+    assert!(text.contains("can happen: not on today's tokio"), "{text}");
+    assert_eq!(sorted_names(&result["warnings"]), ["user::empty_budget"]);
+    assert_eq!(result["warnings"][0]["can_happen"], "not_on_tokio");
+    assert_eq!(result["runs"], 32);
+}
+
+#[test]
+fn a_warning_hides_no_other_failure_and_each_says_where_it_can_happen() {
+    let (text, result) = search(32, &["empty_budget", "always_fails", "race_in_a_plain_test"], &[], 1);
+    assert_eq!(sorted_names(&result["warnings"]), ["user::empty_budget"], "{text}");
+
+    let tests = result["tests"].as_array().unwrap().iter();
+    let found =
+        Vec::from_iter(tests.map(|test| (test["name"].as_str().unwrap(), test["can_happen"].as_str())));
+    let expected =
+        [("user::race_in_a_plain_test", Some("with_other_order")), ("user::always_fails", Some("as_it_is"))];
+    assert_eq!(found, expected, "{text}");
+}
+
 mod user {
     use std::sync::{Arc, Mutex};
     use std::time::Duration;
@@ -100,6 +122,20 @@ mod user {
     #[ignore = "its caller runs it"]
     async fn race_in_a_plain_test() {
         race().await;
+    }
+
+    #[tokio::test]
+    #[ignore = "its caller runs it"]
+    async fn always_fails() {
+        assert_eq!(tokio::spawn(async { 1 }).await.unwrap(), 2);
+    }
+
+    #[tokio::test]
+    #[ignore = "its caller runs it"]
+    async fn empty_budget() {
+        let is_ready =
+            async { futures::FutureExt::now_or_never(tokio::sync::Mutex::new(()).lock()).is_some() };
+        assert!(tokio::spawn(is_ready).await.unwrap());
     }
 
     #[sim_tokio::test]

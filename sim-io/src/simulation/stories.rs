@@ -351,8 +351,10 @@ impl Told {
             let needs = explain_with(failing, &report, removable, &mut reruns, run);
             story.diagnosis = case.diagnose(&report.findings, &reruns, !needs.is_empty());
             // A test that was shrunk to an order of its tasks has no race of threads.
+            let has_pins =
+                |kind: DecisionKind| kind.pinned_in(&timeline.overrides).is_some_and(|kept| !kept.is_empty());
             let has_task_order =
-                core.is_costly && DecisionKind::TokioOrder.pinned_in(&timeline.overrides).is_some();
+                core.is_costly && (has_pins(DecisionKind::TokioOrder) || has_pins(DecisionKind::Freedom));
             let focus = case.focus().filter(|focus| !has_task_order || !focus.holds.is_empty());
             let race = focus.and_then(|focus| core.find_race(&timeline, &report, focus, subject.is_shrunk));
             race.iter().for_each(|race| case.tell_race(race, &mut story.diagnosis));

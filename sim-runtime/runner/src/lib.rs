@@ -29,8 +29,9 @@
 //! | [`summary`] | a failure as Markdown |
 //! | `page` | recognizes our HTML pages |
 //! | `printed` | the one run of a test whose output is shown |
+//! | `empty_budget` | failures that today's tokio cannot produce |
 //! | [`testing`] | engine of the attribute [`macro@test`] |
-//! | `unusual` | which unusual behaviour of tokio a failed test needs |
+//! | `unusual` | which unusual behaviour of tokio a failed test needs, and where that can happen |
 //! | `hang` | which task of a stuck run waits at which line, and why |
 //! | `survived` | warns of panics of tasks in runs that pass |
 //! | [`shrink`] | reduction of a failing timeline |
@@ -68,6 +69,8 @@ pub mod summary;
 pub mod page;
 #[doc(hidden)]
 pub mod printed;
+#[doc(hidden)]
+pub mod empty_budget;
 pub mod testing;
 mod unusual;
 #[doc(hidden)]

@@ -36,15 +36,17 @@ use futures::future::LocalBoxFuture;
 use sim_ordered::OrderedMap;
 use sim_runtime::Options;
 use sim_runtime::decision::DecisionKind;
+use sim_runtime::freedom::Occurrence;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure, NEEDS_PROCESS, RunReport};
 use sim_runtime::words::{counted, printable};
 use sim_runtime::{status, tokio_order};
 
 use crate::alone;
-use crate::campaign::{self, FailedRun, Summary, by_seed};
+use crate::campaign::{self, FailedRun, Summary};
 use crate::conclusion::{Ending, Evidence, HALF_PER_MILLION};
 use crate::determinism::{self, Fresh, Novelty};
+use crate::empty_budget::{Kind, Review};
 use crate::exercised::{blind_invariants, print_if_asked};
 use crate::hang::Examiner;
 use crate::isolation::as_repeat;
@@ -303,7 +305,11 @@ where
     let mut traffic = Traffic::default();
     let mut survived = SurvivedPanics::default();
     let mut reports = OrderedMap::new();
-    let run_seed = by_seed(scenario.clone());
+    let is_one_seed = matches!(wanted, Wanted::One(_));
+    let review = Arc::new(if is_one_seed { Review::for_one_seed() } else { Review::default() });
+    // `#[should_panic]` wants any failure.
+    let may_excuse = should_panic::expected().is_none();
+    let run_seed = by_reviewed_seed(scenario.clone(), review.clone(), may_excuse);
     let of_runs = printed.clone();
     let run_one = move |seed, context: &RunContext| {
         of_runs.begin_run(seed);
@@ -340,11 +346,17 @@ where
     // A refused node stands still, maybe with a lock for which the nodes of other seeds wait.
     let follows_refusal = |run: &FailedRun| refused.is_some() && run.first.category == Category::Stuck;
     let failing = first_new_failure(test, &summary, known).filter(|run| !follows_refusal(run));
+    let timeline_of = |seed| review.timeline(&*scenario, seed);
     printed.show(failing.map(|run| run.seed));
     let is_logged = match (&wanted, failing) {
-        (&Wanted::One(seed), _) | (_, Some(&FailedRun { seed, .. })) => print_log(&*scenario, seed, failing),
+        (&Wanted::One(seed), _) | (_, Some(&FailedRun { seed, .. })) => {
+            print_log(&*scenario, &timeline_of(seed), failing)
+        }
         (Wanted::Many(_), None) => false,
     };
+    if !is_one_seed {
+        warn_of_excused(test, &review);
+    }
     let Some(run) = failing else {
         for (seed, warning) in survived.warnings(first_seed(test)) {
             refused::print_uncaptured(&format!(
@@ -369,7 +381,9 @@ where
             printable(&what)
         );
     }
-    let evidence = reports.get(&run.seed).and_then(|report| evidence_with_waits(&*scenario, report));
+    let evidence = reports
+        .get(&run.seed)
+        .and_then(|report| evidence_with_waits(&*scenario, &timeline_of(run.seed), report));
     let what =
         format!("{}: {}: {}", first.category, first.property, evidence.as_ref().unwrap_or(&first.evidence));
     let is_reordered = tokio_order::is_changed_in(&summary.coverage);
@@ -378,9 +392,14 @@ where
     if first.category == Category::Hung {
         summarise(test, run.seed, &what, Vec::new(), summary);
     } else if matches!(wanted, Wanted::One(_)) || page.is_some() || summary.is_some() {
-        as_repeat(|| explain(&*scenario, run.seed, test, &what, page, summary));
+        as_repeat(|| explain(&*scenario, timeline_of(run.seed), test, &what, page, summary));
     }
-    let order = if is_reordered { unusual::note(&*scenario, run, test.file) } else { String::new() };
+    let is_controlled = !matches!(first.category, Category::Hung | Category::Nondeterministic);
+    let unusual =
+        if is_reordered && is_controlled { unusual::note(&*scenario, run, &review, test.file) } else { None };
+    let is_of_tokio = is_controlled && supervision.node.is_some();
+    let order =
+        unusual.or_else(|| is_of_tokio.then(|| unusual::line(Occurrence::AsItIs))).unwrap_or_default();
     let message =
         format!("seed {}: {what}{notes}{order}\n  reproduce: {}", run.seed, test.reproduce(run.seed));
     eprintln!("{}", printable(&message));
@@ -396,9 +415,43 @@ where
     resume_unwind(Box::new(message))
 }
 
+/// The function that runs a seed. If it `may_excuse` failures, a seed that fails only for an empty budget runs again without those.
+fn by_reviewed_seed<S: Scenario + Send + 'static>(
+    scenario: Arc<S>,
+    review: Arc<Review>,
+    may_excuse: bool,
+) -> impl Fn(u64, &RunContext) -> RunReport + Send + Sync + 'static {
+    move |seed, context| {
+        let report = run_in(&*scenario, &review.timeline(&*scenario, seed), context);
+        if !may_excuse {
+            return report;
+        }
+        review.judge(&*scenario, seed, report, &|timeline, failure| {
+            unusual::need_of_empty_budget(&*scenario, timeline, failure)
+        })
+    }
+}
+
+fn warn_of_excused(test: &Test, review: &Review) {
+    for Kind { seed, failure, .. } in review.excused() {
+        let evidence = failure.evidence.lines().next().unwrap_or_default();
+        refused::print_uncaptured(&format!(
+            "{}: warning: seed {seed} fails, but {}: {}: {evidence}; reproduce: {}\n",
+            test.path(),
+            Occurrence::NotOnTokio,
+            failure.category,
+            test.reproduce(seed),
+        ));
+    }
+}
+
 /// The evidence of a run that is stuck or has met a timeout, with the tasks that wait.
-fn evidence_with_waits<S: Scenario>(scenario: &S, report: &RunReport) -> Option<String> {
-    let run = |context: &RunContext| run_in(scenario, &scenario.timeline(report.seed), context);
+fn evidence_with_waits<S: Scenario>(
+    scenario: &S,
+    timeline: &Timeline<S::Config, S::Plan>,
+    report: &RunReport,
+) -> Option<String> {
+    let run = |context: &RunContext| run_in(scenario, timeline, context);
     let examiner = Examiner { run: &run, report, node_name: &|node| node.to_string() };
     let first = report.findings.first()?;
 
@@ -465,14 +518,18 @@ fn expect_pass(test: &Test, summary: &Summary, known: Option<&KnownFailures>) {
 }
 
 /// Prints the log of a seed, and returns whether `SIM_LOGS` asks for that.
-fn print_log<S: Scenario>(scenario: &S, seed: u64, failing: Option<&FailedRun>) -> bool {
+fn print_log<S: Scenario>(
+    scenario: &S,
+    timeline: &Timeline<S::Config, S::Plan>,
+    failing: Option<&FailedRun>,
+) -> bool {
     let Some(logged) = variables::logged() else { return false };
     // A node process that hangs can be stopped. A task would end the process of the tests.
     if failing.is_some_and(|run| run.first.category == Category::Hung) && !status::has_run_programs() {
         println!("no log: the run would hang again");
         return true;
     }
-    let lines = as_repeat(|| scenario.log_lines(&scenario.timeline(seed), &logged));
+    let lines = as_repeat(|| scenario.log_lines(timeline, &logged));
     for line in valid(lines.map_err(|error| format!("invalid SIM_LOGS: {error}"))) {
         println!("{line}");
     }
@@ -522,18 +579,18 @@ fn file(variable: &str) -> Option<PathBuf> {
 /// Prints the story of a failing seed, as it is or made smaller, and writes it as a page and as a summary.
 fn explain<S: Scenario<Config: PartialEq, Plan: PartialEq>>(
     scenario: &S,
-    seed: u64,
+    timeline: Timeline<S::Config, S::Plan>,
     test: &Test,
     what: &str,
     page: Option<PathBuf>,
     summary: Option<PathBuf>,
 ) {
+    let seed = timeline.seed;
     let limit = valid(variables::shrink()).filter(|seconds| *seconds > 0);
     let (timeline, story) = match limit {
-        Some(1) => scenario.explain_shrunk(smallest(scenario, seed, SHRINKING)),
-        Some(seconds) => scenario.explain_shrunk(smallest(scenario, seed, Duration::from_secs(seconds))),
+        Some(1) => scenario.explain_shrunk(smallest(scenario, timeline, SHRINKING)),
+        Some(seconds) => scenario.explain_shrunk(smallest(scenario, timeline, Duration::from_secs(seconds))),
         None => {
-            let timeline = scenario.timeline(seed);
             let story = scenario.explain(&timeline).1;
             (timeline, story)
         }
@@ -583,11 +640,11 @@ const PROGRESS: Duration = Duration::from_secs(5);
 /// How long a test looks for a smaller timeline.
 const SHRINKING: Duration = Duration::from_secs(120);
 
-/// The smallest timeline found within `limit` that fails like a seed.
+/// The smallest timeline found within `limit` that fails like `timeline`.
 #[expect(clippy::disallowed_methods, reason = "the limit is one of real time")]
 fn smallest<S: Scenario<Config: PartialEq, Plan: PartialEq>>(
     scenario: &S,
-    seed: u64,
+    timeline: Timeline<S::Config, S::Plan>,
     limit: Duration,
 ) -> Timeline<S::Config, S::Plan> {
     // Services take longer than other programs, about a second a run.
@@ -599,7 +656,7 @@ fn smallest<S: Scenario<Config: PartialEq, Plan: PartialEq>>(
         }
     });
     let mut latest = Instant::now();
-    let shrunk = shrink::shrink(scenario, scenario.timeline(seed), &settings, |best| {
+    let shrunk = shrink::shrink(scenario, timeline.clone(), &settings, |best| {
         if latest.elapsed() > PROGRESS {
             latest = Instant::now();
             let (steps, runs) = (counted(best.steps, "step"), counted(best.tried, "run"));
@@ -608,7 +665,7 @@ fn smallest<S: Scenario<Config: PartialEq, Plan: PartialEq>>(
     });
     drop(finished);
     timer.join().expect("it does not panic");
-    let Some(shrunk) = shrunk else { return scenario.timeline(seed) };
+    let Some(shrunk) = shrunk else { return timeline };
     if shrunk.interrupted {
         let seconds = limit.as_secs();
         println!("shrinking stopped after {seconds} s; to continue for longer: SIM_SHRINK={}", 5 * seconds);

@@ -7,6 +7,7 @@ use std::cell::RefCell;
 use serde::{Deserialize, Serialize};
 use sim_ordered::OrderedMap;
 
+use super::controls::Controls;
 use super::offer::Offer;
 use super::{Freedom, POLL_FRAME, Subject};
 use crate::cancel::Stack;
@@ -107,6 +108,7 @@ struct NodeState {
 /// The state of the freedoms in a run.
 pub(crate) struct Grants {
     pins: Option<Pins>,
+    pub(crate) controls: Controls,
     /// By the bits of each owner.
     nodes: RefCell<OrderedMap<u64, NodeState>>,
 }
@@ -115,7 +117,7 @@ impl Grants {
     pub(crate) fn new(overrides: &[Override]) -> Self {
         let without_any = || DecisionKind::TokioOrder.pinned_in(overrides).map(|_| Pins::new());
         let pins = decision::pins(DecisionKind::Freedom, overrides).or_else(without_any);
-        Self { pins, nodes: RefCell::default() }
+        Self { pins, controls: Controls::of(overrides), nodes: RefCell::default() }
     }
 
     /// Whether a timeline asks for some.
@@ -158,6 +160,10 @@ impl Handle {
         Reply::Nothing
     }
 
+    pub(crate) fn seed_of_tokio(&self) -> u64 {
+        self.core.freedoms.controls.seed(self.seed())
+    }
+
     fn change_node<R>(&self, change: impl FnOnce(&mut NodeState) -> R) -> R {
         change(self.core.freedoms.nodes.borrow_mut().entry(self.owner().bits()).or_default())
     }
@@ -166,7 +172,7 @@ impl Handle {
         let owner = self.owner().bits();
         match &self.core.freedoms.pins {
             Some(pins) => (!pins.is_empty()).then(|| Offer::pinned(owner)),
-            None => (!self.is_seed_with_own_order()).then(|| Offer::drawn(self.seed(), owner)),
+            None => (!self.is_seed_with_own_order()).then(|| Offer::drawn(self.seed_of_tokio(), owner)),
         }
     }
 
@@ -192,6 +198,9 @@ impl Handle {
         let pinned = |pins: &Pins| Freedom::of(Decision { key, value: *pins.get(&key)? });
         let amount = pins.map_or(Some(asked), |pins| Some(pinned(pins)?.1));
         let Some(amount) = amount.filter(|_| !self.has_renounced_freedoms()) else { return Reply::Nothing };
+
+        let least = if freedom == Freedom::Budget { self.core.freedoms.controls.least_budget } else { 0 };
+        let amount = amount.max(least);
 
         self.count(TAKEN, 1);
         self.core.draws.note_choice(key);

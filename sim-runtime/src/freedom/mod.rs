@@ -8,6 +8,8 @@
 //! |---|---|
 //! | `offer.rs` | how often a seed takes each freedom |
 //! | `grants.rs` | the run's part: obeys a timeline, and logs what is taken |
+//! | `controls.rs` | overrides that forbid empty budgets, or draw all freedoms anew |
+//! | `occurrence.rs` | where a failure that needs a freedom can happen |
 //!
 //! The node draws by itself, because a question of a process is a system call. Only under a timeline does it ask at each poll.
 //!
@@ -17,6 +19,8 @@
 
 mod offer;
 mod grants;
+mod controls;
+mod occurrence;
 
 use std::sync::OnceLock;
 use std::task::{Context, Poll};
@@ -24,8 +28,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::controls::{draw_anew, forbid_empty_budgets};
 pub use self::grants::{Grant, is_taken_in, may_want_stacks, note_stack, take};
 pub(crate) use self::grants::{Grants, Reply, Request};
+pub use self::occurrence::Occurrence;
 pub use self::offer::Offer;
 use crate::decision::Decision;
 pub use crate::reporting_waker::lend;

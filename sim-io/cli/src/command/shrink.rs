@@ -153,6 +153,9 @@ impl ShrinkOptions {
             value["causes"] =
                 causes.iter().map(|cause| json!({ "part": cause.part, "text": cause.words })).collect();
         }
+        if let Some(occurrence) = causes.iter().find_map(|cause| cause.can_happen) {
+            value["can_happen"] = json!(occurrence);
+        }
         write_json(json_file, &value)?;
         Ok(Status::Failed)
     }

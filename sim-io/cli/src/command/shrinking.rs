@@ -316,6 +316,9 @@ fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mu
     for cause in causes {
         say!(out, "  cause: the test {}", escaped(&cause.words));
     }
+    for occurrence in causes.iter().filter_map(|cause| cause.can_happen) {
+        say!(out, "  can happen: {occurrence}");
+    }
     if causes.is_empty() && Circumstances::of(&start.overrides).start.is_some() {
         say!(out, "  cause: unknown");
     }

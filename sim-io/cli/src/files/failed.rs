@@ -12,6 +12,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 use sim_io::story::Outline;
+use sim_runtime::freedom::Occurrence;
 use sim_runtime::verdict::{Category, Failure, Findings};
 
 use super::frozen::{self, NoteStarts};
@@ -120,6 +121,19 @@ pub(crate) struct FailedTest {
     pub(crate) timeline: Option<PathBuf>,
     #[serde(default)]
     pub(crate) class: sim_io::simulation::causes::FailureClass,
+    /// Only for a test with tokio.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) can_happen: Option<Occurrence>,
+}
+
+/// A failure of such a test that today's tokio cannot produce.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ExcusedTest {
+    pub(crate) name: String,
+    pub(crate) evidence: String,
+    pub(crate) seed: u64,
+    pub(crate) can_happen: Occurrence,
 }
 
 /// Orders runs by how easy they are to read.

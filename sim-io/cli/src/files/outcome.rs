@@ -199,6 +199,9 @@ pub struct Outcome {
     /// For a repeated command, whose runs can have several failures.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) tests: Vec<FailedTest>,
+    /// The failures of such a command that are only warnings.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) warnings: Vec<super::failed::ExcusedTest>,
     /// The results of the corpus, if there is one.
     pub corpus: Option<CorpusOutcome>,
 }

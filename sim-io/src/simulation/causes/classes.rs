@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use sim_runner::shrink::{Settings, Trials, Watch};
+use sim_runtime::freedom::Occurrence;
 
 use super::holds::FEW_HOLDS;
 use super::order::NO_TIME;
@@ -38,6 +39,13 @@ pub enum FailureClass {
         /// Whether it was seen not to fail with a slightly shorter one.
         is_least: bool,
     },
+    /// A thread that is late, together with an order of tokio's tasks.
+    DelayAndTaskOrder {
+        /// As for [`Self::Delay`].
+        us: u64,
+        /// Likewise.
+        is_least: bool,
+    },
     /// The time or the date at which it runs.
     TimeOfDay,
     /// Those of the system.
@@ -58,6 +66,9 @@ impl fmt::Display for FailureClass {
                 let tenths = us.div_ceil(100);
                 let bound = if is_least { "" } else { " or less" };
                 write!(f, "delay of {}.{} ms{bound}", tenths / 10, tenths % 10)
+            }
+            Self::DelayAndTaskOrder { us, is_least } => {
+                write!(f, "{}, and {}", Self::Delay { us, is_least }, Self::TaskOrder)
             }
             Self::TimeOfDay => f.write_str("time of day"),
             Self::RandomBytes => f.write_str("random bytes"),
@@ -82,15 +93,24 @@ pub struct Sighting {
     pub is_concurrent: bool,
 }
 
+/// What the runs have shown about a failed test.
+#[derive(Copy, Clone, Default, Debug)]
+pub struct Classification {
+    /// What it needs.
+    pub class: FailureClass,
+    /// `None` if they have not shown whether it needs an order of tokio's tasks.
+    pub can_happen: Option<Occurrence>,
+}
+
 /// Classifies the failed tests of one simulation, which share its runs.
 #[derive(Default)]
 pub struct Classifier(RunCache);
 
 impl Classifier {
     /// Returns the class, and how many of `most_runs` it has taken.
-    pub fn classify(&self, core: &Core, sighting: &Sighting, most_runs: u64) -> (FailureClass, u64) {
+    pub fn classify(&self, core: &Core, sighting: &Sighting, most_runs: u64) -> (Classification, u64) {
         if most_runs == 0 {
-            return (FailureClass::Unknown, 0);
+            return (Classification::default(), 0);
         }
 
         // Further workers would spend the budget on candidates after the one that is kept.
@@ -99,12 +119,38 @@ impl Classifier {
         let observed = Observed { core, cache: &self.0, kind: Some(sighting.kind), budget: Some(budget) };
 
         let class = Trials::new(&observed, sighting.timeline.clone(), &settings, &Watch::default())
-            .and_then(|trials| Inquiry { observed: &observed, trials }.class(sighting));
+            .map(|trials| Inquiry { observed: &observed, trials }.classify(sighting));
         (class.unwrap_or_default(), most_runs - observed.budget.map_or(0, |budget| budget.left.into_inner()))
     }
 }
 
 impl Inquiry<'_> {
+    fn classify(&mut self, sighting: &Sighting) -> Classification {
+        let is_usual = self.keep_usual_order();
+        let class = self.class(sighting).unwrap_or_default();
+        if is_usual {
+            return Classification { class, can_happen: Some(Occurrence::AsItIs) };
+        }
+
+        // Another order can move any hold or delay, so the first run says little. The few that are left of them stay in place.
+        if class == FailureClass::Unknown {
+            return Classification::default();
+        }
+        if self.keep_usual_order() {
+            return Classification { class, can_happen: Some(Occurrence::AsItIs) };
+        }
+        if !self.passes_in_usual_order(self.trials.best()) {
+            // Any class but that of the order would make it look like a failure that today's tokio produces.
+            return Classification::default();
+        }
+
+        let class = match class {
+            FailureClass::Delay { us, is_least } => FailureClass::DelayAndTaskOrder { us, is_least },
+            _ => FailureClass::TaskOrder,
+        };
+        Classification { class, can_happen: Some(Occurrence::WithOtherOrder) }
+    }
+
     fn class(&mut self, sighting: &Sighting) -> Option<FailureClass> {
         let plain = undisturbed(self.trials.best());
         if self.trials.keep_first(std::slice::from_ref(&plain)) {

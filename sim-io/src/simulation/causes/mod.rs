@@ -10,6 +10,8 @@
 //!   change the random bytes, the order of folders, the start and the seed, one at a time
 //! ```
 //!
+//! A failure can need an order of tasks together with any of the others. It then has two causes.
+//!
 //! | module | contents |
 //! |---|---|
 //! | `runs` | makes each run once |
@@ -34,10 +36,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use sim_runner::shrink::{Settings, Shrunk, Trials, Watch};
+use sim_runtime::freedom::Occurrence;
 use sim_runtime::rng::mix;
 use sim_runtime::verdict::Category;
 
-pub use self::classes::{Classifier, FailureClass, Sighting};
+pub use self::classes::{Classification, Classifier, FailureClass, Sighting};
 use self::runs::{Observed, RunCache, Seen};
 pub use self::tasks::TestRun;
 use super::struck::is_hold;
@@ -66,6 +69,8 @@ pub struct Cause {
     pub part: Part,
     /// The end of a sentence that begins with "the test".
     pub words: String,
+    /// At most one cause of a failure has it, and only if its test has tokio.
+    pub can_happen: Option<Occurrence>,
 }
 
 /// A part of the timeline of a test command.
@@ -90,7 +95,7 @@ pub enum Part {
 
 impl Part {
     fn cause(self, words: impl Into<String>) -> Cause {
-        Cause { part: self, words: words.into() }
+        Cause { part: self, words: words.into(), can_happen: None }
     }
 }
 
@@ -117,10 +122,32 @@ impl Core {
         if let Some(cause) = inquiry.cause_in_tasks() {
             return Some((inquiry.trials.result(), vec![cause]));
         }
+
+        let has_tokio = !inquiry.seen().report.findings.hosts.runtimes.is_empty();
+        let is_usual = inquiry.keep_usual_order();
+        let (shrunk, mut causes) = self.shrink_disturbances(&mut inquiry, settings, watch);
+        if !is_usual && inquiry.passes_in_usual_order(&shrunk.timeline) {
+            causes.push(tasks::cause_of_order(Occurrence::WithOtherOrder));
+        } else if let Some(cause) = causes.last_mut()
+            && has_tokio
+            && (is_usual || !inquiry.trials.is_stopped())
+        {
+            cause.can_happen = Some(Occurrence::AsItIs);
+        }
+        Some((shrunk, causes))
+    }
+
+    /// For a failure that no order of tasks explains by itself.
+    fn shrink_disturbances(
+        &self,
+        inquiry: &mut Inquiry<'_>,
+        settings: &Settings,
+        watch: &Watch<CoreConfig, Plan>,
+    ) -> (Shrunk<CoreConfig, Plan>, Vec<Cause>) {
         if inquiry.needs_holds() {
             // The runs without holds may not have been made.
             if inquiry.trials.is_stopped() {
-                return Some((inquiry.trials.result(), Vec::new()));
+                return (inquiry.trials.result(), Vec::new());
             }
             inquiry.remove_most_holds();
             let shrunk = self.shrink_holds(inquiry.trials.result(), settings, watch);
@@ -130,12 +157,12 @@ impl Core {
                     !inquiry.trials.is_stopped() && inquiry.passes(&without_holds(&shrunk.timeline));
                 let cause = is_shown.then(|| self.cause_in_holds(&shrunk.timeline));
                 let interrupted = shrunk.interrupted || inquiry.trials.is_stopped();
-                return Some((Shrunk { interrupted, ..shrunk }, Vec::from_iter(cause)));
+                return (Shrunk { interrupted, ..shrunk }, Vec::from_iter(cause));
             }
         }
 
         let causes = if inquiry.needs_delays() { inquiry.causes_in_delays() } else { inquiry.other_causes() };
-        Some((inquiry.trials.result(), causes))
+        (inquiry.trials.result(), causes)
     }
 }
 

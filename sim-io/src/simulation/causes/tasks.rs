@@ -4,18 +4,20 @@
 
 use std::time::{Duration, Instant};
 
+use sim_runner::empty_budget::{self, Need, Trial};
 use sim_runner::hang::{Examiner, is_stuck, names_timeout};
 use sim_runner::isolation::as_repeat;
 use sim_runner::scenario::{Scenario, run_in};
 use sim_runner::shrink::{Settings, Trials, Watch, blame};
 use sim_runtime::decision::DecisionKind;
+use sim_runtime::freedom::Occurrence;
 use sim_runtime::rng::hash_name;
 use sim_runtime::tokio_order;
 use sim_runtime::verdict::{Failure, RunReport};
 
 use super::classes::COINCIDENCE;
-use super::runs::{Observed, RunCache};
-use super::{Cause, Inquiry, Part, changed, undisturbed, with_other};
+use super::runs::{Observed, RunCache, Seen};
+use super::{Cause, Inquiry, Part, changed, undisturbed, with_other, without_holds};
 use crate::circumstances::Selection;
 use crate::simulation::{Core, CoreTimeline};
 
@@ -38,6 +40,36 @@ fn in_usual_order(timeline: &CoreTimeline) -> CoreTimeline {
     usual.overrides.retain(|edit| !DecisionKind::Freedom.has(edit));
     DecisionKind::TokioOrder.pin(&mut usual.overrides, []);
     usual
+}
+
+pub(super) fn cause_of_order(occurrence: Occurrence) -> Cause {
+    let cause =
+        Part::Tasks.cause("depends on the order of its tokio tasks, and passes in tokio's usual order");
+    Cause { can_happen: Some(occurrence), ..cause }
+}
+
+impl Core {
+    /// Examines the `failure` of one test in `timeline`, with short runs of that test alone.
+    pub fn need_of_empty_budget(&self, timeline: &CoreTimeline, failure: &Failure) -> Need {
+        let has_failure = |seen: &Seen| Trial::of(&seen.report, failure) == Trial::Fails;
+        let failing = |timeline: CoreTimeline| {
+            let seen = self.run_seen(&timeline, None);
+            has_failure(&seen).then_some((timeline, seen))
+        };
+
+        // A failure that needs holds is taken as it is: each budget moves them, so no pair of runs could be compared.
+        let single = alone(timeline, failure);
+        let plain = undisturbed(&single);
+        let others = (0..VALUES_FOR_RUN).map(|number| with_other(&plain, &[Part::RandomBytes], number));
+        let mut candidates = [plain.clone(), without_holds(&single)].into_iter().chain(others);
+        let Some((timeline, failed)) = candidates.find_map(failing) else { return Need::No };
+
+        empty_budget::need(self, &timeline, &|timeline| match self.run_seen(timeline, None) {
+            seen if has_failure(&seen) => Trial::Fails,
+            seen if seen.has_passed(failure, &failed) => Trial::Passes,
+            _ => Trial::Unclear,
+        })
+    }
 }
 
 impl Inquiry<'_> {
@@ -74,11 +106,34 @@ impl Inquiry<'_> {
             return None;
         }
 
+        let need = empty_budget::need(self.observed.core, self.trials.best(), &|timeline| match self
+            .trials
+            .fails(timeline)
+        {
+            Some(true) => Trial::Fails,
+            Some(false) if self.passes(timeline) => Trial::Passes,
+            _ => Trial::Unclear,
+        });
+        // The explanation is to show a run that tokio can produce, if there is one.
+        match need {
+            Need::No => self.trials.keep_first(&[empty_budget::control(self.trials.best(), None)]),
+            Need::NotInDraw(draw) => {
+                self.trials.keep_first(&[empty_budget::control(self.trials.best(), Some(draw))])
+            }
+            Need::Unsure | Need::Yes => false,
+        };
+
         // Under the seed's order, one freedom less moves all later tasks. Under a pinned one, more freedoms can be left out.
         for kind in [DecisionKind::Freedom, DecisionKind::TokioOrder, DecisionKind::Freedom] {
             self.trials.reduce_decisions(kind);
         }
-        Some(Part::Tasks.cause("depends on the order of its tokio tasks, and passes in tokio's usual order"))
+        Some(cause_of_order(need.occurrence().unwrap_or(Occurrence::WithOtherOrder)))
+    }
+
+    /// Goes on in tokio's usual order, if the failure can do without any other. Returns whether it can.
+    pub(super) fn keep_usual_order(&mut self) -> bool {
+        !tokio_order::is_changed_in(&self.seen().report.coverage)
+            || self.trials.keep_first(&[in_usual_order(self.trials.best())])
     }
 
     /// A timeline without holds and delays that fails, and passes in the usual order. It has only the failed test, if that is possible.
@@ -102,7 +157,7 @@ impl Inquiry<'_> {
         self.passes_in_usual_order(&failing).then_some(failing)
     }
 
-    fn passes_in_usual_order(&self, timeline: &CoreTimeline) -> bool {
+    pub(super) fn passes_in_usual_order(&self, timeline: &CoreTimeline) -> bool {
         let usual = in_usual_order(timeline);
         self.trials.fails(&usual) == Some(false) && self.passes(&usual)
     }

@@ -99,11 +99,11 @@ impl Draws {
         let mut wanted = WantedStacks::NONE;
 
         // Before the poll, so that the run learns where the task has yielded.
-        let is_gather_due = self.take(Freedom::Gather, step, is_possible, &mut wanted).is_some();
+        let is_gather_due = self.take(Freedom::Gather, step, 0, is_possible, &mut wanted).is_some();
 
         // A task whose budget is empty twice in a row might never get on.
         let least = u64::from(previous.has_spent_budget);
-        let budget = self.take(Freedom::Budget, step, is_possible, &mut wanted).map(|left| left.max(least));
+        let budget = self.take(Freedom::Budget, step, least, is_possible, &mut wanted);
 
         PollPlan {
             budget,
@@ -117,6 +117,7 @@ impl Draws {
         &self,
         freedom: Freedom,
         subject: Subject,
+        least: u64,
         is_possible: &dyn Fn(Freedom) -> bool,
         wanted: &mut WantedStacks,
     ) -> Option<u64> {
@@ -131,9 +132,9 @@ impl Draws {
             return None;
         }
 
-        let grant = freedom::take(freedom, subject, asked)?;
+        let grant = freedom::take(freedom, subject, asked.max(least))?;
         taken.set(taken.get() + 1);
         wanted.0[freedom as usize] = grant.wants_stack.then_some(key);
-        Some(grant.amount)
+        Some(grant.amount.max(least))
     }
 }

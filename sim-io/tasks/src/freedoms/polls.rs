@@ -154,7 +154,7 @@ impl Freedoms {
     /// Takes `freedom` within the running step.
     fn take(&self, freedom: Freedom, subject: Subject) -> Option<u64> {
         let mut wanted = WANTED.get();
-        let amount = self.draws.take(freedom, subject, &|_| true, &mut wanted);
+        let amount = self.draws.take(freedom, subject, 0, &|_| true, &mut wanted);
         WANTED.set(wanted);
         amount
     }

@@ -7,6 +7,7 @@ mod freedoms;
 mod hangs;
 mod late_code;
 mod nestings;
+mod occurrences;
 mod orders;
 mod ordinary_calls;
 mod outputs;

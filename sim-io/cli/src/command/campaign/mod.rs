@@ -22,8 +22,9 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use sim_io::checks::OPERATIONS_OK;
-use sim_io::simulation::Core;
+use sim_io::simulation::{Core, CoreTimeline};
 use sim_runner::campaign::{self, Event, FailedRun, Observed, Settings, Summary};
+use sim_runner::empty_budget::Review;
 use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 use sim_runtime::waiting_loops;
@@ -191,6 +192,8 @@ struct Campaign<'a> {
     test_arguments: Option<Vec<String>>,
     /// The failures of an abandoned seed that its run has not put on record.
     failures_so_far: fn(u64) -> Vec<Failure>,
+    /// Only `test` excuses failures.
+    review: Arc<Review>,
 }
 
 impl<'a> Campaign<'a> {
@@ -214,7 +217,13 @@ impl<'a> Campaign<'a> {
             can_pass: true,
             test_arguments: None,
             failures_so_far: |_| Vec::new(),
+            review: Arc::default(),
         }
+    }
+
+    /// The timeline that has run for `seed`.
+    fn timeline(&self, seed: u64) -> CoreTimeline {
+        self.review.timeline(&*self.simulation, seed)
     }
 
     fn shard(&self) -> Shard {
@@ -351,11 +360,16 @@ impl<'a> Campaign<'a> {
             Event::Waiting(seeds) => news.show(seeds),
         };
         let outlines = Outlines::default();
-        let run = outlines.run_by_seed(self.simulation.clone());
+        let run = outlines.run_by_seed(self.simulation.clone(), self.review.clone());
+        let judged = self.test_arguments.is_some().then(|| (self.simulation.clone(), self.review.clone()));
         let of_worker = condition.clone();
         // The worker must know before it takes another seed.
         let run = move |seed, context: &_| {
-            let report = run(seed, context);
+            let mut report = run(seed, context);
+            if let Some((simulation, review)) = &judged {
+                let examine = |timeline: &_, failure: &_| simulation.need_of_empty_budget(timeline, failure);
+                report = review.judge(&**simulation, seed, report, &examine);
+            }
             if report.findings.has_new_failure() && !waiting_loops::has_found(&report) {
                 of_worker.note(Some(&report));
             }

@@ -7,8 +7,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use sim_io::simulation::Core;
 use sim_io::story::Outline;
+use sim_runner::empty_budget::Review;
 use sim_runner::isolation::is_repeat;
-use sim_runner::scenario::{Scenario, run_in};
+use sim_runner::scenario::run_in;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, RunReport};
 
@@ -23,10 +24,11 @@ impl Outlines {
     pub(super) fn run_by_seed(
         &self,
         simulation: Arc<Core>,
+        review: Arc<Review>,
     ) -> impl Fn(u64, &RunContext) -> RunReport + Send + Sync + 'static + use<> {
         let outlines = self.clone();
         move |seed, context| {
-            let timeline = simulation.timeline(seed);
+            let timeline = review.timeline(&*simulation, seed);
             // Any further runs look for the cause of nondeterminism.
             let is_second_run = is_repeat() && !outlines.by_seed().contains_key(&seed);
             if !is_second_run {

@@ -20,6 +20,8 @@ use sim_io::simulation::causes::{FailureClass, TestRun};
 use sim_io::test_results::NamedResult;
 use sim_io::{circumstances, holds};
 use sim_runner::campaign::FailedRun;
+use sim_runner::empty_budget;
+use sim_runtime::freedom::Occurrence;
 use sim_runtime::tokio_order;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
@@ -30,6 +32,7 @@ use crate::command::options::HungAfter;
 use crate::command::report_files::{JUNIT, ReportFiles};
 use crate::command::time_limit::Deadline;
 use crate::configured::{Configured, given};
+use crate::files::failed::ExcusedTest;
 use crate::files::outcome::{FailedTest, Outcome};
 use crate::files::verdict::Verdict;
 use crate::files::{Kind, Outputs, suspicion, write_json};
@@ -179,8 +182,10 @@ impl Repetition {
         print_corpus(&outcome, out);
 
         let seen = tally.kinds.keys().copied().collect();
-        let mut saver = Saver::new(self.keep, program, options.corpus.as_deref(), seen);
+        let mut saver =
+            Saver::new(self.keep, program, options.corpus.as_deref(), seen, campaign.review.clone());
         let further_runs = report_kinds(tally, &campaign, &mut saver, &mut outcome, out)?;
+        report_excused(&campaign, &mut outcome, out);
         if !options.quiet {
             print_totals(&outcome, further_runs, out);
             roster.note.iter().for_each(|note| say!(out, "note: {note}"));
@@ -217,6 +222,10 @@ fn report_kinds(
     let budget = classes::budget(outcome, campaign.settings.jobs);
 
     share_seeds(&mut kinds[..count], outcome.runs);
+    for kind in &mut kinds {
+        let of_budget = campaign.review.kind_of(&kind.failure).and_then(|it| it.need.occurrence());
+        kind.can_happen = kind.can_happen.or(of_budget);
+    }
     if kinds.iter().any(|kind| kind.has_tokio) {
         progress::during("running the failed tests alone", watch::is_quiet(), || {
             explanations::explain(campaign, outcome, saver, &mut kinds)
@@ -242,6 +251,22 @@ fn report_kinds(
         kind.add_to(outcome, file);
     }
     Ok(saver.runs() + runs)
+}
+
+/// Warns of the failures that today's tokio cannot produce. Their seeds have run again, without the freedom that they need.
+fn report_excused(campaign: &Campaign<'_>, outcome: &mut Outcome, out: &mut Out) {
+    let can_happen = Occurrence::NotOnTokio;
+    for empty_budget::Kind { seed, failure, .. } in campaign.review.excused() {
+        say!(out, "warning: seed {seed}: {}", escaped_lines(&failure.evidence));
+        say!(out, "  can happen: {can_happen}");
+        say!(out);
+        outcome.warnings.push(ExcusedTest {
+            name: failure.shape,
+            evidence: failure.evidence,
+            seed,
+            can_happen,
+        });
+    }
 }
 
 /// Lets a kind take the seed of a rarer one, which saves runs.
@@ -283,6 +308,8 @@ struct Tallied {
     /// The least ones, each with its form of the failure.
     examples: BTreeMap<Example, Failure>,
     class: FailureClass,
+    /// `None` without tokio, and until runs have shown it.
+    can_happen: Option<Occurrence>,
     /// Whether a run with it has had an executable whose tasks can be seen.
     has_tokio: bool,
     /// If it needs an order of tasks: a run without other tests and holds, in which a fix can be checked by itself.
@@ -303,8 +330,14 @@ impl Tally {
         self.hopeless_runs += report.coverage.get(Repetition::NOTHING_PASSED);
         let [holds, delays] = [holds::COUNTER, circumstances::COUNTER].map(|name| report.coverage.get(name));
         let example = Example { is_unfinished: false, holds, delays, seed: report.seed };
+        let has_tokio = !report.findings.hosts.runtimes.is_empty();
+        let is_usual = has_tokio && !tokio_order::is_changed_in(&report.coverage);
         for failure in &report.findings.failures {
-            self.count(failure, example).has_tokio |= !report.findings.hosts.runtimes.is_empty();
+            let kind = self.count(failure, example);
+            kind.has_tokio |= has_tokio;
+            if is_usual && failure.category.is_failure() {
+                kind.can_happen = Some(Occurrence::AsItIs);
+            }
         }
     }
 
@@ -315,6 +348,7 @@ impl Tally {
             seeds: Default::default(),
             examples: BTreeMap::new(),
             class: FailureClass::Unknown,
+            can_happen: None,
             has_tokio: false,
             alone: None,
         };
@@ -370,6 +404,9 @@ impl Tallied {
         if category.is_failure() && (is_whole || self.class != FailureClass::Unknown) {
             say!(out, "  class: {}", self.class);
         }
+        if let Some(occurrence) = self.can_happen {
+            say!(out, "  can happen: {occurrence}");
+        }
         if is_whole && runs > 1 && self.is_constant(runs) {
             say!(out, "  note: this occurs in every run; check whether it also does without the simulation");
         }
@@ -398,6 +435,7 @@ impl Tallied {
             seeds: Vec::from_iter(self.seeds),
             timeline,
             class: self.class,
+            can_happen: self.can_happen,
         });
     }
 }

@@ -5,10 +5,9 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use sim_io::simulation::causes::{Classifier, FailureClass, Sighting};
+use sim_io::simulation::causes::{Classification, Classifier, FailureClass, Sighting};
 use sim_runner::interruption::is_overdue;
 use sim_runner::isolation::as_repeat;
-use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::Category;
 
 use super::{Campaign, Repetition, Tallied};
@@ -81,8 +80,8 @@ pub(super) fn classify(
         let first_failed = kind.seeds.first().copied().unwrap_or_default();
         let controls = (first_failed..u64::MAX).filter(|seed| !kind.seeds.contains(seed)).take(CONTROLS);
         let sighting = Sighting {
-            timeline: campaign.simulation.timeline(kind.example.seed),
-            controls: controls.map(|seed| campaign.simulation.timeline(seed)).collect(),
+            timeline: campaign.timeline(kind.example.seed),
+            controls: controls.map(|seed| campaign.timeline(seed)).collect(),
             kind: kind.failure.fingerprint(),
             rate: rate(kind, outcome),
             is_concurrent: outcome.coverage.get(Repetition::CONCURRENT) > 0,
@@ -92,9 +91,12 @@ pub(super) fn classify(
         let simulation = campaign.simulation.clone();
         let work =
             Background::start(move || as_repeat(|| classifier.classify(&simulation, &sighting, share)))?;
-        let (class, runs) =
-            if work.wait_while(may_go_on) { work.finish() } else { (FailureClass::Unknown, 0) };
+        let (Classification { class, can_happen }, runs) =
+            if work.wait_while(may_go_on) { work.finish() } else { (Classification::default(), 0) };
         kind.class = class;
+        if kind.has_tokio {
+            kind.can_happen = kind.can_happen.or(can_happen);
+        }
         left -= runs;
     }
     Ok(budget - left)

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use sim_io::simulation::causes::{FailureClass, TestRun};
 use sim_runner::interruption::is_overdue;
-use sim_runner::scenario::Scenario;
+use sim_runtime::freedom::Occurrence;
 use sim_runtime::verdict::Category;
 
 use super::saving::Saver;
@@ -44,7 +44,7 @@ pub(super) fn explain(
         }
 
         let Ok(simulation) = saver.simulation_of(&kind.failure) else { continue };
-        let (timeline, failure) = (campaign.simulation.timeline(kind.example.seed), kind.failure.clone());
+        let (timeline, failure) = (campaign.timeline(kind.example.seed), kind.failure.clone());
         let Some(run) = unless_interrupted(move || TestRun::of(simulation, &timeline, &failure))? else {
             return Ok(());
         };
@@ -81,6 +81,7 @@ impl Case<'_> {
         let needs_order = unless_interrupted(move || wants_class && run.needs_task_order(rate))?;
         if needs_order == Some(true) {
             self.kind.class = FailureClass::TaskOrder;
+            self.kind.can_happen.get_or_insert(Occurrence::WithOtherOrder);
             self.kind.alone = Some(self.run.clone());
         }
         Ok(needs_order.map(drop))

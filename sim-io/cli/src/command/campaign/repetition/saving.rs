@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::sync::Arc;
 
 use sim_io::simulation::causes::TestRun;
 use sim_io::simulation::{Core, CoreTimeline};
 use sim_runner::conclusion::Conclusion;
-use sim_runner::scenario::Scenario;
+use sim_runner::empty_budget::Review;
 use sim_runtime::check::{Check, State};
 use sim_runtime::verdict::{Category, Failure, Findings};
 
@@ -35,9 +36,9 @@ pub(super) enum Source<'a> {
 }
 
 impl Source<'_> {
-    fn timeline(self, simulation: &Core) -> CoreTimeline {
+    fn timeline(self, simulation: &Core, review: &Review) -> CoreTimeline {
         match self {
-            Self::Seed(seed) => simulation.timeline(seed),
+            Self::Seed(seed) => review.timeline(simulation, seed),
             Self::Test(run) => run.timeline().clone(),
         }
     }
@@ -57,6 +58,7 @@ pub(super) struct Saver<'a> {
     corpus: Option<&'a Path>,
     /// The fingerprints of all failures of the campaign.
     seen: BTreeSet<u64>,
+    review: Arc<Review>,
     /// Whether the lean flags are still tried. `None` until the undisturbed seed has run with them.
     is_lean_enough: Option<bool>,
     /// By flags and [`Source::key`]. `None` stands for a run without a result.
@@ -70,12 +72,14 @@ impl<'a> Saver<'a> {
         program: &'a Configured<'a>,
         corpus: Option<&'a Path>,
         seen: BTreeSet<u64>,
+        review: Arc<Review>,
     ) -> Self {
         Self {
             keep,
             program,
             corpus,
             seen,
+            review,
             is_lean_enough: None,
             runs: BTreeMap::new(),
             simulations: BTreeMap::new(),
@@ -129,7 +133,7 @@ impl<'a> Saver<'a> {
 
         let simulation = self.simulation(&flags.of_all)?;
         let origin = self.program.with_flags(&flags.of_failure).expect("`keep` returns valid flags").origin();
-        let timeline = source.timeline(&simulation);
+        let timeline = source.timeline(&simulation, &self.review);
         let seed = timeline.seed;
         let mut saved = origin.file(&simulation, timeline.clone());
         if let Some(run) = run {
@@ -160,7 +164,7 @@ impl<'a> Saver<'a> {
 
         let simulation = self.simulation(flags)?;
         let watch = self.program.with_flags(flags).expect("`keep` returns valid flags").origin().watch;
-        let timeline = source.timeline(&simulation);
+        let timeline = source.timeline(&simulation, &self.review);
         let trace = move || TracedRun::of(&simulation, &timeline, &watch);
         let run =
             unless_interrupted(move || catch_unwind(AssertUnwindSafe(trace)).ok())?.flatten().map(Rc::new);

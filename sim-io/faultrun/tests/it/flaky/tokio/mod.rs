@@ -123,6 +123,25 @@ fn slow_the_runtimes_of_two_copies_of_tokio_are_told_apart() {
 
 #[test]
 #[ignore = "slow"]
+fn slow_a_failure_that_needs_a_delay_and_an_order_names_both() {
+    let project = project("late", include_str!("late.rs.txt"));
+    let (_, tests) = failed_tests(&project, "--seeds 100 --jobs 1 -- cargo test --offline");
+    for (name, can_happen, cause) in [
+        ("in_any_order", "as_it_is", "can happen: in this test, as it is"),
+        ("in_another_order", "with_other_order", "depends on the order of its tokio tasks"),
+    ] {
+        // A search on a busy machine may lack the runs for a class.
+        let test = named(&tests, name);
+        assert!(test["can_happen"] == can_happen || test["class"]["name"] == "unknown", "{test:#}");
+        assert!(can_happen == "as_it_is" || test["class"]["name"] != "delay", "{test:#}");
+
+        let shrink = format!("faultrun shrink --jobs 1 {}", test["timeline"].as_str().unwrap());
+        assert_has(&shell(&project, &shrink).expect(1, &[]).stdout, &[cause]);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
 fn slow_a_busy_wait_for_a_timer_is_no_hang() {
     let project = project("busy", include_str!("busy.rs.txt"));
     let (ended, _) = failed_tests(&project, "--seeds 8 --fail-fast -- cargo test --offline may_wait");

@@ -20,7 +20,7 @@ use sim_io::simulation::causes::{FailureClass, TestRun};
 use sim_io::test_results::NamedResult;
 use sim_io::{circumstances, holds};
 use sim_runner::campaign::FailedRun;
-use sim_runner::empty_budget;
+use sim_runner::empty_budget::{self, Need};
 use sim_runtime::freedom::Occurrence;
 use sim_runtime::tokio_order;
 use sim_runtime::verdict::{Category, Failure, RunReport};
@@ -175,7 +175,12 @@ impl Repetition {
         // A run that hangs or is abandoned has no report, or one without its tests.
         for FailedRun { seed, first, .. } in &summary.failures {
             let example = Example { is_unfinished: true, holds: 0, delays: 0, seed: *seed };
-            for failure in (self.failures_so_far)(*seed).iter().chain([first]) {
+            let mut failures = (self.failures_so_far)(*seed);
+            // The output of a run that has ended still has the failures that its report has lost to the review.
+            if first.category.is_failure() && first.category != Category::Hung {
+                failures.retain(|it| campaign.review.kind_of(it).is_none_or(|kind| kind.need != Need::Yes));
+            }
+            for failure in failures.iter().chain([first]) {
                 tally.count(failure, example);
             }
         }

@@ -7,12 +7,13 @@ use std::path::Path;
 
 use test_support::layers::Source;
 
-const MAY_START: [&str; 5] = [
+const MAY_START: [&str; 6] = [
     "sim-io/cli/src/native.rs",
     // The process of a node, and the program that replaces it inside the simulation.
     "sim-io/process/src/native/start.rs",
     "sim-io/process/src/program/mod.rs",
     // These start the running executable again.
+    "sim-runtime/calls/src/search/parent.rs",
     "sim-runtime/runner/src/alone.rs",
     "sim-runtime/runner/src/determinism/process.rs",
 ];

@@ -29,9 +29,12 @@ fn protection_of(segment: &Segment) -> c_int {
 }
 
 fn map_segment(segment: &Segment, thread: &Tracee, file: &File, base: u64) -> Result<()> {
-    let (page, address) = (page_bytes(), base + segment.address);
-    let (start, data_end) = (address - address % page, address + segment.file_bytes);
-    let (protection, flags) = (protection_of(segment), libc::MAP_PRIVATE | libc::MAP_FIXED);
+    let page = page_bytes();
+    let address = base + segment.address;
+    let start = address - address % page;
+    let data_end = address + segment.file_bytes;
+    let protection = protection_of(segment);
+    let flags = libc::MAP_PRIVATE | libc::MAP_FIXED;
     let mut mapped_end = start;
     if segment.file_bytes > 0 {
         mapped_end = data_end.next_multiple_of(page);
@@ -114,7 +117,8 @@ impl<'a> LinkedProgram<'a> {
         let page = page_bytes();
         let stack = layout.segments.iter().find(|segment| segment.kind == libc::PT_GNU_STACK);
         if let Some(stack) = stack.filter(|stack| stack.flags & libc::PF_X != 0) {
-            let (top, protection) = (registers.stack_pointer() / page * page, protection_of(stack));
+            let top = registers.stack_pointer() / page * page;
+            let protection = protection_of(stack);
             let arguments = [top, page, (protection | libc::PROT_GROWSDOWN) as u64, 0, 0, 0];
             thread.call(libc::SYS_mprotect, arguments, None).map_err(|denial| denial.errno())?;
         }

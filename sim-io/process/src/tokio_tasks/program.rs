@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use sim_ordered::OrderedMap;
+use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::tokio_order::{self, Obstacle};
 use sim_runtime::waits::{RemoteProcess, TokioTask};
 use sim_tasks::layout::header::SchedulerId;
@@ -31,6 +31,12 @@ pub(super) struct Running {
     runtimes: OrderedMap<SchedulerId, Runtime>,
     /// By the address of each sentinel.
     busy: OrderedMap<u64, SchedulerId>,
+    /// See [`Self::count_place`].
+    places: u64,
+    /// See [`Stub::report_wakes_of_tasks`].
+    reports_wakes: bool,
+    /// The addresses of the tasks that were woken early, and are not offered yet.
+    woken_early: OrderedSet<u64>,
     examination: Option<Examination>,
 }
 
@@ -46,6 +52,9 @@ impl Running {
             varies_order,
             runtimes: OrderedMap::new(),
             busy: OrderedMap::new(),
+            places: 0,
+            reports_wakes: false,
+            woken_early: OrderedSet::new(),
             examination: examined.map(Examination::new),
         }
     }
@@ -124,6 +133,7 @@ impl Running {
         match question.hook {
             Hook::Poll(table) => answer.offer(table, tests)?,
             Hook::Turn => answer.turn()?,
+            Hook::Schedule(_) => answer.note_wake_of_task(),
             Hook::Shutdown(table) => answer.shut_down(table),
             Hook::Wake(table) | Hook::WakeByRef(table) => answer.wake_directly(table),
             Hook::Clone(table) => answer.note_clone(table)?,
@@ -149,11 +159,32 @@ impl Running {
         }
         let Some(&id) = self.busy.values().find(is_its_own) else { return false };
 
-        // Outside a poll, the wake comes from tokio's look at its events.
-        let is_early = self.stub.has_paused_clock(thread.pointer) && self.is_in_poll(thread) == Some(false);
-        let event = if is_early { Event::WakeMainEarly } else { Event::WakeMain };
+        let event = if self.is_wake_early(thread) { Event::WakeMainEarly } else { Event::WakeMain };
         self.runtime(id).hold_wake(waker.wake_by_ref, event);
         true
+    }
+
+    /// Outside a poll, a wake comes from tokio's look at its events.
+    fn is_wake_early(&self, thread: &WatchedThread) -> bool {
+        self.stub.has_paused_clock(thread.pointer) && self.is_in_poll(thread) == Some(false)
+    }
+
+    /// A held task or a sentinel has taken a place in tokio's queue. A look is early only after 61 of those.
+    fn count_place(&mut self, thread: &WatchedThread) -> Result<()> {
+        /// To ask for a paused clock at each place would cost a read of memory.
+        const PLACES_PER_CHECK: u64 = 8;
+
+        self.places += 1;
+        if self.places.is_multiple_of(PLACES_PER_CHECK) { self.expect_early_wakes(thread) } else { Ok(()) }
+    }
+
+    /// tokio may look at its events before the sentinel on `thread` is freed.
+    fn expect_early_wakes(&mut self, thread: &WatchedThread) -> Result<()> {
+        if self.reports_wakes || !self.stub.has_paused_clock(thread.pointer) {
+            return Ok(());
+        }
+        self.reports_wakes = true;
+        self.stub.report_wakes_of_tasks()
     }
 
     fn runtime(&mut self, id: SchedulerId) -> &mut Runtime {
@@ -194,7 +225,10 @@ impl Running {
         self.update_busy()
     }
 
-    fn update_busy(&self) -> Result<()> {
+    fn update_busy(&mut self) -> Result<()> {
+        if self.busy.is_empty() {
+            self.woken_early.clear();
+        }
         self.stub.set_busy(!self.busy.is_empty() || self.examination.is_some())
     }
 
@@ -287,9 +321,12 @@ impl Answer<'_> {
         let new = || process.stub.new_sentinel(&task, &|it| process.busy.contains_key(&it));
         let Some(sentinel) = existing.or_else(new) else { return self.pass(id, &task) };
 
+        process.count_place(self.thread)?;
+        let is_early = process.woken_early.remove(&task.address);
         let runtime = process.runtime(id);
         let step = runtime.next_step(&task);
-        let Call::SendSentinel = runtime.scheduler.on(Event::Offer(step, task)) else { return Ok(()) };
+        let event = if is_early { Event::OfferEarly(step, task) } else { Event::Offer(step, task) };
+        let Call::SendSentinel = runtime.scheduler.on(event) else { return Ok(()) };
         assert!(existing.is_none(), "a scheduler has one sentinel");
         runtime.sentinel = Some(sentinel);
         let rounds = self.rounds_after_main(id);
@@ -311,6 +348,7 @@ impl Answer<'_> {
     /// A sentinel has come round.
     fn turn(&mut self) -> Result<()> {
         let Some(&id) = self.process.busy.get(&self.question.argument) else { return Ok(()) };
+        self.process.count_place(self.thread)?;
         let runtime = self.process.runtime(id);
         if runtime.is_releasing {
             return self.release(id);
@@ -327,6 +365,7 @@ impl Answer<'_> {
                 }
                 let rounds = ROUNDS_UNTIL_EVENTS + self.rounds_after_main(id);
                 self.process.stub.set_rounds(&sentinel, rounds)?;
+                self.process.expect_early_wakes(self.thread)?;
             }
             None => return self.process.free_sentinel(id),
         }
@@ -407,6 +446,15 @@ impl Answer<'_> {
             // To poll a task that has ended only drops the reference of its queue.
             self.reply.calls.push(task.poll);
         }
+    }
+
+    fn note_wake_of_task(&mut self) {
+        let process = &mut *self.process;
+        // An examined process asks at all times, and must get the same order.
+        if !process.busy.is_empty() && process.is_wake_early(self.thread) {
+            process.woken_early.insert(self.question.argument);
+        }
+        self.call_original();
     }
 
     /// A waker that is not tracked is woken.

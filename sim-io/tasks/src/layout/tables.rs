@@ -32,8 +32,8 @@ pub struct TaskTable {
     pub address: u64,
     /// Polls a task that was ready.
     pub poll: Word,
-    /// Puts such a task at the end of its scheduler's queue.
-    pub schedule: u64,
+    /// Puts such a task at the end of its scheduler's queue. Each wake of a task that waits leads here.
+    pub schedule: Word,
     /// Drops its future.
     pub shutdown: Word,
     /// The index of the word with the first offset.
@@ -156,7 +156,7 @@ fn task_table(address: u64, word: &dyn Fn(usize) -> Option<Word>, symbols: &Symb
     Some(TaskTable {
         address,
         poll: word(0)?,
-        schedule: word(1)?.value,
+        schedule: word(1)?,
         shutdown: word(last)?,
         offsets_at: last + 1,
         scheduler_offset: scheduler,

@@ -11,6 +11,9 @@
 //!
 //! The main future takes part as task 0. tokio polls it outside its queue, so it has events of its own.
 //!
+//! tokio looks at its events, and so wakes the tasks that have yielded, when its queue is empty or after 61 polls. The rounds of the
+//! sentinel count as polls, so that look can come *early*. With a paused clock, the steps that it wakes wait for the ready ones.
+//!
 //! Invariants: while a task is held, the scheduler has a sentinel; the run hears of each ready step at most once.
 //! Not here: what a sentinel is made of, and how a task is polled (the drivers); the choice (`tokio_order` in crate `sim-runtime`).
 
@@ -33,10 +36,11 @@ pub const ROUNDS_UNTIL_EVENTS: u64 = EVENT_INTERVAL + 2;
 pub enum Event<T> {
     /// tokio wants to poll a task.
     Offer(Step, T),
+    /// The same for a task that was woken early.
+    OfferEarly(Step, T),
     /// The main future is woken.
     WakeMain,
-    /// tokio has woken the main future while tasks were ready, in a runtime with a paused clock. It may have yielded to them, and
-    /// without the rounds of the sentinel, tokio would have run them first.
+    /// It is woken early.
     WakeMainEarly,
     /// tokio wants to poll the main future. A driver that cannot poll it holds its wake back instead, and never has this event.
     OfferMain {
@@ -130,6 +134,10 @@ pub struct Scheduler<T> {
     held: OrderedMap<u64, T>,
     /// The steps that the run has not heard of. Invariant: each is of a held task or of a ready main future, unless `is_closed`.
     arrived: Vec<Step>,
+    /// The steps that were woken early, and do not compete yet. Invariant: each is of a held task, unless `is_closed`.
+    early: Vec<Step>,
+    /// The turns that the first of those has waited.
+    turns_of_early: u64,
     /// It is in tokio's queue, or its turn is under way.
     has_sentinel: bool,
     /// The latest call was [`Call::Ask`].
@@ -145,6 +153,8 @@ impl<T> Default for Scheduler<T> {
         Self {
             held: OrderedMap::new(),
             arrived: Vec::new(),
+            early: Vec::new(),
+            turns_of_early: 0,
             has_sentinel: false,
             is_asking: false,
             main: Main::Asleep,
@@ -164,7 +174,14 @@ impl<T> Scheduler<T> {
         self.is_asking = false;
 
         let call = match event {
-            Event::Offer(step, task) => self.hold(step, task),
+            Event::Offer(step, task) => {
+                self.arrived.push(step);
+                self.hold(step, task)
+            }
+            Event::OfferEarly(step, task) => {
+                self.early.push(step);
+                self.hold(step, task)
+            }
             Event::WakeMain => self.wake_main(Main::Woken(0)),
             Event::WakeMainEarly => self.wake_main(Main::Yielding(0)),
             Event::OfferMain { has_rivals } => self.offer_main(has_rivals),
@@ -214,7 +231,6 @@ impl<T> Scheduler<T> {
         assert_ne!(step.task, MAIN, "the main future is not in tokio's queue");
         let earlier = self.held.insert(step.task, task);
         assert!(earlier.is_none(), "task {} is offered while it is held", step.task);
-        self.arrived.push(step);
 
         if self.has_sentinel {
             return Call::Return;
@@ -273,10 +289,38 @@ impl<T> Scheduler<T> {
                 Call::SendSentinel
             }
             Gather::NotDue => {
+                self.age_early();
                 let last = self.age_main();
                 self.ask(last)
             }
         }
+    }
+
+    fn has_only_early_tasks(&self) -> bool {
+        self.held.len() == self.early.len()
+    }
+
+    /// Counts a turn of the steps that were woken early. They compete from the moment at which tokio would have woken them.
+    fn age_early(&mut self) {
+        if self.early.is_empty() {
+            return;
+        }
+        self.turns_of_early += 1;
+
+        let is_main_first = matches!(self.main, Main::Woken(_) | Main::Ready);
+        let have_others_run = self.has_only_early_tasks() && !is_main_first;
+        if have_others_run || self.turns_of_early > EVENT_INTERVAL {
+            self.admit_early();
+        }
+    }
+
+    fn admit_early(&mut self) {
+        // After its look, tokio polls the main future before its queue.
+        if matches!(self.main, Main::Yielding(_)) {
+            self.enqueue_main();
+        }
+        self.arrived.append(&mut self.early);
+        self.turns_of_early = 0;
     }
 
     /// Counts a turn of a woken main future. Returns its step while that comes after all tasks.
@@ -302,7 +346,7 @@ impl<T> Scheduler<T> {
     }
 
     fn ask(&mut self, last: Option<Step>) -> Call<T> {
-        let ready = self.held.len() + usize::from(self.main == Main::Ready);
+        let ready = self.held.len() - self.early.len() + usize::from(self.main == Main::Ready);
         assert!(self.arrived.len() <= ready, "{:?} have arrived, but {ready} steps are ready", self.arrived);
 
         self.is_asking = true;
@@ -325,6 +369,11 @@ impl<T> Scheduler<T> {
         let step = self.main_step();
         self.main = Main::Asleep;
         self.main_polls += 1;
+
+        // In tokio's queue, they are before the tasks that this poll wakes.
+        if !self.is_closed && self.has_only_early_tasks() {
+            self.admit_early();
+        }
         Call::PollMain(step)
     }
 

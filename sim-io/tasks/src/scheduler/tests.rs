@@ -112,6 +112,44 @@ fn a_main_future_that_is_woken_early_lets_all_ready_tasks_run() {
 }
 
 #[test]
+fn a_task_that_is_woken_early_lets_all_ready_tasks_run_and_then_competes_with_the_main_future() {
+    let again = Step { polls: 1, ..A };
+    play([
+        (Offer(A, 'a'), SendSentinel),
+        (OfferEarly(B, 'b'), Return),
+        (WakeMainEarly, Return),
+        (Event::Turn, ask(&[A], None, 1)),
+        (Chosen(1), Poll('a')),
+        (Offer(again, 'a'), Return),
+        (Event::Turn, ask(&[again], None, 1)),
+        (Chosen(1), Poll('a')),
+        (Event::Turn, ask(&[M, B], None, 2)),
+    ]);
+}
+
+#[test]
+fn a_task_that_is_woken_early_waits_for_a_woken_main_future_but_not_for_its_new_tasks() {
+    play([
+        (WakeMain, Return),
+        (OfferEarly(A, 'a'), SendSentinel),
+        (Event::Turn, ask(&[], Some(M), 1)),
+        (Chosen(MAIN), PollMain(M)),
+        (Offer(B, 'b'), Return),
+        (Event::Turn, ask(&[A, B], None, 2)),
+    ]);
+}
+
+#[test]
+fn a_task_that_is_woken_early_waits_no_longer_than_on_tokio() {
+    let step = |polls| Step { polls, ..A };
+    let turn = |polls, call| [(Offer(step(polls), 'a'), Return), (Event::Turn, call), (Chosen(1), Poll('a'))];
+
+    let waiting = (0..EVENT_INTERVAL).flat_map(|polls| turn(polls, ask(&[step(polls)], None, 1)));
+    let competing = turn(EVENT_INTERVAL, ask(&[step(EVENT_INTERVAL), B], None, 2));
+    play([(OfferEarly(B, 'b'), SendSentinel)].into_iter().chain(waiting).chain(competing));
+}
+
+#[test]
 fn a_gather_comes_before_the_next_choice() {
     play([
         (GATHER_IS_DUE, Return),
@@ -173,7 +211,8 @@ fn each_offered_task_is_polled_once_under_any_choices() {
         while scheduler.has_sentinel() || !unoffered.is_empty() {
             if !scheduler.has_sentinel() || random.below(2) == 0 {
                 if let Some(task) = unoffered.next() {
-                    scheduler.on(Offer(Step { task, ..A }, task));
+                    let offer = *random.pick(&[Offer, Offer, OfferEarly]);
+                    scheduler.on(offer(Step { task, ..A }, task));
                 }
             } else if let Ask(choice) = scheduler.on(Event::Turn) {
                 known.extend(choice.arrived);

@@ -1,4 +1,4 @@
-//! The functions that tokio calls in place of those that poll and drop its tasks.
+//! The functions that tokio calls in place of those that poll, wake and drop its tasks.
 //!
 //! Invariant: outside nodes they only call the original ones, so a `#[tokio::test]` beside a simulation runs as always.
 
@@ -35,7 +35,7 @@ thread_local! {
 }
 
 pub(super) fn install() {
-    replace_functions(poll, shutdown);
+    replace_functions(poll, schedule, shutdown);
     wakers::install();
 }
 
@@ -88,6 +88,11 @@ fn poll(task: RawTask) {
         tokio_order::note_obstacle(workers::obstacle());
     }
     workers::poll(task);
+}
+
+fn schedule(task: RawTask) {
+    order::note_wake(&task);
+    task.schedule();
 }
 
 #[expect(clippy::disallowed_methods, reason = "the sleep of a node process is simulated")]

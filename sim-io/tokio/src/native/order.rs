@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, Wake, Waker};
 
 use sim_io::runtime::tokio_order::{self, Step, Turn};
-use sim_ordered::OrderedMap;
+use sim_ordered::{OrderedMap, OrderedSet};
 use sim_tasks::freedoms::{Freedoms, StepOutcome};
 use sim_tasks::layout::header::SchedulerId;
 use sim_tasks::layout::{EVENT_INTERVAL, Header};
@@ -141,6 +141,12 @@ struct Order<'a> {
     rounds: RefCell<OrderedMap<(usize, u64), u64>>,
     /// The polls that the runtime has made since it has offered the main future.
     polls_since_main: Cell<u64>,
+    /// Whether a task or the main future is being polled. Any other wake on this thread is from tokio's look at its events.
+    is_polling: Cell<bool>,
+    /// Whether the main future was woken when the latest poll ended.
+    is_main_due: Cell<bool>,
+    /// The tasks that were woken early, and are not offered yet, by their addresses and ids.
+    woken_early: RefCell<OrderedSet<(usize, u64)>>,
     /// Of all those schedulers together, since the keys of freedoms name only the node and the step.
     steps: RefCell<Steps>,
     is_kept: Cell<bool>,
@@ -177,6 +183,9 @@ pub(super) fn with_order(
         nested: RefCell::default(),
         rounds: RefCell::default(),
         polls_since_main: Cell::new(0),
+        is_polling: Cell::new(false),
+        is_main_due: Cell::new(false),
+        woken_early: RefCell::default(),
         steps: RefCell::default(),
         is_kept: Cell::new(false),
         freedoms,
@@ -194,6 +203,16 @@ pub(super) fn offer(task: RawTask) -> Result<(), RawTask> {
         Mode::Chosen(order) => unsafe { &*order }.offer(task),
     }
     Ok(())
+}
+
+/// `task` has waited, and is about to go into tokio's queue.
+pub(super) fn note_wake(task: &RawTask) {
+    let Mode::Chosen(order) = MODE.get() else { return };
+    // SAFETY: `with_order` has not returned.
+    let order = unsafe { &*order };
+    if !order.is_polling.get() && !order.is_kept.get() && order.is_look_early() {
+        order.woken_early.borrow_mut().extend(key_of(task));
+    }
 }
 
 /// Counts a round, if `task` is a sentinel that has only to go through its queue again.
@@ -257,12 +276,32 @@ impl Order<'_> {
         }
 
         let step = self.steps.borrow_mut().next(address as u64, offered.id, code);
+        let is_early = self.woken_early.borrow_mut().remove(&(address, offered.id));
         if self.is_runtime(queue) && self.has_no_rival() {
             return self.poll(queue, offered);
         }
-        if let Call::SendSentinel = queue.on(Event::Offer(step, offered)) {
+
+        let event = if is_early { Event::OfferEarly(step, offered) } else { Event::Offer(step, offered) };
+        if let Call::SendSentinel = queue.on(event) {
             queue.lend_sentinel().schedule();
         }
+    }
+
+    /// Whether the steps that tokio's latest look has woken must wait. Others can be ready if it has looked because of the number of
+    /// polls, or before it has come to the main future.
+    fn is_look_early(&self) -> bool {
+        let may_have_rivals = self.polls_since_main.get() >= EVENT_INTERVAL || self.is_main_due.get();
+        may_have_rivals && paused_clock::is_paused()
+    }
+
+    /// Returns what [`Self::end_poll`] needs. The polls of a `LocalSet` are within another one.
+    fn begin_poll(&self) -> bool {
+        self.is_polling.replace(true)
+    }
+
+    fn end_poll(&self, is_nested: bool) {
+        self.is_polling.set(is_nested);
+        self.is_main_due.set(self.is_main_woken());
     }
 
     /// Whether the offered task is the only one of the runtime, and the main future sleeps.
@@ -273,7 +312,13 @@ impl Order<'_> {
             && self.runtime.scheduler.borrow().is_idle()
     }
 
-    fn poll(&self, queue: &Queue, Offered { task, id }: Offered) {
+    fn poll(&self, queue: &Queue, offered: Offered) {
+        let is_nested = self.begin_poll();
+        self.poll_with_freedoms(queue, offered);
+        self.end_poll(is_nested);
+    }
+
+    fn poll_with_freedoms(&self, queue: &Queue, Offered { task, id }: Offered) {
         let Some(freedoms) = &self.freedoms else { return task.poll() };
         let address = task.address() as u64;
         let latest = *self.steps.borrow_mut().latest(address, id).expect("an offered task has a step");
@@ -349,11 +394,11 @@ impl Order<'_> {
             return Poll::Ready(());
         }
 
-        // tokio has looked at its events because of the number of polls, about half of which were rounds of the sentinel.
-        let is_early = self.polls_since_main.take() >= EVENT_INTERVAL;
-        if is_early && self.is_main_woken() && paused_clock::is_paused() {
+        let is_woken_by_look = self.is_main_woken() && !self.is_main_due.get();
+        if is_woken_by_look && self.is_look_early() {
             self.runtime.on(Event::WakeMainEarly);
         }
+        self.polls_since_main.set(0);
 
         self.report_wake_of_main();
         let has_rivals = !self.is_kept.get() && self.metrics.num_alive_tasks() > 0;
@@ -376,6 +421,7 @@ impl Order<'_> {
         shared.is_woken.store(false, Ordering::Release);
 
         let mut poll_once = |cx: &mut Context<'_>| self.main.borrow_mut().as_mut().poll(cx);
+        let is_nested = self.begin_poll();
         let poll = match &self.freedoms {
             None => poll_once(&mut Context::from_waker(waker)),
             Some(freedoms) => {
@@ -386,6 +432,7 @@ impl Order<'_> {
                 poll
             }
         };
+        self.end_poll(is_nested);
         self.has_returned.set(poll.is_ready());
     }
 }

@@ -74,7 +74,7 @@ impl RawTask {
 
     /// Puts a task that was ready at the end of its scheduler's queue.
     pub(super) fn schedule(self) {
-        let function = self.table().schedule;
+        let function = self.table().schedule.value;
         self.pass_to(function);
     }
 
@@ -101,11 +101,12 @@ impl RawTask {
 }
 
 /// Has tokio call these functions for all tasks of this process.
-pub(super) fn replace_functions(poll: Function, shutdown: Function) {
+pub(super) fn replace_functions(poll: Function, schedule: Function, shutdown: Function) {
     for table in &EXECUTABLE.tables.tasks {
-        // SAFETY: both take over one reference to a task, as the original ones do.
+        // SAFETY: all take over one reference to a task, as the original ones do.
         unsafe {
             EXECUTABLE.replace(table.poll, poll as usize);
+            EXECUTABLE.replace(table.schedule, schedule as usize);
             EXECUTABLE.replace(table.shutdown, shutdown as usize);
         }
     }

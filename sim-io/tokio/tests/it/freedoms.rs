@@ -103,7 +103,7 @@ async fn two_locks() {
 }
 
 /// Waits for a task, but keeps only the waker of its first poll.
-async fn keep_first_waker() {
+pub(crate) async fn keep_first_waker() {
     let state = Arc::new(Mutex::new((false, None::<Waker>)));
     let of_task = state.clone();
     tokio::spawn(async move {
@@ -119,7 +119,7 @@ async fn keep_first_waker() {
     });
     let began = Instant::now();
     let _ = timeout(100 * MS, wait).await; // needs a waker
-    assert!(began.elapsed() < 50 * MS);
+    assert!(began.elapsed() < 50 * MS, "the wake is lost");
 }
 
 #[expect(clippy::disallowed_methods, reason = "the sleep of a node is simulated")]

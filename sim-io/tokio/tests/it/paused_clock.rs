@@ -1,14 +1,12 @@
 //! With a paused clock, a task that yields lets the ready tasks run.
 
-use std::future::poll_fn;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
-use std::sync::{Arc, Mutex};
-use std::task::{Poll, Waker};
 use std::time::Duration;
 
 use sim_tokio::cancellable;
 use tokio::task::{unconstrained, yield_now};
-use tokio::time::{Instant, advance, sleep, sleep_until, timeout};
+use tokio::time::{Instant, advance, sleep, sleep_until};
 
 const MS: Duration = Duration::from_millis(1);
 
@@ -38,6 +36,31 @@ async fn a_yield_lets_many_tasks_run() {
     yield_to(50).await;
 }
 
+/// The task yields while the main future is woken, which in some seeds runs before the ready tasks.
+async fn yield_beside_main() {
+    let (wake, woken) = tokio::sync::oneshot::channel();
+    let has_main_run = Arc::new(AtomicU32::new(0));
+    let seen = has_main_run.clone();
+    let task = tokio::spawn(async move {
+        wake.send(()).unwrap();
+        yield_to(3).await;
+        assert_eq!(seen.load(SeqCst), 1, "the main future has not run");
+    });
+    woken.await.unwrap();
+    has_main_run.store(1, SeqCst);
+    task.await.unwrap();
+}
+
+#[sim_tokio::test(start_paused = true)]
+async fn a_task_yields_to_many_tasks() {
+    tokio::spawn(yield_to(50)).await.unwrap();
+}
+
+#[sim_tokio::test(start_paused = true)]
+async fn a_task_yields_to_the_main_future() {
+    yield_beside_main().await;
+}
+
 #[sim_tokio::test]
 async fn the_rule_begins_with_a_pause() {
     tokio::time::pause();
@@ -60,20 +83,5 @@ async fn the_rule_ends_when_the_clock_runs_again() {
 #[sim_tokio::test(start_paused = true)]
 #[should_panic(expected = "the wake is lost")]
 async fn a_future_still_gets_a_new_waker() {
-    let state = Arc::new(Mutex::new((false, None::<Waker>)));
-    let of_task = state.clone();
-    tokio::spawn(async move {
-        sleep(MS).await;
-        let (_, waker) = std::mem::replace(&mut *of_task.lock().unwrap(), (true, None));
-        waker.into_iter().for_each(Waker::wake);
-    });
-
-    let with_first_waker = poll_fn(move |cx| {
-        let mut state = state.lock().unwrap();
-        state.1.get_or_insert_with(|| cx.waker().clone());
-        if state.0 { Poll::Ready(()) } else { Poll::Pending }
-    });
-    let began = Instant::now();
-    let _ = timeout(100 * MS, with_first_waker).await;
-    assert!(began.elapsed() < 50 * MS, "the wake is lost");
+    crate::freedoms::keep_first_waker().await;
 }

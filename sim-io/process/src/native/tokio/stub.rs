@@ -75,6 +75,8 @@ pub(crate) enum Hook {
     WakeTrackedByRef,
     DropTracked,
     Poll(usize),
+    /// To put a woken task into its queue. Only [`Stub::report_wakes_of_tasks`] leads here.
+    Schedule(usize),
     Shutdown(usize),
     /// To return the clone that the original function has made.
     Clone(usize),
@@ -105,7 +107,7 @@ impl Hook {
         match self {
             Self::Turn => Entry::Sentinel,
             Self::Poll(_) => Entry::Offer,
-            Self::Shutdown(_) | Self::Wake(_) | Self::WakeByRef(_) => Entry::WhenBusy,
+            Self::Schedule(_) | Self::Shutdown(_) | Self::Wake(_) | Self::WakeByRef(_) => Entry::WhenBusy,
             Self::Clone(_) => Entry::Clone,
             _ => Entry::Ask,
         }
@@ -214,10 +216,25 @@ impl Stub {
 
         let thunks = (THUNKS..).step_by(THUNK_BYTES as usize).skip(OWN_HOOKS.len());
         // The table of a task has its shutdown replaced first, since a held task needs that.
-        let is_written = replaced.iter().zip(thunks).all(|((_, word), thunk)| {
+        let mut at_start =
+            replaced.iter().zip(thunks).filter(|((hook, _), _)| !matches!(hook, Hook::Schedule(_)));
+        let is_written = at_start.all(|((_, word), thunk)| {
             constants.write(self.loaded(word.source), &thunk.wrapping_sub(self.base).to_ne_bytes())
         });
         if is_written { Ok(()) } else { Err(Errno(libc::EIO)) }
+    }
+
+    /// From now on, each wake of a task asks while the process is busy. That is a system call, and only a paused clock needs it.
+    pub(crate) fn report_wakes_of_tasks(&self) -> Result<()> {
+        let constants = CodeMemory::open(self.memory);
+        for (hook, thunk) in self.hooks.iter().zip((THUNKS..).step_by(THUNK_BYTES as usize)) {
+            if let Hook::Schedule(table) = hook {
+                // The program has started, so the word itself changes, which is the second of its table.
+                let word = self.loaded(self.program.tables.tasks[*table].address) + WORD;
+                require(constants.write(word, &thunk.to_ne_bytes()), libc::EIO)?;
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn loaded(&self, address: u64) -> u64 {
@@ -255,6 +272,7 @@ impl Stub {
         let tables = &self.program.tables;
         let word = match hook {
             Hook::Poll(table) => tables.tasks[table].poll,
+            Hook::Schedule(table) => tables.tasks[table].schedule,
             Hook::Shutdown(table) => tables.tasks[table].shutdown,
             Hook::Wake(table) => tables.wakers[table].wake,
             Hook::WakeByRef(table) => tables.wakers[table].wake_by_ref,
@@ -305,6 +323,9 @@ fn replaced_words(program: &Program, reach: Reach) -> Vec<(Hook, Word)> {
     for (index, table) in program.tables.tasks.iter().enumerate() {
         add(Reach::Order, Hook::Shutdown(index), table.shutdown);
         add(Reach::Order, Hook::Poll(index), table.poll);
+        if !program.did_pause_clock.is_empty() {
+            add(Reach::Order, Hook::Schedule(index), table.schedule);
+        }
     }
     for (index, table) in program.tables.wakers.iter().enumerate() {
         let of_clone = if table.kind == WakerKind::Task { Reach::ClonesOfTasks } else { Reach::AllWakers };

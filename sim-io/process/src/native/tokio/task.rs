@@ -58,7 +58,7 @@ impl Stub {
             id,
             code: if number == 0 { 0 } else { number << ADDRESS_BITS | functions.poll.value },
             poll: call(functions.poll.value),
-            schedule: call(functions.schedule),
+            schedule: call(functions.schedule.value),
             shutdown: call(functions.shutdown.value),
             table,
         })

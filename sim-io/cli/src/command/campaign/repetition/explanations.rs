@@ -44,7 +44,8 @@ pub(super) fn explain(
         }
 
         let Ok(simulation) = saver.simulation_of(&kind.failure) else { continue };
-        let (timeline, failure) = (campaign.timeline(kind.example.seed), kind.failure.clone());
+        let timeline = campaign.timeline(kind.example.seed);
+        let failure = kind.failure.clone();
         let Some(run) = unless_interrupted(move || TestRun::of(simulation, &timeline, &failure))? else {
             return Ok(());
         };

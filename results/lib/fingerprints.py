@@ -29,9 +29,14 @@ SEEDS = {
 CODE = {
     "code of node processes": ("sim-io/process/src",),
     "code of the HTTP client": ("sim-io/faultrun/src/load/http", "sim-io/faultrun/http/src"),
-    "code that judges clusters": ("sim-io/faultrun/src/judge", "sim-io/faultrun/src/services", "sim-io/faultrun/src/load/workload"),
-    "code of test commands": ("sim-io/faultrun/src/flaky",),
-    "code of cluster files": ("sim-io/faultrun/src/file",),
+    "code that judges clusters": (
+        "sim-io/faultrun/src/judge",
+        "sim-io/faultrun/src/services",
+        "sim-io/faultrun/src/load/workload",
+        *(f"sim-io/faultrun/common/src/{name}.rs" for name in ("devices", "signals", "status")),
+    ),
+    "code of test commands": ("sim-io/faultrun/test/src", "sim-io/faultrun/common/src"),
+    "code of cluster files": ("sim-io/faultrun/src/file", *(f"sim-io/faultrun/common/src/{name}.rs" for name in ("flags", "programs", "secrets"))),
     "code of images": ("sim-io/images/src",),
     "code of tokio nodes": ("sim-io/tokio/src", "sim-io/tasks/src", "sim-io/process/src/task", "sim-io/process/src/native/fiber"),
     "code of engines": ("sim-io/engines/src",),

@@ -16,8 +16,9 @@
 //! | `judge` | the course of a run, and its time limits |
 //! | `setup` | the runs that precede a campaign, and the cluster as a [`sim_io::Simulation`] |
 //! | `images` | gets images into the cache |
-//! | `flaky` | a test command as a simulation, without a cluster |
 //! | `commands` | the command line |
+//!
+//! Not here: a test command without a cluster (crate `faultrun-test`), and the code that it shares with clusters (`faultrun-common`).
 
 mod model;
 mod file;
@@ -27,7 +28,6 @@ mod faults;
 mod judge;
 mod setup;
 mod images;
-mod flaky;
 mod commands;
 
 // It registers the reader of stacks.

@@ -6,6 +6,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use clap::Args;
+use faultrun_common::status::explained;
+use faultrun_common::{Programs, assignment};
 use sim_cli::Error;
 use sim_cli::out::{escaped, print_error};
 use sim_cli::seeds::duration;
@@ -15,10 +17,10 @@ use sim_io::time::timeout;
 use sim_io::{Node, Scenario, Simulation};
 use sim_process::HOME;
 
-use crate::file::{Place, Programs, assignment};
+use crate::file::Place;
 use crate::model::cluster::{CLUSTER_FOLDER, Environment};
 use crate::services::antithesis;
-use crate::services::launch::{base_process, explained};
+use crate::services::launch::base_process;
 use crate::services::status::{note_threads, notes, stacks};
 
 /// The statuses of `timeout` and `env` for a time limit, a failure of their own, and a missing program.
@@ -68,8 +70,8 @@ impl ExecArgs {
         let mut environment: Environment = self.env.iter().cloned().collect();
         programs.set_path(&mut environment);
         let working_dir = Path::new(if self.home { HOME } else { CLUSTER_FOLDER });
-        if !programs.resolve(&mut self.words, &Place { environment: &environment, working_dir, volumes: &[] })
-        {
+        let place = Place { environment: &environment, working_dir, volumes: &[] };
+        if !place.resolve(&mut self.words, &mut programs) {
             print_error(&escaped(&format!("error: cannot find the program `{}`", self.words[0])));
             return Ok(NOT_FOUND);
         }

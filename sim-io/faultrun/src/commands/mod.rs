@@ -13,6 +13,7 @@ use std::process::ExitCode;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use clap::Command;
+use faultrun_common::{combine_flags, opened_by};
 use sim_cli::Program;
 use sim_cli::app::{self, App, Conventions, Examples, Forecast, OwnCommand, Selector};
 use sim_cli::files::{Digests, Tracer};
@@ -26,7 +27,6 @@ use crate::images::{ListArgs, LoadArgs, PruneArgs, PullArgs};
 use crate::model::cluster::{Cluster, Load};
 use crate::model::{Parameters, Simulation};
 use crate::setup::Subject;
-use crate::setup::saved::opened_by;
 use exec::ExecArgs;
 use init::InitArgs;
 
@@ -178,7 +178,7 @@ pub fn app() -> App {
     let load = "Put the images of archives into the cache";
     let images = "List the cache";
     let prune = "Remove saved results, and the images without a name, from the cache";
-    App::new(root, EXAMPLES, vec![cluster(), engine(), crate::flaky::subject()])
+    App::new(root, EXAMPLES, vec![cluster(), engine(), faultrun_test::subject()])
         .command(OwnCommand::new("init", init, |_| Vec::new(), InitArgs::run))
         .command(OwnCommand::new("exec", exec, |_| Vec::new(), |args: &ExecArgs, _| args.clone().run()))
         .command(OwnCommand::new("pull", pull, |_| Vec::new(), PullArgs::run))
@@ -194,7 +194,7 @@ fn cluster() -> app::Subject {
         .adjusting(with_defaults_for_servers)
         .with_conventions(Conventions {
             marking: Some(file::known_advice),
-            combine_flags: Some(file::combine_flags),
+            combine_flags: Some(combine_flags),
             relocate: None,
             inspect_with: &["logs", "debug"],
             title: Some(titles::of),

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use clap::parser::ValueSource;
 use clap::{Arg, Args, Command};
-use sim_runtime::marks::HELP;
+use faultrun_common::assignment;
 
 pub(super) const DEFAULT_FILE: &str = "cluster.yaml";
 
@@ -136,50 +136,6 @@ impl TypedValueParser for FileNameParser {
             self.parse_ref(command, arg, value)
         }
     }
-}
-
-/// The flags for a timeline file that has `recorded` ones: a `given` `--path` replaces all of them, and `--set` or `--upgrade` that of its name.
-/// Other flags may only be repeated.
-pub(crate) fn combine(recorded: &[String], given: &[String]) -> Result<Vec<String>, String> {
-    const CHANGEABLE: [&str; 3] = ["--path", "--set", "--upgrade"];
-    let (mut flags, given) = (pairs(recorded), pairs(given));
-    for (flag, value) in &given {
-        if !CHANGEABLE.contains(flag) && values(&flags, flag) != values(&given, flag) {
-            return Err(format!(
-                "`{flag} {value}` cannot be combined with a timeline file\
-                 {HELP}only `--path`, `--set` and `--upgrade` can change its flags; to change the cluster, edit its file"
-            ));
-        }
-    }
-    flags.retain(|(flag, _)| *flag != "--path" || values(&given, flag).is_empty());
-    for (flag, value) in given {
-        let has_variable = |old: &str| old.split('=').next() == value.split('=').next();
-        let is_named = CHANGEABLE[1..].contains(&flag);
-        match flags.iter_mut().rfind(|(other, old)| is_named && *other == flag && has_variable(old)) {
-            Some((_, old)) => *old = value,
-            None if CHANGEABLE.contains(&flag) => flags.push((flag, value)),
-            None => {}
-        }
-    }
-    Ok(flags.iter().map(|(flag, value)| format!("{flag}={value}")).collect())
-}
-
-/// Each flag has a value, in the next word or behind `=`.
-fn pairs(words: &[String]) -> Vec<(&str, &str)> {
-    let mut words = words.iter().map(String::as_str);
-    std::iter::from_fn(|| {
-        words.next().and_then(|word| word.split_once('=').or_else(|| Some((word, words.next()?))))
-    })
-    .collect()
-}
-
-fn values<'a>(pairs: &[(&str, &'a str)], flag: &str) -> Vec<&'a str> {
-    pairs.iter().filter(|(name, _)| *name == flag).map(|(_, value)| *value).collect()
-}
-
-pub(crate) fn assignment(text: &str) -> Result<(String, String), &'static str> {
-    let pair = text.split_once('=').filter(|(name, _)| !name.is_empty());
-    pair.map(|(name, value)| (name.to_owned(), value.to_owned())).ok_or("expected NAME=VALUE")
 }
 
 fn upgrade(text: &str) -> Result<(String, String), &'static str> {

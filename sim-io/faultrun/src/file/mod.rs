@@ -3,7 +3,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `flags` | `-f`, `--profile` and the other flags |
-//! | `secrets` | which values are masked |
+//! | `candidates` | the values that may be secrets |
 //! | `syntax` | text to typed values, with line numbers |
 //! | `compose` | Compose's keys |
 //! | `extension` | the keys of `x-faultrun` |
@@ -12,7 +12,7 @@
 #![expect(clippy::disallowed_methods, reason = "the file and the environment are real")]
 
 mod flags;
-mod secrets;
+mod candidates;
 mod syntax;
 mod compose;
 mod extension;
@@ -22,14 +22,14 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use faultrun_common::Programs;
 use sim_images::Image;
 
 pub(crate) use compose::images::{Build, NeededImage, PullPolicy};
 pub(crate) use compose::outline::{Outline, ServiceOutline};
-pub(crate) use compose::programs::{Place, Programs, is_program};
+pub(crate) use compose::place::Place;
 pub(crate) use extension::known::advice as known_advice;
-pub(crate) use flags::{ClusterFlags, ProjectFlags, assignment, combine as combine_flags};
-pub(crate) use secrets::secrets_of;
+pub(crate) use flags::{ClusterFlags, ProjectFlags};
 
 use crate::model::cluster::{Cluster, Environment, Service, ServiceId, Test, Words, braced_words};
 use crate::model::names::Names;
@@ -138,7 +138,8 @@ impl Reader<'_> {
         }
         check_variables(self.reading, project)?;
         let masked =
-            self.reading.candidates.take().with_cluster(&services, &test, self.images.keys()).into_secrets();
+            candidates::with_cluster(self.reading.candidates.take(), &services, &test, self.images.keys())
+                .into_secrets();
         test.known = test.known.iter().map(|pattern| extension::known::masked(pattern, &masked)).collect();
         let Programs { readable, mut inputs, .. } = self.programs;
         inputs.extend(self.reading.inputs.take());
@@ -240,7 +241,7 @@ impl Reader<'_> {
         let looks =
             words.iter().flat_map(|word| word.split_whitespace()).count() * path_length(place.environment);
         self.reading.spend(looks * 16, command.line)?;
-        if self.programs.resolve(&mut words, place) {
+        if place.resolve(&mut words, &mut self.programs) {
             return Ok(words);
         }
         let is_beside = self.programs.folder.join(&words[0]).is_file();

@@ -1,6 +1,5 @@
 //! What uses the services in a run, with one module for each [`Load`](crate::model::cluster::Load).
 
-pub(crate) mod pipelines;
 mod state;
 mod timetable;
 pub(crate) mod round;

@@ -2,11 +2,12 @@
 //!
 //! One exception: tests that a fault has only cut off from a service are treated as those of `tests`.
 
+use faultrun_common::test_output::pipelines::Pipelines;
+use faultrun_common::test_output::{Success, results};
 use sim_io::{Category, Phase};
 use sim_runtime::Handle;
 
-use super::pipelines::Pipelines;
-use super::tests::{self, Success, Tests, report, results};
+use super::tests::{self, Tests, report};
 use super::{Context, Stage, Steps, note};
 use crate::model::Node;
 use crate::services::launch::{error_text, on_client};

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use faultrun_common::test_output::pipelines::Pipelines;
 use faultrun_http::context::study::Study;
 use sim_io::NodeId;
 use sim_process::Explanation;
 use sim_runtime::Handle;
 use sim_runtime::details::Details;
 
-use super::pipelines::Pipelines;
 use super::tally::Tally;
 use super::workload::open_calls::OpenCall;
 use crate::model::parameters::Rules;

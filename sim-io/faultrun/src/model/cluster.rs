@@ -18,6 +18,7 @@ use super::faults::{Fault, Faults, ROLLBACK, UPGRADE};
 use super::network::Connections;
 use super::template::Template;
 use super::workload::Workload;
+pub(crate) use faultrun_common::{Environment, Words};
 pub(crate) use faultrun_http::plan::request::braced_words;
 
 /// Where every node finds the folder of the cluster file.
@@ -54,8 +55,6 @@ pub(crate) struct Cluster {
     /// Remarks on keys and variables, for the user.
     pub(crate) notes: Vec<String>,
 }
-
-pub(crate) type Environment = BTreeMap<String, String>;
 
 /// The index of a service.
 pub(crate) type ServiceId = usize;
@@ -141,9 +140,6 @@ pub(crate) struct Hook {
     pub(crate) working_dir: Option<PathBuf>,
     pub(crate) environment: Environment,
 }
-
-/// A program and its arguments, with placeholders.
-pub(crate) type Words = Vec<String>;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Volume {

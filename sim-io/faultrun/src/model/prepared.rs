@@ -5,6 +5,7 @@ use std::ops::{Deref, Range};
 use std::sync::Arc;
 use std::time::Duration;
 
+use faultrun_common::test_output::TestTotals;
 use faultrun_http::plan::learned::Plan;
 use serde::{Deserialize, Serialize};
 use sim_io::fs::{DiskSnapshot, InitialDisk};
@@ -120,13 +121,6 @@ pub(crate) struct Suite {
     pub(crate) is_repeatable: bool,
     /// `None` if the command is no known test runner.
     pub(crate) totals: Option<TestTotals>,
-}
-
-/// What a test runner reports when it succeeds.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct TestTotals {
-    pub(crate) ran: u64,
-    pub(crate) skipped: u64,
 }
 
 /// The failure that has ended the first start or a pilot run.

@@ -1,6 +1,7 @@
 //! Notes on the processes that die of a crash signal. Their parent or a restart policy may replace them, so it is no failure.
 
-use sim_process::{Process, signal_number};
+use faultrun_common::signals::crash_signal;
+use sim_process::Process;
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
 
@@ -18,15 +19,4 @@ pub(crate) fn count_restart(host: &str, status: Option<u8>) {
         let note = format!("{host} was restarted after it died of SIG{name}");
         Handle::current().count(Counter::Note(&note).interned(), 1);
     }
-}
-
-/// The crash signal for which a shell reports `status`.
-pub(crate) fn crash_signal(status: Option<u8>) -> Option<&'static str> {
-    signal_of(status, &["ILL", "TRAP", "ABRT", "BUS", "FPE", "SEGV", "SYS"])
-}
-
-/// The one of `signals` for which a shell reports `status`.
-pub(crate) fn signal_of<'a>(status: Option<u8>, signals: &[&'a str]) -> Option<&'a str> {
-    let number = i32::from(status?) - 128;
-    signals.iter().copied().find(|name| signal_number(name) == Some(number))
 }

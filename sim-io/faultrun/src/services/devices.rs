@@ -8,6 +8,7 @@
 
 use std::time::Duration;
 
+use faultrun_common::devices::{usual_disk, usual_network};
 use sim_io::fs::{DiskConfig, Disks};
 use sim_io::net::{Net, NetConfig, TcpConfig};
 use sim_runtime::Handle;
@@ -17,16 +18,6 @@ use crate::model::SimulationConfig;
 
 /// A setting is worth naming if it is this many times worse than usual.
 const NOTABLE: u64 = 2;
-
-/// One data centre. A seed varies its latencies by a factor of up to four.
-pub(crate) fn usual_network() -> NetConfig {
-    NetConfig { latency_min_us: 300, latency_max_us: 900, loss_per_million: 500, ..NetConfig::default() }
-}
-
-/// A seed varies the time of a sync by a factor of up to four.
-pub(crate) fn usual_disk() -> DiskConfig {
-    DiskConfig { fsync_min_us: 400, fsync_max_us: 1_200, ..DiskConfig::default() }
-}
 
 /// With shorter waits, TCP gives up in a partition of seconds, and leaves a connection half open that Linux would close.
 pub(crate) fn use_usual_timers(network: &mut NetConfig) {

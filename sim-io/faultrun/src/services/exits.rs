@@ -5,12 +5,13 @@
 
 use std::time::Duration;
 
+use faultrun_common::signals::{crash_signal, signal_of};
 use sim_io::Category;
 use sim_process::{Explanation, ProcessError};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
 
-use super::child_crashes::{count_restart, crash_signal, signal_of};
+use super::child_crashes::count_restart;
 use super::exit_rules::{Check, Ending, Facts, FaultFacts, Peers, Phase, Reason, ServiceFacts, Verdict};
 use super::host::{Duty, Program, Trouble};
 use super::launch::error_text;

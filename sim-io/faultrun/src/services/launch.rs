@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use faultrun_common::status::explained;
 use sim_images::Image;
 use sim_io::NodeId;
 use sim_io::net::Net;
@@ -289,15 +290,6 @@ pub(crate) fn client_of(cluster: &Cluster, client: NodeId, server: NodeId) -> Pr
     let mut launch = Launch::on_client(cluster, client, &words);
     launch.environment.values_mut().for_each(|value| *value = given(value));
     with_files_of_setup(client, launch.process(cluster))
-}
-
-/// An error, with its advice on Rust's builder replaced by `advice`, in which `PATH` stands for the file.
-pub(crate) fn explained(error: &ProcessError, advice: &str) -> Explanation {
-    let mut explanation = error.explanation();
-    if let Some(files) = &mut explanation.hidden_files {
-        files.advice = advice.replace("PATH", &files.first.to_string_lossy());
-    }
-    explanation
 }
 
 /// An error, for the user of a cluster file.

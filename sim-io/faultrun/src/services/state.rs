@@ -4,14 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use faultrun_common::status;
 pub(crate) use faultrun_http::context::world::since;
 use sim_io::NodeId;
 use sim_process::Activity;
 use sim_runtime::Handle;
 
+use super::Shared;
 use super::deploy::Stage;
 use super::host::HostState;
-use super::{Shared, status};
 use crate::model::cluster::{Host, Service, ServiceId, Version};
 use crate::model::prepared::Prepared;
 use crate::model::{Run, pace};

@@ -2,6 +2,7 @@
 //!
 //! Invariant: all of this only reads.
 
+use faultrun_common::status::{note, refused_calls};
 use sim_io::NodeId;
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
@@ -97,15 +98,6 @@ pub(crate) fn awaited_dependencies(services: &Services, host: &Host, state: &Sta
     (!all.is_empty()).then(|| format!("{} (`depends_on`)", all.join(", ")))
 }
 
-fn note(title: &str, lines: &[String]) -> Option<String> {
-    (!lines.is_empty()).then(|| format!("{title}:\n    {}", lines.join("\n    ")))
-}
-
-/// A note with the last lines of a node, if it has printed any.
-pub(crate) fn last_lines(world: &Handle, node: NodeId) -> Option<String> {
-    note(&format!("{} last printed", world.node_summary(node).name), &world.last_lines(node))
-}
-
 /// A note with the calls in which the processes of a node wait.
 pub(crate) fn waits(node: NodeId) -> Option<String> {
     note(
@@ -119,23 +111,6 @@ pub(crate) fn note_threads(node: NodeId) -> Option<String> {
     sim_process::note_all_stacks(node);
     sim_process::is_deadlocked(node)
         .then(|| "every thread waits without a timeout, as in a deadlock".to_owned())
-}
-
-/// Notes with the refused calls of all nodes. Nodes with the same calls share one.
-pub(crate) fn refused_calls(world: &Handle) -> Vec<String> {
-    let mut groups: Vec<(Vec<String>, Vec<String>)> = Vec::new();
-    for node in (1..world.node_count()).map(NodeId) {
-        let (calls, name) = (world.calls_refused_to(node), world.node_summary(node).name);
-        match groups.iter_mut().find(|(known, _)| *known == calls) {
-            Some((_, names)) => names.push(name),
-            None if calls.is_empty() => {}
-            None => groups.push((calls, vec![name])),
-        }
-    }
-    let note = |(calls, names): &(Vec<String>, Vec<String>)| {
-        format!("refused system calls (not simulated) of {}: {}", names.join(", "), calls.join(", "))
-    };
-    groups.iter().map(note).collect()
 }
 
 /// Notes on a cluster that is not ready: the waits of the nodes that hold it up, and all refused calls.

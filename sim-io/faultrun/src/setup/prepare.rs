@@ -6,6 +6,7 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use faultrun_common::status::{last_lines, refused_calls};
 use serde_json::{Value, json};
 use sim_cli::out::print_error;
 use sim_images::{Cache, Tree};
@@ -133,7 +134,7 @@ fn one(
 fn keep_last_words(world: Handle, kept: Arc<OnceLock<Vec<String>>>) -> impl Invariant {
     AtEnd("last words", move |_: &mut Findings| {
         let nodes = (1..world.node_count()).map(NodeId);
-        let lines = nodes.filter_map(|node| status::last_lines(&world, node));
-        _ = kept.set(lines.chain(status::refused_calls(&world)).collect());
+        let lines = nodes.filter_map(|node| last_lines(&world, node));
+        _ = kept.set(lines.chain(refused_calls(&world)).collect());
     })
 }

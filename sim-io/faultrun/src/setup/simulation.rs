@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use faultrun_common::devices::{usual_disk, usual_network};
 use faultrun_http::checks::server_errors;
 use faultrun_http::plan::learned::Plan;
 use sim_io::Findings;
@@ -20,7 +21,7 @@ use crate::model::prepared::Prepared;
 use crate::model::{Parameters, Run, Simulation};
 use crate::services::at_end::AtEnd;
 use crate::services::engine::Engine;
-use crate::services::{antithesis, deploy, devices, first_start, output, peers, supervisor};
+use crate::services::{antithesis, deploy, first_start, output, peers, supervisor};
 
 /// With faults and checks.
 pub(super) fn whole(cluster: &Arc<Prepared>, pilots: Arc<dyn Pilots>) -> Simulation {
@@ -120,7 +121,7 @@ fn nodes_with(
 ) -> Simulation {
     let test = &cluster.test;
     let (of_host, of_client, named) = (context.clone(), context.clone(), cluster.clone());
-    let network = devices::usual_network();
+    let network = usual_network();
     // Shrinking tries these parameters in place of those of a timeline, so they have the rules.
     let rules = if mode == Mode::Test && test.load.workload().is_some() {
         Rules::Applications
@@ -153,7 +154,7 @@ fn nodes_with(
 /// Sets the disks, the date and the time limits.
 pub(crate) fn surroundings(cluster: &Cluster, simulation: Simulation) -> Simulation {
     let test = &cluster.test;
-    let disk = DiskConfig { journalled: test.is_journalled, ..devices::usual_disk() };
+    let disk = DiskConfig { journalled: test.is_journalled, ..usual_disk() };
     // The limits of the file end a run before that.
     let mut simulation = simulation.disk(disk).grace(Duration::from_secs(12 * 3_600));
     if let Some(grace) = cluster.services.iter().filter_map(|service| service.stop_grace).max() {

@@ -2,8 +2,7 @@
 
 #[test]
 fn the_sources_keep_their_layers() {
-    let layers =
-        ["model", "file", "services", "load", "faults", "judge", "setup", "images", "flaky", "commands"];
+    let layers = ["model", "file", "services", "load", "faults", "judge", "setup", "images", "commands"];
     test_support::layers::assert_kept(env!("CARGO_MANIFEST_DIR"), &layers);
 }
 

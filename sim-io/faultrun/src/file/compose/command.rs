@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sim_images::{Config, Healthcheck};
 
-use super::programs::Place;
+use super::place::Place;
 use super::service::path_in_node;
 use crate::file::Reader;
 use crate::file::syntax::problem::{Problem, Result};

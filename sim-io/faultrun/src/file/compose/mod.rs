@@ -4,7 +4,7 @@ pub(super) mod project;
 pub(super) mod released;
 pub(super) mod service;
 pub(super) mod images;
-pub(super) mod programs;
+pub(super) mod place;
 pub(super) mod command;
 pub(super) mod volumes;
 pub(super) mod mounts;

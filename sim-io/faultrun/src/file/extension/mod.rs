@@ -15,7 +15,7 @@ use sim_images::Image;
 use sim_io::NodeId;
 
 use super::compose::images::Lookup;
-use super::compose::programs::Place;
+use super::compose::place::Place;
 use super::syntax::problem::{Problem, Result, suggestion};
 use super::syntax::scalar::is_day;
 use super::syntax::value::{Dialect, Fields, Value};

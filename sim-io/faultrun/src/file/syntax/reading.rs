@@ -9,9 +9,10 @@ use std::fmt::Display;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
+use faultrun_common::Candidates;
+
 use super::problem::{Problem, Result};
 use super::variables::Environment;
-use crate::file::secrets::Candidates;
 use crate::model::names::ProjectName;
 
 pub(crate) const MAX_FILE_BYTES: usize = 256 << 10;

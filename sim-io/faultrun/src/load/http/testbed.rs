@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use faultrun_common::secrets_of;
 use faultrun_http::checks::scope::awaited_check;
 use faultrun_http::context as client;
 use faultrun_http::context::database::{Database, Pending};
@@ -19,7 +20,6 @@ use sim_runtime::verdict::Failure;
 use sim_runtime::{Handle, secrets};
 
 use super::database;
-use crate::file::secrets_of;
 use crate::load::{Context, Mode, blame, note};
 use crate::model::Parameters;
 use crate::model::choices::Part;

@@ -8,18 +8,13 @@
 //!
 //! Any other lasting failure leaves the check undecided. So does a pass that skips tests which ran without faults.
 
-mod counts;
-mod early_end;
-mod failed_totals;
-mod naming;
 pub(crate) mod report;
-pub(crate) mod results;
-pub(crate) mod runners;
-mod success;
-mod totals;
 
 use std::time::Duration;
 
+pub(crate) use faultrun_common::test_output::CHECK;
+use faultrun_common::test_output::pipelines::Pipelines;
+use faultrun_common::test_output::{Success, TestTotals, results, why_empty};
 use sim_io::probe::point;
 use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{Category, NodeId, Phase};
@@ -28,13 +23,10 @@ use sim_runtime::check::{Reason, Why};
 use sim_runtime::details::Details;
 use sim_runtime::words::counted;
 
-pub(crate) use self::success::Success;
-use self::success::why_empty;
-use super::pipelines::Pipelines;
 use super::{CALLED, Context, Mode, NoLoad, Steps, leave_out, note};
 use crate::model::Node;
 use crate::model::cluster::{Host, Words};
-use crate::model::prepared::{Prepared, Suite, TestTotals};
+use crate::model::prepared::{Prepared, Suite};
 use crate::services::launch::{error_text, on_client};
 use crate::services::state::{since, work};
 use crate::services::{give_up, peers};
@@ -50,7 +42,6 @@ const TRIES_WITH_LEFTOVERS: usize = 4;
 const CALLS_OF_ROUNDS: u64 = 60_000;
 const ROUNDS: (u64, u64) = (2, 12);
 
-pub(crate) const CHECK: &str = "tests pass";
 pub(super) const PROPERTY: &str = "tests";
 
 pub(crate) fn declare(cluster: &Prepared, world: &Handle) {

@@ -1,16 +1,16 @@
 //! Describes a failed run of the key `tests`, and tells whether a service was out of reach.
 //!
-//! Not here: the forms of known runners (`runners`). This file only guesses the failed test of any other output.
+//! Not here: the forms of known runners (`runners` in crate `faultrun-common`). This file only guesses the failed test of any other output.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
 
+use faultrun_common::test_output::runners;
 use sim_io::{Cursor, Findings, Invariant, NodeId, View};
 use sim_process::{Explanation, without_colours};
 use sim_runtime::details::Details;
 use sim_runtime::words::without_numbers;
 
-use super::runners;
 use crate::load::Context;
 
 const MOST_LINES: usize = 5_000;

@@ -95,19 +95,6 @@ impl Inputs {
     }
 }
 
-/// Calls `run`, and returns the files that its runs open. Those of a folder that they only list are not among them.
-pub(crate) fn opened_by(run: &mut dyn FnMut()) -> BTreeSet<PathBuf> {
-    let all = Arc::new(Mutex::new(BTreeSet::new()));
-    let noted = all.clone();
-    let note = move |path: &Path, aspect| {
-        if aspect == Aspect::Contents {
-            noted.lock().unwrap_or_else(PoisonError::into_inner).extend(std::path::absolute(path));
-        }
-    };
-    consulted::listen(Arc::new(note), run);
-    std::mem::take(&mut all.lock().unwrap_or_else(PoisonError::into_inner))
-}
-
 fn state(path: &Path, aspect: Aspect) -> Option<String> {
     match aspect {
         // Their files change without a new time.

@@ -28,7 +28,6 @@ use sim_runtime::verdict::{Category, RunReport};
 
 use crate::model::cluster::{Cluster, Load};
 use inputs::Inputs;
-pub(crate) use inputs::opened_by;
 
 /// The result of a step.
 pub(crate) trait Outcome: Sized {

@@ -1,0 +1,195 @@
+//! Reads the commands whose builds run outside the simulation.
+//!
+//! Invariant: a timeline may come from a stranger. So a command counts only if none of its flags can name a program, or a file to write.
+
+use faultrun_common::Words;
+
+/// The flags of a tool that are known to be harmless.
+struct Flags {
+    switches: &'static str,
+    with_name: &'static str,
+    /// Their values only select tests.
+    with_text: &'static str,
+}
+
+const GO: Flags = Flags {
+    switches: "-v -short -failfast -race -trimpath -mod=vendor -mod=readonly -vet=off",
+    with_name: "-count -timeout -parallel -cpu -shuffle -tags -p",
+    with_text: "-run -skip",
+};
+const CARGO: Flags = Flags {
+    switches: "--offline --locked --frozen --lib --bins --tests --examples --benches --all-targets --workspace --all --all-features \
+        --no-default-features --release -r --quiet -q --verbose -v --no-fail-fast --no-capture --nocapture",
+    with_name: "--bin --test --example --bench --package -p --exclude --features -F --profile --cargo-profile --jobs -j --test-threads",
+    with_text: "-E --filterset",
+};
+const UV: Flags = Flags {
+    switches: "--offline --locked --frozen --no-sync --all-extras --all-groups --all-packages --dev --no-dev --quiet -q",
+    with_name: "--extra --group --no-group --package",
+    with_text: "",
+};
+
+/// With one of these, `cargo test` runs no documentation tests.
+const CARGO_TARGETS: &str =
+    "--lib --bins --tests --examples --benches --all-targets --bin --test --example --bench";
+
+/// A command, in the parts that its build needs.
+#[derive(PartialEq, Debug)]
+pub(super) enum Build {
+    /// The arguments after `go test`.
+    Go(Words),
+    /// The arguments of `cargo test` before and from `--`, and whether they select its documentation tests.
+    Cargo { own: Words, of_tests: Words, has_doc_tests: bool },
+    /// A tool, and the arguments with which it builds or installs, and starts no test executable.
+    Other(&'static str, Words),
+}
+
+impl Build {
+    pub(super) fn of(words: &[String]) -> Option<Self> {
+        let texts = Vec::from_iter(words.iter().map(String::as_str));
+        let before = |end: &str, from: usize| {
+            let count = texts[from..].iter().take_while(|word| **word != end).count();
+            words[from..].split_at(count)
+        };
+
+        match texts[..] {
+            ["go", "test", ..] => {
+                let packages = GO.others(before("-args", 2).0)?;
+                let is_inside =
+                    |package: &&str| is_name(&package.replace("/...", "")) && !package.contains('@');
+                packages.iter().all(is_inside).then(|| Self::Go(words[2..].to_vec()))
+            }
+            ["cargo", "test", ..] => {
+                let (own, of_tests) = before("--", 2);
+                let has_filter = !CARGO.others(own)?.is_empty();
+                let has_target =
+                    own.iter().any(|word| is_in(CARGO_TARGETS, word.split('=').next().unwrap_or(word)));
+                Some(Self::Cargo {
+                    own: own.to_vec(),
+                    of_tests: of_tests.to_vec(),
+                    has_doc_tests: !has_filter && !has_target,
+                })
+            }
+            ["cargo", "nextest", "run", ..] => {
+                let (own, _) = before("--", 3);
+                CARGO.others(own)?;
+                Some(Self::Other("cargo", nextest_build(own)))
+            }
+            ["uv", "run", ..] => {
+                let program = (3..=words.len())
+                    .find(|end| UV.others(&words[2..*end]).is_some_and(|it| !it.is_empty()))?;
+                Some(Self::Other(
+                    "uv",
+                    words[1..program - 1].iter().cloned().chain(["true".to_owned()]).collect(),
+                ))
+            }
+            _ => None,
+        }
+    }
+}
+
+impl Flags {
+    /// The words that are neither flags nor their values. `None` if a flag is unknown.
+    fn others<'a>(&self, words: &'a [String]) -> Option<Vec<&'a str>> {
+        let mut others = Vec::new();
+        let mut words = words.iter().map(String::as_str);
+
+        while let Some(word) = words.next() {
+            if !word.starts_with('-') {
+                others.push(word);
+            } else if !is_in(self.switches, word) {
+                let (flag, value) = word.split_once('=').or_else(|| Some((word, words.next()?)))?;
+                // An older tool that lacks the flag would take its value for another flag.
+                let is_text = !value.starts_with('-');
+                (is_in(self.with_text, flag) && is_text || is_in(self.with_name, flag) && is_name(value))
+                    .then_some(())?;
+            }
+        }
+        Some(others)
+    }
+}
+
+/// The arguments of cargo that build for `cargo nextest run`. `run --no-run` would start each test executable to list its tests, and one
+/// without a harness would then run.
+fn nextest_build(of_run: &[String]) -> Words {
+    const ONLY_OF_RUN: &str = "--no-fail-fast --no-capture --nocapture --jobs -j --test-threads";
+
+    let mut build = Vec::from(["nextest", "list", "--list-type=binaries-only"].map(str::to_owned));
+    let mut words = of_run.iter();
+    while let Some(word) = words.next() {
+        if !is_in(ONLY_OF_RUN, word.split('=').next().unwrap_or(word)) {
+            build.push(word.clone());
+        } else if is_in(CARGO.with_name, word) {
+            words.next();
+        }
+    }
+    build
+}
+
+fn is_in(list: &str, word: &str) -> bool {
+    list.split_whitespace().any(|known| known == word)
+}
+
+fn is_name(text: &str) -> bool {
+    let is_plain = text.chars().all(|letter| letter.is_alphanumeric() || "_.,-/@ ".contains(letter));
+    is_plain && !text.starts_with(['/', '-']) && !text.contains("..")
+}
+
+#[cfg(test)]
+mod tests {
+    use sim_runtime::rng::Stream;
+
+    use super::*;
+
+    fn words(line: &str) -> Words {
+        line.split_whitespace().map(str::to_owned).collect()
+    }
+
+    #[test]
+    fn usual_commands_are_read() {
+        let tool = |line| Build::of(&words(line));
+        let cargo = |own, of_tests, has_doc_tests| {
+            Some(Build::Cargo { own: words(own), of_tests: words(of_tests), has_doc_tests })
+        };
+
+        assert_eq!(
+            tool("go test -run ^A$ ./... -args -x"),
+            Some(Build::Go(words("-run ^A$ ./... -args -x")))
+        );
+        assert_eq!(tool("cargo test -p a -- --exact b"), cargo("-p a", "-- --exact b", true));
+        assert_eq!(tool("cargo test --test=a"), cargo("--test=a", "", false));
+        assert_eq!(tool("cargo test a::b"), cargo("a::b", "", false));
+        assert_eq!(
+            tool("cargo nextest run -j 2 -r --test-threads=1 --no-capture a"),
+            Some(Build::Other("cargo", words("nextest list --list-type=binaries-only -r a")))
+        );
+        assert_eq!(tool("uv run --group a pytest -x"), Some(Build::Other("uv", words("run --group a true"))));
+    }
+
+    #[test]
+    fn no_flag_that_names_a_program_or_a_file_runs_outside_the_simulation() {
+        const HARMFUL: [&str; 6] = ["-toolexec=rm", "-exec", "-o=x", "--config=x", "--target-dir", "--with"];
+        let harmless =
+            ["-v", "-skip", "-E", "-tags", "-p", "--test", "--group", "--frozen", "a", "./...", "=", "-"];
+        let mut random = Stream::derive(1, "commands");
+
+        for _ in 0..3_000 {
+            let tool = *random.pick(&["go test", "cargo test", "cargo nextest run", "uv run"]);
+            let mut line = words(tool);
+            line.extend((0..random.below(4)).map(|_| (*random.pick(&harmless)).to_owned()));
+            line.push((*random.pick(&HARMFUL)).to_owned());
+            line.extend((0..random.below(3)).map(|_| (*random.pick(&harmless)).to_owned()));
+
+            match Build::of(&line) {
+                // It is an argument of the program that `uv run` starts.
+                Some(Build::Other(_, native)) => {
+                    assert!(!native.iter().any(|word| HARMFUL.contains(&&**word)), "{line:?}")
+                }
+                tool => assert_eq!(tool, None, "{line:?}"),
+            }
+        }
+        for line in ["./go test", "go test /etc", "go test ../other", "go test a@v1", "go test -mod=mod"] {
+            assert_eq!(Build::of(&words(line)), None, "{line}");
+        }
+    }
+}

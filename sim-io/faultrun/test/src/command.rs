@@ -1,0 +1,179 @@
+//! Makes a command ready for its runs: builds its code, and finds the files that it may see.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use sim_cli::native;
+use sim_io::Scenario;
+use sim_io::fs::Side;
+use sim_runtime::verdict::Failure;
+
+use super::builds::{self, Products, Step, is_build_tool, may_compile, without_cached_results};
+use super::file_times;
+use super::harness::Harness;
+use super::recording::{Recording, find_program};
+use super::seeds::{Seeds, UNDISTURBED};
+use super::simulation::TestCommand;
+use super::suite::{Suite, Survey};
+use super::tokio_tasks::TaskOrder;
+use super::view::View;
+use faultrun_common::secrets_of;
+use faultrun_common::{Environment, Words};
+
+/// The products of the commands that this process has run. Python's caches do not depend on the variables, and have none here.
+static COMPILED: Mutex<BTreeMap<Key, Products>> = Mutex::new(BTreeMap::new());
+type Key = (PathBuf, Words, Duration, Option<Environment>);
+
+/// The latest suite that a run has listed, with the folder and the words of its command.
+static SURVEYED: Mutex<Option<((PathBuf, Words), Suite)>> = Mutex::new(None);
+
+/// `typed` is the command as the user has given it, and `reads` are the further paths that it may read.
+pub(super) fn prepare(
+    typed: &Step,
+    recording: &Recording,
+    reads: &[PathBuf],
+    has_holds: bool,
+    max_delay: Option<Duration>,
+    order: TaskOrder,
+) -> Result<TestCommand, String> {
+    let will_run = !native::is_only_reading();
+    let program = if will_run {
+        find_program(&recording.real_program(&typed.words[0])?, &typed.folder, &typed.environment)?
+    } else {
+        typed.folder.join(&typed.words[0])
+    };
+    let mut view = View::new(recording, &program, typed, reads)?;
+    let command = |steps: Vec<Step>, view, seeds| TestCommand {
+        is_built: steps[0].words != typed.words,
+        steps,
+        view,
+        seeds,
+        secrets: secrets_of(&typed.environment),
+        focus: recording.focus,
+        is_about_doc_test: recording.is_about_doc_test,
+        programs: Arc::default(),
+        order,
+        harnesses: Vec::new(),
+        suite: Suite::default(),
+        survey: None,
+    };
+
+    // A timeline of an earlier release has no date, and runs as it did then.
+    let Some(date) = recording.date.map(Duration::from_secs) else {
+        return Ok(command(vec![typed.clone()], view, Seeds::OnlyHolds { has_holds }));
+    };
+    if !will_run {
+        return Ok(command(vec![typed.clone()], view, Seeds::Varied { date, has_holds, max_delay }));
+    }
+    view.add_files(without_cached_results(&typed.environment));
+
+    let built = builds::build(typed)?;
+    let steps = built.as_ref().map_or_else(|| vec![typed.clone()], |built| built.steps(typed));
+    steps.iter().for_each(|step| view.add_step(step));
+    view.go_build = built.as_ref().and_then(|built| built.go_build.clone()).or(view.go_build);
+
+    // cargo and uv write the real path into their products.
+    let is_runner_of_cargo = typed.environment.contains_key("CARGO_MANIFEST_DIR");
+    if is_runner_of_cargo || built.as_ref().is_some_and(|built| built.go_build.is_none()) {
+        view.alias = None;
+    }
+
+    let is_compiled = built.is_some() && typed.words[0] != "uv";
+    if !is_compiled && may_compile(&program) {
+        let mut compiled = COMPILED.lock().unwrap_or_else(PoisonError::into_inner);
+        let key = |environment| (typed.folder.clone(), typed.words.clone(), date, environment);
+        let known = compiled.get(&key(None)).or(compiled.get(&key(Some(typed.environment.clone()))));
+
+        let products = known.cloned().unwrap_or_else(|| {
+            let mut first = typed.clone();
+            // The caches stay in memory.
+            first.environment.remove("PYTHONDONTWRITEBYTECODE");
+            let with_view = |view| command(vec![first.clone()], view, Seeds::Build { date });
+
+            let (products, is_only_bytecode) = products_of(&with_view, &view, date);
+            let is_shared = is_only_bytecode && !products.0.is_empty();
+            compiled.insert(key((!is_shared).then(|| typed.environment.clone())), products.clone());
+            products
+        });
+        view.add_files(products.0);
+    }
+
+    let seeds = Seeds::Varied { date, has_holds, max_delay };
+    let harnesses =
+        Vec::from_iter(steps.iter().map(|step| Harness::of(step).filter(|_| order != TaskOrder::Unseen)));
+    let with_steps =
+        |steps| TestCommand { harnesses: harnesses.clone(), ..command(steps, view.clone(), seeds) };
+    let may_select = order == TaskOrder::Varied && harnesses.iter().any(Option::is_some);
+    let suite =
+        recording.suite.clone().or_else(|| may_select.then(|| suite_of(typed, with_steps(steps.clone()))));
+    Ok(TestCommand { suite: suite.unwrap_or_default(), ..with_steps(steps) })
+}
+
+/// Makes one run of the steps whose tests can be selected, unless this process has done so.
+fn suite_of(typed: &Step, command: TestCommand) -> Suite {
+    let mut latest = SURVEYED.lock().unwrap_or_else(PoisonError::into_inner);
+    let key = (typed.folder.clone(), typed.words.clone());
+    if let Some((_, suite)) = latest.as_ref().filter(|(known, _)| *known == key) {
+        return suite.clone();
+    }
+
+    let survey = Arc::<Mutex<Survey>>::default();
+    let simulation = TestCommand { survey: Some(survey.clone()), focus: None, ..command }.simulation();
+    let failures =
+        sim_cli::watch::renamed("listing the tests", || simulation.run_seed(UNDISTURBED)).findings.failures;
+
+    let survey = std::mem::take(&mut *survey.lock().unwrap_or_else(PoisonError::into_inner));
+    let suite = survey.into_suite(&|test| failures.iter().any(|failure| failure.shape == test));
+    latest.insert((key, suite)).1.clone()
+}
+
+/// The tests of the command that this process searches, if they can be selected.
+pub(super) fn latest_suite() -> Option<Suite> {
+    SURVEYED.lock().unwrap_or_else(PoisonError::into_inner).as_ref().map(|(_, suite)| suite.clone())
+}
+
+/// What one run has done.
+struct Trial {
+    products: Products,
+    failures: Vec<u64>,
+    programs: Vec<PathBuf>,
+}
+
+/// Returns the products that runs can begin with, and whether nothing but Python was compiled.
+fn products_of(with_view: &dyn Fn(View) -> TestCommand, view: &View, date: Duration) -> (Products, bool) {
+    let first = try_once(with_view(view.clone()), date);
+    let bytecode = first.products.bytecode();
+    if bytecode.0.len() == first.products.0.len() {
+        return (bytecode, true);
+    }
+
+    // A rule of `make` that builds a test and runs it would do neither again, and a `mkdir` of a script would fail.
+    let mut built = view.clone();
+    built.add_files(first.products.0.iter().cloned());
+    let second = try_once(with_view(built), date);
+    let mut left_out = first.programs.iter().filter(|program| !second.programs.contains(program));
+
+    let is_alike =
+        first.failures == second.failures && left_out.all(|program| is_build_tool(program, &first.products));
+    (if is_alike { first.products } else { bytecode }, false)
+}
+
+fn try_once(command: TestCommand, date: Duration) -> Trial {
+    let programs = command.programs.clone();
+    let simulation = command.simulation();
+    let snapshot = simulation.snapshot(&simulation.timeline(UNDISTURBED), None, Side::Visible);
+
+    let later = file_times::latest().saturating_sub(date);
+    Trial {
+        products: snapshot.disks.first().map(|(_, disk)| Products::on(disk, later)).unwrap_or_default(),
+        failures: snapshot
+            .report
+            .iter()
+            .flat_map(|it| &it.findings.failures)
+            .map(Failure::fingerprint)
+            .collect(),
+        programs: programs.get().cloned().unwrap_or_default(),
+    }
+}

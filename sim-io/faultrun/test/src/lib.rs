@@ -1,0 +1,54 @@
+//! `test`: a command of the user as a simulation of one node, whose threads, time and chance differ from seed to seed.
+//!
+//! This crate is private to faultrun: any item may change in any release.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `variables` | the environment of the command, and how a timeline stores it |
+//! | `file_times` | the times of the files in the checkout, and how a timeline stores them |
+//! | `recording` | all that a timeline needs from the shell that started the command |
+//! | `go` | builds the present code of a test from `go test -exec` again |
+//! | `checkout` | fits a recording to the checkout in which its timeline lies |
+//! | `builds` | builds the code of other commands once |
+//! | `alias` | shows another checkout at the recorded path |
+//! | `view` | the real files that the command sees |
+//! | `seeds` | what each seed contains |
+//! | `order` | how a runner can vary the order of its tests |
+//! | `harness` | how Rust's runners select tests |
+//! | `suite` | the tests with tokio, and those that a run has |
+//! | `tokio_tasks` | the words about tokio's tasks at the end of a search |
+//! | `roster` | the tests that the runs of a search have named, and the programs that they have started |
+//! | `verdict` | the failures that an exit and its output show |
+//! | `rust_tests` | tests of Rust that hang, and panics of their tasks |
+//! | `unjudged` | the failures of runs that have not ended |
+//! | `waiting` | when a process is taken not to end |
+//! | `simulation` | a run, and its verdict |
+//! | `command` | makes a command ready for its runs |
+//! | `subject` | the flags, and the subject of the command line |
+//!
+//! Not here: counting and printing the failures (`sim_cli::app::Repetition`).
+#![expect(clippy::disallowed_methods, reason = "the folder and the environment are real")]
+
+mod variables;
+mod file_times;
+mod recording;
+mod go;
+mod checkout;
+mod builds;
+mod alias;
+mod view;
+mod seeds;
+mod order;
+mod harness;
+mod suite;
+mod tokio_tasks;
+mod roster;
+mod verdict;
+mod rust_tests;
+mod unjudged;
+mod waiting;
+mod simulation;
+mod command;
+mod subject;
+
+pub use subject::subject;

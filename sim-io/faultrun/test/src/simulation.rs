@@ -1,0 +1,410 @@
+//! A run of the command, and its verdict.
+
+use std::ops::ControlFlow;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::rc::Rc;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::Duration;
+
+use sim_cli::app::Repetition;
+use sim_io::circumstances::Current;
+use sim_io::fs::DiskConfig;
+use sim_io::time::sleep;
+use sim_io::{Category, Findings, Invariant, Node, Simulation, View};
+use sim_process::copy_rules::CopyRules;
+use sim_process::tokio_tasks::{self, Test, TokioWatch};
+use sim_process::{Activity, Process};
+use sim_runtime::Handle;
+use sim_runtime::counter::Counter;
+use sim_runtime::rng::hash_name;
+use sim_runtime::secrets::Secrets;
+
+use super::builds::Step;
+use super::harness::{self, Harness};
+use super::seeds::{Seeds, UNDISTURBED};
+use super::suite::{Suite, Survey};
+use super::tokio_tasks::{TaskOrder, TokioUse};
+use super::verdict::{ENDLESS_TEST, TEST, Verdict, of_error, of_test};
+use super::waiting::{LONGEST_RUN, NODE, Output, Watched, wait_for};
+use super::{roster, rust_tests, unjudged, view};
+use faultrun_common::devices::{usual_disk, usual_network};
+use faultrun_common::test_output::TestTotals;
+use faultrun_common::test_output::pipelines::Pipelines;
+use faultrun_common::test_output::runners::{failed_tests, has_failed_summary, have_all_failed};
+use faultrun_common::test_output::{CHECK, Success, results};
+
+/// A command with its surroundings.
+pub(super) struct TestCommand {
+    /// The command itself, or the test executables that it has built.
+    pub(super) steps: Vec<Step>,
+    pub(super) view: view::View,
+    pub(super) secrets: Secrets,
+    /// See `Recording::focus`.
+    pub(super) focus: Option<u64>,
+    pub(super) is_about_doc_test: bool,
+    pub(super) seeds: Seeds,
+    /// Those that its first run has started.
+    pub(super) programs: Arc<OnceLock<Vec<PathBuf>>>,
+    /// Whether faultrun has let a tool build the steps.
+    pub(super) is_built: bool,
+    pub(super) order: TaskOrder,
+    /// By the index of a step. A step without an entry has none.
+    pub(super) harnesses: Vec<Option<Harness>>,
+    pub(super) suite: Suite,
+    /// In the run that lists the tests. That has only the steps with a harness.
+    pub(super) survey: Option<Arc<Mutex<Survey>>>,
+}
+
+/// What the steps of a run have shown so far, besides their verdicts.
+#[derive(Default)]
+struct Progress {
+    of_passed_steps: Vec<String>,
+    of_all_steps: Vec<String>,
+    has_passed_test: bool,
+    hung_tests: Vec<String>,
+    /// See `Report::left_out`.
+    left_out: u64,
+    pipelines: Pipelines,
+    /// A debugger still finds the processes of a command that does not end.
+    endless: Option<Process>,
+}
+
+/// How a process has ended.
+enum Ending {
+    /// With whether its harness has run all tests.
+    Exit {
+        is_complete: bool,
+    },
+    /// Tests hang. These are they, and those that have passed.
+    HungTests {
+        settled: Vec<String>,
+    },
+    Stuck,
+}
+
+impl TestCommand {
+    pub(super) fn simulation(self) -> Simulation {
+        let seeds = self.seeds;
+        let rules = self.view.rules();
+        // The seeds that check a fix have all tests, as any may have a part in the failure.
+        let has_selection = self.suite.division().is_some() && self.focus.is_none();
+        let command = Arc::new(self);
+        let mut network = usual_network().without_faults();
+        (network.tcp.partial_read_per_million, network.tcp.partial_write_per_million) = (0, 0);
+        Simulation::new("test")
+            .workloads(1, move |me| command.clone().run(rules.clone(), me))
+            .node_names(|_, _| "test".to_owned())
+            .observe(|run, world| {
+                world.handle().check(CHECK).covers(&[TEST, ENDLESS_TEST, Repetition::START, "exit", "end"]);
+                world.attach(HangNotes(run.shared()));
+            })
+            .custom_fault(sim_process::hold_threads().weight(0))
+            .draw_any_faults(move |_, timeline| seeds.draw(timeline, NODE, LONGEST_RUN, has_selection))
+            .network(network)
+            .disk(DiskConfig { journalled: true, ..usual_disk() })
+            .configure(|config| (config.hold_per_million, config.long_hold_per_million) = (0, 0))
+            .operations(0)
+            .duration(LONGEST_RUN)
+            .grace(2 * LONGEST_RUN)
+            .without_premises()
+            .with_costly_runs()
+            .also_checking(|timeline| match (timeline.config.processes, timeline.config.workloads) {
+                (0, 1) => Ok(()),
+                _ => Err("a command has one workload and no other process".to_owned()),
+            })
+    }
+
+    fn process(&self, step: &Step, rules: &Arc<CopyRules>) -> Process {
+        let translated = self.view.alias.as_ref().map(|alias| alias.step_in_node(step));
+        let step = translated.as_ref().unwrap_or(step);
+
+        let mut command = Command::new(&step.words[0]);
+        command
+            .args(&results::begin(CHECK, &step.words)[1..])
+            .envs(&step.environment)
+            .envs(results::variables(&step.environment))
+            .env("PWD", &step.folder)
+            .current_dir(&step.folder);
+        // With `init`, a server that a test leaves behind does not keep the run going.
+        self.view.apply(sim_process::exec(&mut command), rules).init().crash_is_failure()
+    }
+
+    async fn run(self: Arc<Self>, rules: Arc<CopyRules>, me: Node) {
+        let (world, output) = (Handle::current(), me.shared::<Output>());
+        world.mask(&self.secrets);
+        unjudged::begin(world.seed(), &output.transcript, &self.secrets);
+        // The fault begins first.
+        sleep(Duration::from_micros(1)).await;
+
+        let mut progress = Progress::default();
+        let selection = Current::of(&world).given.borrow().selection;
+        for (index, step) in self.steps.iter().enumerate() {
+            let harness = self.harnesses.get(index).copied().flatten();
+            let is_left_out = self.survey.is_some() && harness.is_none();
+            let Some(step) = self.suite.selected(step, harness, selection).filter(|_| !is_left_out) else {
+                continue;
+            };
+            if step.is_doc_tests && world.seed() != UNDISTURBED && !self.is_about_doc_test {
+                world.count(
+                    Counter::Note("the documentation tests, which only seed 1 runs, were left out")
+                        .interned(),
+                    1,
+                );
+                continue;
+            }
+
+            if self.run_step(step, harness, &rules, &output, &mut progress).await.is_break() {
+                break;
+            }
+        }
+
+        let Progress {
+            of_passed_steps,
+            of_all_steps,
+            has_passed_test,
+            hung_tests,
+            left_out,
+            pipelines,
+            endless: _endless,
+        } = progress;
+        results::record(CHECK, &of_all_steps, None);
+        results::add_hung_tests(&hung_tests);
+        let mut verdicts = output.transcript.lock().verdicts.clone();
+        if verdicts.is_empty() {
+            unjudged::forget(world.seed());
+            self.judge_success(
+                &Success::of_output(&of_passed_steps).with_pipelines(&pipelines).with_left_out(left_out),
+            );
+        } else {
+            world.count(Repetition::NOTHING_PASSED, (!has_passed_test).into());
+        }
+        let is_focus = |verdict: &Verdict| Some(hash_name(&verdict.shape)) == self.focus;
+        if verdicts.iter().any(is_focus) {
+            verdicts.retain(is_focus);
+        }
+        for Verdict { category, property, shape, details } in verdicts {
+            world.fail_with(category, property, &shape, details.on(NODE));
+        }
+        world.count(Repetition::CONCURRENT, (Activity::threads_started(NODE) > 1).into());
+        let programs = Activity::programs_started(NODE);
+        roster::add_programs(programs.iter().map(|program| self.view.real_path(program)));
+        self.programs.get_or_init(|| programs);
+        world.end_run();
+        std::future::pending().await
+    }
+
+    /// Runs `step`. If tests hang, it runs again without them, since the harness reports the others only at its end.
+    async fn run_step(
+        &self,
+        mut step: Step,
+        harness: Option<Harness>,
+        rules: &Arc<CopyRules>,
+        output: &Rc<Output>,
+        progress: &mut Progress,
+    ) -> ControlFlow<()> {
+        let mut all = tokio_tasks::Report::default();
+        let mut work = 0;
+        let (flow, is_complete) = loop {
+            let watch = (self.order != TaskOrder::Unseen)
+                .then(|| TokioWatch::new(self.order == TaskOrder::Varied, self.focus));
+            let ending = self.run_process(&step, watch.as_ref(), rules, output, progress).await;
+            work += watch.as_ref().map_or(0, TokioWatch::work);
+            let report = watch.map(|watch| watch.report()).unwrap_or_default();
+            all.tests.extend(report.tests);
+            all.programs.extend(report.programs);
+            all.has_unnamed_test |= report.has_unnamed_test;
+            all.left_out.extend(report.left_out);
+            all.has_tasks |= report.has_tasks;
+
+            let has_time = Duration::from_nanos(Handle::current().now_ns()) < LONGEST_RUN / 2;
+            match (ending, harness) {
+                (Ending::Exit { is_complete }, _) => break (ControlFlow::Continue(()), is_complete),
+                (Ending::HungTests { settled }, Some(Harness::Libtest)) if has_time => {
+                    match harness::without(&step.words, &settled.iter().map(String::as_str).collect()) {
+                        Some(words) => step.words = words,
+                        None => break (ControlFlow::Continue(()), true),
+                    }
+                }
+                _ => break (ControlFlow::Break(()), false),
+            }
+        };
+
+        if let Some(survey) = &self.survey {
+            survey.lock().unwrap_or_else(PoisonError::into_inner).add(
+                all.tests,
+                work,
+                is_complete && !all.has_unnamed_test,
+            );
+        }
+        progress.left_out += all.left_out.len() as u64;
+        let programs =
+            all.programs.iter().map(|(program, is_known)| (self.view.real_path(program), *is_known));
+        roster::add_tokio(TokioUse {
+            order: self.order,
+            programs: programs.collect(),
+            has_tasks: all.has_tasks,
+            left_out: all.left_out.into_iter().collect(),
+            division: self.suite.division(),
+        });
+        flow
+    }
+
+    /// Runs the process of `step` once, and adds its verdicts to the transcript.
+    async fn run_process(
+        &self,
+        step: &Step,
+        watch: Option<&TokioWatch>,
+        rules: &Arc<CopyRules>,
+        output: &Rc<Output>,
+        progress: &mut Progress,
+    ) -> Ending {
+        if progress.endless.take().is_some() {
+            output.end_silence();
+        }
+        let kept = output.clone();
+        let process = progress.pipelines.watch(self.process(step, rules)).watched_by(watch.cloned());
+        let mut process = process.on_line(move |line| kept.add(line));
+        let ended = wait_for(&mut process, output, &Watched { watch, suite: &self.suite }).await;
+
+        let mut transcript = output.transcript.lock();
+        let printed = std::mem::take(&mut transcript.lines);
+        // The totals must be the same for all seeds.
+        let is_in_every_run = !step.is_doc_tests || self.is_about_doc_test;
+        if is_in_every_run && results::is_wanted() {
+            progress.of_all_steps.extend(printed.iter().cloned());
+        }
+
+        let lines = Vec::from_iter(printed.iter().map(String::as_str));
+        roster::read(&lines, &self.secrets);
+        let watched = watch.map(|watch| watch.report().tests).unwrap_or_default();
+        let (verdicts, ending) = match ended {
+            Ok(Ok(())) => {
+                progress.has_passed_test = true;
+                progress.of_passed_steps.extend(printed);
+                return Ending::Exit { is_complete: true };
+            }
+            Ok(Err(error)) => {
+                let tests = failed_tests(&lines);
+                progress.has_passed_test |= !tests.is_empty() && !have_all_failed(&lines, tests.len());
+                let is_complete = harness::has_run_all_tests(&lines);
+                (of_error(&error, &lines, tests, self.earlier_focus()), Ending::Exit { is_complete })
+            }
+            Err(stuck) => {
+                watch.inspect(|watch| watch.conclude_examination());
+                progress.endless = Some(process);
+                match stuck.of_tests.filter(|_| watched.iter().any(|test| test.is_running)) {
+                    Some(why) => of_hung_tests(&watched, &why, &lines, progress),
+                    None => (self.of_stuck_step(stuck.verdict, &lines), Ending::Stuck),
+                }
+            }
+        };
+
+        // A test that has failed beside a hung one has run again, and has its message now.
+        let is_repeated = |earlier: &Verdict| {
+            let is_same =
+                |later: &Verdict| (later.property, &later.shape) == (earlier.property, &earlier.shape);
+            !progress.hung_tests.is_empty()
+                && !earlier.details.sentence.contains('\n')
+                && verdicts.iter().any(is_same)
+        };
+        transcript.verdicts.retain(|earlier| !is_repeated(earlier));
+        let with_details = |verdict| match watched.len() {
+            0 => verdict,
+            1 => rust_tests::with_first_panic(rust_tests::with_returned_error(verdict, &lines), &lines),
+            _ => rust_tests::with_first_panic(verdict, &lines),
+        };
+        transcript.verdicts.extend(verdicts.into_iter().map(with_details));
+        ending
+    }
+
+    /// The focus of a timeline from an earlier release. That could not read every runner, and then named the exit status.
+    fn earlier_focus(&self) -> Option<u64> {
+        self.focus.filter(|_| matches!(self.seeds, Seeds::OnlyHolds { .. }))
+    }
+
+    /// A failed test often leaves a thread waiting. If the runner has come to its end, that is no second failure.
+    fn of_stuck_step(&self, stuck: Verdict, lines: &[&str]) -> Vec<Verdict> {
+        let note = || Some("afterwards, the command does not end".to_owned());
+        let tests = Vec::from_iter(failed_tests(lines).into_iter().map(|test| of_test(test, note())));
+
+        let has_finished = has_failed_summary(lines);
+        let is_consequence = !tests.is_empty() && has_finished && self.focus != Some(hash_name(&stuck.shape));
+        if !is_consequence {
+            sim_process::note_all_stacks(NODE);
+        }
+        tests.into_iter().chain((!is_consequence).then_some(stuck)).collect()
+    }
+
+    fn judge_success(&self, success: &Success) {
+        let (world, totals) = (Handle::current(), success.totals);
+        // Cargo also starts the targets without tests, and would stop at the first one that is no pass.
+        if totals == Some(TestTotals { ran: 0, skipped: 0 }) && self.is_started_by_cargo() {
+            world.count(Counter::Note("the command has run no test").interned(), 1);
+            return world.check(CHECK).not_applicable("this target of cargo has no selected test");
+        }
+
+        if totals.is_some_and(|totals| totals.ran == 0) {
+            world.count(Repetition::NOTHING_PASSED, 1);
+        }
+        success.report(&world.check(CHECK));
+    }
+
+    fn is_started_by_cargo(&self) -> bool {
+        let step = &self.steps[0];
+        let folder = Path::new(&step.words[0]).parent();
+        let is_target = folder.is_some_and(|folder| folder.ends_with("deps") || folder.ends_with("examples"));
+        is_target && !self.is_built && step.environment.contains_key("CARGO_MANIFEST_DIR")
+    }
+}
+
+/// The verdicts on a process in which some of the `watched` tests still run. `why` they are taken to hang is a clause.
+fn of_hung_tests(
+    watched: &[Test],
+    why: &str,
+    lines: &[&str],
+    progress: &mut Progress,
+) -> (Vec<Verdict>, Ending) {
+    let failed = failed_tests(lines);
+    let has_failed = |test: &&Test| failed.iter().any(|it| it.name == test.name);
+    let settled = watched.iter().filter(|test| !has_failed(test)).map(|test| test.name.clone()).collect();
+    progress.has_passed_test |= watched.iter().any(|test| !test.is_running && !has_failed(&test));
+
+    let hung = watched.iter().filter(|test| test.is_running);
+    // The waits of tasks say more than the stacks of their threads.
+    if hung.clone().any(|test| !test.has_tasks) {
+        sim_process::note_all_stacks(NODE);
+    }
+    progress.hung_tests.extend(hung.clone().map(|test| test.name.clone()));
+    let of_hung = hung.map(|test| rust_tests::of_hung_test(&test.name, why, lines));
+    (
+        of_hung.chain(failed.into_iter().map(|test| of_test(test, None))).collect(),
+        Ending::HungTests { settled },
+    )
+}
+
+struct HangNotes(Rc<Output>);
+
+impl Invariant for HangNotes {
+    fn name(&self) -> &'static str {
+        "output of the command"
+    }
+
+    fn observe(&mut self, _view: &View<'_>, _found: &mut Findings) {}
+
+    /// A thread that computes for ever ends the run before its output is judged.
+    fn finish(&mut self, _view: &View<'_>, found: &mut Findings) {
+        let Some(hang) = found.failures.iter().position(|failure| failure.category == Category::Hung) else {
+            return;
+        };
+        let transcript = self.0.transcript.lock();
+        let lines = Vec::from_iter(transcript.lines.iter().map(String::as_str));
+
+        let notes = Vec::from_iter(
+            failed_tests(&lines)
+                .iter()
+                .map(|test| format!("before that, the test `{}` has failed", test.name)),
+        );
+        found.amend(hang, |details| details.notes(notes));
+    }
+}

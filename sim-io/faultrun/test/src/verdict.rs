@@ -1,0 +1,74 @@
+//! The failures of a command, from its exit and its output.
+
+use sim_cli::app::Repetition;
+use sim_io::Category;
+use sim_process::ProcessError;
+use sim_runtime::details::Details;
+use sim_runtime::rng::hash_name;
+
+use faultrun_common::status::explained;
+use faultrun_common::test_output::runners::{FailedTest, go_dump};
+
+/// The property of a failed test, whose shape is its name.
+pub(super) const TEST: &str = sim_runtime::verdict::FAILED_TEST;
+pub(super) use sim_runtime::verdict::ENDLESS_TEST;
+
+const GO_TIMEOUT: &str = "panic: test timed out";
+
+#[derive(Clone)]
+pub(super) struct Verdict {
+    pub(super) category: Category,
+    pub(super) property: &'static str,
+    pub(super) shape: String,
+    pub(super) details: Details,
+}
+
+pub(super) fn of_error(
+    error: &ProcessError,
+    lines: &[&str],
+    tests: Vec<FailedTest<'_>>,
+    earlier_focus: Option<u64>,
+) -> Vec<Verdict> {
+    let mut exit = explained(error, "add `--reads PATH`");
+    if let Some(why) = &exit.start_error {
+        exit.summary = format!("{why}; check its format and its interpreter");
+    }
+    let (category, property, sentence) = match error.status() {
+        // Shells and the dynamic linker have these statuses for a missing file.
+        None | Some(126 | 127) if tests.is_empty() => {
+            (Category::Crash, Repetition::START, "the command cannot start:")
+        }
+        _ if exit.signal.is_some() => (Category::Crash, "exit", "the command dies of"),
+        _ => (Category::Invariant, "exit", "the command ends with"),
+    };
+    // A test that has failed before does not explain a crash.
+    let dump = go_dump(lines).map(|dump| dump.join("\n"));
+    // Go's timeout names its test, which then has the goroutines.
+    let has_timed_out =
+        |test: &FailedTest<'_>| test.reason.first().is_some_and(|it| it.starts_with(GO_TIMEOUT));
+    let has_crashed = category == Category::Crash || dump.is_some() && !tests.iter().any(has_timed_out);
+    exit.printed = dump.clone().or(exit.printed);
+    let details = exit.to_details(sentence.to_owned());
+    let is_focus = earlier_focus == Some(hash_name(&exit.kind()));
+    let whole = (tests.is_empty() || has_crashed || is_focus).then(|| Verdict {
+        category,
+        property,
+        shape: exit.kind(),
+        details,
+    });
+    let with_note = |test: FailedTest<'_>| {
+        let goroutines =
+            dump.as_ref().filter(|_| has_timed_out(&test)).and_then(|dump| dump.split_once('\n'));
+        let note = goroutines
+            .map(|(_, rest)| rest.to_owned())
+            .or(exit.hidden_files.as_ref().map(ToString::to_string));
+        of_test(test, note)
+    };
+    whole.into_iter().chain(tests.into_iter().map(with_note)).collect()
+}
+
+pub(super) fn of_test(FailedTest { name, reason }: FailedTest<'_>, note: Option<String>) -> Verdict {
+    let quoted: String = reason.iter().flat_map(|line| ["\n  ", line]).collect();
+    let details = Details::new(format!("the test `{name}` fails{quoted}")).notes(note);
+    Verdict { category: Category::Invariant, property: TEST, shape: name, details }
+}

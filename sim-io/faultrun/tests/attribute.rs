@@ -57,6 +57,12 @@ fn a_test_that_needs_its_own_simulation_is_no_failure_and_no_pass() {
 }
 
 #[test]
+fn a_plain_test_that_starts_nodes_is_told_the_cure() {
+    let (text, _) = search(1, &["plain_cluster"], &[], 1);
+    assert!(text.contains("it is itself simulated") && !text.contains("its kernel"), "{text}");
+}
+
+#[test]
 fn a_failure_that_needs_an_empty_budget_is_a_warning() {
     let (text, result) = search(32, &["empty_budget"], &[], 0);
     assert!(text.contains("can happen: not on today's tokio"), "{text}");
@@ -82,7 +88,7 @@ mod user {
     use std::sync::{Arc, Mutex};
     use std::time::Duration;
 
-    use sim_tokio::{Simulation, on_tokio};
+    use sim_tokio::{Scenario, Simulation, on_tokio};
 
     async fn nap() {
         tokio::time::sleep(Duration::from_millis(1)).await;
@@ -142,6 +148,13 @@ mod user {
     #[ignore = "its caller runs it"]
     fn simulated_cluster() -> Simulation {
         Simulation::new("cluster").workloads(1, |_| on_tokio(nap()))
+    }
+
+    #[test]
+    #[ignore = "its caller runs it"]
+    fn plain_cluster() {
+        let report = Simulation::new("cluster").workloads(1, |_| on_tokio(nap())).run_seed(1);
+        assert_eq!(report.findings.first().map(|failure| &failure.evidence), None);
     }
 
     #[sim_tokio::test]

@@ -133,7 +133,11 @@ impl TestCommand {
     async fn run(self: Arc<Self>, rules: Arc<CopyRules>, me: Node) {
         let (world, output) = (Handle::current(), me.shared::<Output>());
         world.mask(&self.secrets);
-        unjudged::begin(world.seed(), &output.transcript, &self.secrets);
+        // A repeat can have other draws than its seed, and so other failures.
+        let is_own_run = !sim_io::runner::isolation::is_repeat();
+        if is_own_run {
+            unjudged::begin(world.seed(), &output.transcript, &self.secrets);
+        }
         // The fault begins first.
         sleep(Duration::from_micros(1)).await;
 
@@ -172,7 +176,9 @@ impl TestCommand {
         results::add_hung_tests(&hung_tests);
         let mut verdicts = output.transcript.lock().verdicts.clone();
         if verdicts.is_empty() {
-            unjudged::forget(world.seed());
+            if is_own_run {
+                unjudged::forget(world.seed());
+            }
             self.judge_success(
                 &Success::of_output(&of_passed_steps).with_pipelines(&pipelines).with_left_out(left_out),
             );

@@ -48,7 +48,7 @@ pub(super) fn forget(seed: u64) {
     runs().remove(&seed);
 }
 
-/// The failures that the latest run of `seed` has shown.
+/// The failures that the run of `seed` has shown.
 pub(super) fn failures(seed: u64) -> Vec<Failure> {
     let Some((transcript, secrets)) = runs().get(&seed).cloned() else { return Vec::new() };
     let transcript = transcript.lock();

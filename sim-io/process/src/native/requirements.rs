@@ -10,7 +10,7 @@ use std::io::{self, Read, Write};
 use std::sync::OnceLock;
 use std::sync::atomic::AtomicU8;
 
-use sim_runner::isolation;
+use sim_runner::{isolation, nested};
 use sim_runtime::marks::HELP;
 
 use super::memory::Memory;
@@ -21,6 +21,8 @@ use super::{ptrace, seccomp};
 const ALLOW_IT: &str = "allow it in the seccomp profile of the container, as `docker run --security-opt seccomp=unconfined` does";
 
 enum Obstacle {
+    /// `faultrun test` runs this process.
+    Simulated,
     Fork(io::Error),
     Seccomp(io::Error),
     Ptrace(io::Error),
@@ -41,6 +43,10 @@ pub fn check_machine() -> Result<(), String> {
 }
 
 fn probe() -> Result<(), Obstacle> {
+    if nested::outer().is_some() {
+        return Err(Obstacle::Simulated);
+    }
+
     let (mut ours, mut theirs) = io::pipe().map_err(Obstacle::Fork)?;
     let mut errno = [0; 4];
     // SAFETY: the child only makes system calls, so it needs no lock.
@@ -77,6 +83,10 @@ fn probe() -> Result<(), Obstacle> {
 impl Obstacle {
     fn explain(&self, release: &str, ptrace_scope: &str) -> String {
         let (cause, cure) = match self {
+            Self::Simulated => (
+                "it is itself simulated, by `faultrun test`".to_owned(),
+                "give this test the attribute `#[sim_tokio::test]`, so that faultrun skips it, and run it with plain `cargo test`",
+            ),
             Self::Fork(error) => (
                 format!("it cannot start another process: {error}"),
                 "raise `ulimit -u` and `ulimit -n`, or the container's limit on processes",

@@ -15,6 +15,7 @@ use sim_runtime::frames::Frames;
 use sim_runtime::verdict::FOREIGN_WAKE;
 
 use super::divergence::{HostCallNote, Side};
+use super::generator::Generator;
 use super::known::KnownCause;
 use super::origin::Origin;
 use super::perturbation::Perturbation;
@@ -172,6 +173,8 @@ impl CauseKind {
 const NO_SOURCE: &str = "its own line is not known";
 /// The same where the source is a static. Known causes match the place, so that stays the first difference.
 const STATIC: &str = "the static is written in";
+/// The same where it is a random generator. The kind stays that of a static, which known causes match.
+const GENERATOR: &str = "a random generator has another seed in each run:";
 const NO_LINES: &str = "this executable has no debug information for the program, so it has no lines: build it with \
     `CARGO_PROFILE_DEV_DEBUG=line-tables-only`, or with `CARGO_PROFILE_RELEASE_DEBUG` for `--release`";
 
@@ -193,9 +196,12 @@ pub struct Cause {
 
 impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.kind.says())?;
-        if !self.what.is_empty() {
-            write!(f, " ({})", self.what)?;
+        if self.what.starts_with(GENERATOR) {
+            f.write_str(&self.what)?;
+        } else if self.what.is_empty() {
+            f.write_str(self.kind.says())?;
+        } else {
+            write!(f, "{} ({})", self.kind.says(), self.what)?;
         }
         if !self.place.is_empty() {
             let words = if self.is_at_first_difference() { "; the runs first differ in" } else { ", in" };
@@ -230,9 +236,13 @@ impl Cause {
         Self { what: format!("{STATIC} {line}"), ..self }
     }
 
-    /// The line that writes the static.
+    pub(super) fn with_generator(self, generator: &Generator, line: &str) -> Self {
+        Self { what: format!("{GENERATOR} {generator}, first in {line}"), ..self }
+    }
+
+    /// The words about the line that writes the static, or that draws from the generator.
     pub(super) fn static_source(&self) -> Option<&str> {
-        self.what.strip_prefix(STATIC)
+        self.what.strip_prefix(STATIC).or_else(|| self.what.strip_prefix(GENERATOR))
     }
 
     /// What a report offers to accept. The function in which the runs first differ is often innocent, and would hide other causes.

@@ -19,6 +19,7 @@ use sim_runtime::status;
 
 use super::cause::{Cause, Evidence, explain};
 use super::divergence::{ANYTHING, Answer, Difference, Divergence, Side};
+use super::generator::Generator;
 use super::known::Accepted;
 use super::origin::{Mark, Origin};
 use super::perform::{Conditions, perform};
@@ -26,11 +27,15 @@ use super::perturbation::Perturbation;
 use super::process::{Children, Surroundings};
 use super::run_log::Recording;
 use super::smaller::{Smaller, smaller};
-use super::{CauseKind, Settings, Step, statics};
+use super::statics::{self, Writer};
+use super::{CauseKind, Settings, Step};
 use crate::scenario::{Scenario, Timeline};
 
 /// Seeds whose divergences are explained.
 const EXPLAINED_SEEDS: u64 = 3;
+
+/// The perturbations of a seed run up to so many of the following seeds, before it or beside it.
+const SEEDS_OF_PERTURBATIONS: u64 = 4;
 
 /// Differences with a known cause that are left out of the comparison of a seed.
 const MOST_LEFT_OUT: usize = 100;
@@ -41,6 +46,8 @@ pub(super) struct Checker<'a, S> {
     children: Children<'a>,
     perturbations: &'a [Perturbation],
     runs: AtomicU64,
+    /// Those that were begun, in that order.
+    seeds: Mutex<Vec<u64>>,
     /// Seeds that diverge.
     diverging: AtomicU64,
     /// How often each known cause was found.
@@ -104,6 +111,7 @@ impl<'a, S: Scenario<Config: PartialEq, Plan: PartialEq>> Checker<'a, S> {
             children,
             perturbations,
             runs: AtomicU64::new(0),
+            seeds: Mutex::default(),
             diverging: AtomicU64::new(0),
             accepted: Mutex::new(vec![0; settings.accept.len()]),
         }
@@ -118,6 +126,7 @@ impl<'a, S: Scenario<Config: PartialEq, Plan: PartialEq>> Checker<'a, S> {
     }
 
     pub(super) fn check_seed(&self, seed: u64, progress: &dyn Fn(Step)) -> OfSeed {
+        self.seeds.lock().unwrap_or_else(PoisonError::into_inner).push(seed);
         let timeline = self.scenario.timeline(seed);
         let mut baseline = self.baseline(&timeline);
         let mut of_seed = OfSeed::default();
@@ -313,7 +322,7 @@ impl<'a, S: Scenario<Config: PartialEq, Plan: PartialEq>> Checker<'a, S> {
         explain(&Evidence { variable: self.variable(timeline, &evidence), ..evidence })
     }
 
-    /// Adds the line that writes the static, if one is the cause.
+    /// Adds the line that writes the static or draws from the generator, if one is the cause.
     fn with_static(&self, cause: Cause, timeline: &TimelineOf<S>) -> Cause {
         if cause.kind != CauseKind::SurvivingState {
             return cause;
@@ -327,10 +336,35 @@ impl<'a, S: Scenario<Config: PartialEq, Plan: PartialEq>> Checker<'a, S> {
                 None,
             )
         };
-        match statics::find(timeline.seed, &ask) {
-            Some(line) => cause.with_static_of(&line),
-            None => cause,
+        match statics::find(&self.seeds_of_process(timeline.seed), &ask) {
+            Some(Writer { line, generator: Some(generator), .. }) => cause.with_generator(&generator, &line),
+            Some(Writer { line, .. }) => cause.with_static_of(&line),
+            None => match self.generator_of_clock(timeline) {
+                Some((generator, line)) => cause.with_generator(&generator, &line),
+                None => cause,
+            },
         }
+    }
+
+    /// The seeds that may have changed a static before `seed` was compared. Some perturbations run those after it.
+    fn seeds_of_process(&self, seed: u64) -> Vec<u64> {
+        let checked = self.seeds.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let following = (1..=SEEDS_OF_PERTURBATIONS).map(|distance| seed.wrapping_add(distance));
+
+        let mut seen = OrderedSet::new();
+        let candidates = checked.first().copied().into_iter().chain(following).chain(checked.iter().copied());
+        candidates.filter(|seed| seen.insert(*seed)).collect()
+    }
+
+    /// A generator that reads the clock for its seed, if the clock alone makes fresh processes differ. Such a seed also has the id of the
+    /// thread, which no line of the program writes.
+    fn generator_of_clock(&self, timeline: &TimelineOf<S>) -> Option<(Generator, String)> {
+        let marked = Conditions { mark: Some(Mark::END), ..Conditions::default() };
+        let found = self.perform(timeline, marked).origin?.seeded_by_clock?;
+
+        let digest = |conditions| Some(self.ask(Surroundings::Process, timeline, conditions, None)?.digest);
+        let with_other_clock = digest(Perturbation::MonotonicClock.conditions(timeline.seed))?;
+        (digest(Conditions::default())? != with_other_clock).then_some(found)
     }
 
     /// Origins of the entries that differ. The second run is asked only where the first was not in the program.

@@ -15,6 +15,7 @@
 //! | `smaller` | a smaller timeline that diverges alike |
 //! | `origin` | the line of the program behind an entry |
 //! | `fairness` | whether `futures::select!` shuffled |
+//! | `generator` | whether a library's random generator is in a backtrace |
 //! | `statics` | the line that writes a static which matters |
 //! | `cause` | the likely cause |
 //! | `known` | causes that the user accepts |
@@ -31,6 +32,7 @@ mod checker;
 mod smaller;
 mod origin;
 mod fairness;
+mod generator;
 mod statics;
 mod cause;
 mod known;

@@ -15,12 +15,16 @@ use sim_runtime::ambient::HostCall;
 use sim_runtime::frames::Frames;
 
 use super::divergence::HostCallNote;
+use super::generator::Generator;
 
 /// The number of a call that sets a timer, wakes a task or spawns one; 0 for none.
 pub(super) type Call = u64;
 
 /// So many lines are given at which a task has waited.
 const MOST_STOPS: usize = 3;
+
+/// A generator is looked for among so many readings of the clock. To name the frames of each takes a millisecond or more.
+const MOST_READINGS: usize = 256;
 
 /// Numbers calls, and knows what follows from them.
 #[derive(Debug, Default)]
@@ -117,6 +121,8 @@ pub(super) struct Origin {
     pub(super) select: String,
     /// The lines of the program at which the task of the entry has last waited, the latest first.
     pub(super) stops: Vec<String>,
+    /// With [`Mark::END`]: a generator that has seeded itself from the clock, and the line of that draw.
+    pub(super) seeded_by_clock: Option<(Generator, String)>,
 }
 
 impl Origin {
@@ -136,6 +142,8 @@ pub(super) struct Search {
     host_calls: OrderedMap<(HostCall, u32), HostCallUsed>,
     /// The latest wait of each task for each reason, with its number.
     waits: OrderedMap<(u32, &'static str), (u64, Backtrace)>,
+    /// The first ones of the monotonic clock, with [`Mark::END`].
+    readings: Vec<Backtrace>,
     uses: u64,
     /// The task of the entry.
     task: u32,
@@ -171,6 +179,9 @@ impl Search {
     pub(super) fn at_host_call(&mut self, host_call: HostCall, what: &[u8], task: u32) {
         if self.entry.is_some() {
             return;
+        }
+        if self.mark == Mark::END && host_call == HostCall::Monotonic && self.readings.len() < MOST_READINGS {
+            self.readings.push(Backtrace::force_capture());
         }
         self.uses += 1;
         let what = String::from_utf8_lossy(what).into_owned();
@@ -212,6 +223,10 @@ impl Search {
     pub(super) fn into_origin(self, is_shuffled: Option<bool>) -> Origin {
         let select = is_shuffled.filter(|is| *is).and_then(|_| self.select()).unwrap_or_default();
         let stops = self.stops();
+        let seeded_by_clock = self.readings.iter().find_map(|backtrace| {
+            let frames = Frames::parse(&backtrace.to_string());
+            Generator::called_in(&frames).zip(frames.program_line())
+        });
         let text = |backtrace: Option<Backtrace>| backtrace.map(|b| b.to_string()).unwrap_or_default();
         let latest = |host_call: HostCall| {
             let own = self.host_calls.get(&(host_call, self.task));
@@ -225,6 +240,14 @@ impl Search {
             })
         };
         let host_calls = HostCall::ALL.into_iter().filter_map(latest).collect();
-        Origin { entry: text(self.entry), call: text(self.call), host_calls, is_shuffled, select, stops }
+        Origin {
+            entry: text(self.entry),
+            call: text(self.call),
+            host_calls,
+            is_shuffled,
+            select,
+            stops,
+            seeded_by_clock,
+        }
     }
 }

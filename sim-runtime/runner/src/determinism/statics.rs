@@ -13,12 +13,12 @@ use sim_runtime::ambient::statics::{self, Change, Offset};
 use sim_runtime::frames::{Frames, Owner};
 
 use super::divergence::Answer;
+use super::generator::Generator;
 use super::perform::{Conditions, perform, run_other};
 use crate::scenario::{Scenario, Timeline};
 
-/// So many other seeds are tried as the earlier run, and so many lines as the cause.
-const OTHER_SEEDS: u64 = 4;
-const MOST_LINES: usize = 12;
+/// Each takes a process, and a signal for each write of a static.
+const MOST_EARLIER_RUNS: usize = 24;
 
 /// A run that a fresh process makes before the one that is asked for.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -32,7 +32,9 @@ pub(super) struct EarlierRun {
 /// The words of statics that one line of the program is the first to write.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Writer {
-    line: String,
+    pub(super) line: String,
+    /// The one that this line seeds with a static.
+    pub(super) generator: Option<Generator>,
     words: Vec<Offset>,
 }
 
@@ -59,43 +61,61 @@ impl EarlierRun {
 }
 
 fn writers(changes: Vec<Change>) -> Vec<Writer> {
-    let mut by_line: OrderedMap<String, Vec<Offset>> = OrderedMap::new();
+    let mut by_line: OrderedMap<String, Writer> = OrderedMap::new();
     for Change { word, backtrace } in changes {
         let frames = Frames::parse(&backtrace);
         if let Some(line) = frames.program_line().filter(|_| is_of_program(&frames)) {
-            by_line.entry(line).or_default().push(word);
+            let new = || Writer { line: line.clone(), generator: None, words: Vec::new() };
+            let writer = by_line.entry(line.clone()).or_insert_with(new);
+            writer.words.push(word);
+            if writer.generator.is_none() {
+                writer.generator = Generator::called_in(&frames);
+            }
         }
     }
-    by_line.into_iter().map(|(line, words)| Writer { line, words }).collect()
+    by_line.into_iter().map(|(_, writer)| writer).collect()
 }
 
 /// Whether the program or one of its libraries has made a write. tracing links its call sites, and those of the simulator, into one
 /// list, of which no part can be undone.
 fn is_of_program(frames: &Frames) -> bool {
-    let sources = frames.calls_above("").into_iter().filter_map(|call| call.source);
-    let mut within_line = sources.take_while(|(owner, ..)| *owner != Owner::Program);
-    within_line.all(|(owner, file, _)| owner != Owner::Simulator && !file.contains("tracing-core"))
+    let calls = frames.calls_above("").into_iter();
+    let mut within_line = calls.take_while(|call| !matches!(call.source, Some((Owner::Program, ..))));
+    within_line.all(|call| match call.source {
+        Some((owner, file, _)) => owner != Owner::Simulator && !file.contains("tracing-core"),
+        // Libraries are often built without debug information.
+        None => {
+            !["sim_", "tracing_core::"].iter().any(|it| call.function.trim_start_matches('<').starts_with(it))
+        }
+    })
 }
 
-/// The line that writes the static which changes the run of `seed`. `ask` makes that run in a fresh process, after an earlier one.
-pub(super) fn find(seed: u64, ask: &dyn Fn(Option<EarlierRun>) -> Option<Answer>) -> Option<String> {
+/// The writer of the static that changes a run. `ask` makes that run in a fresh process, after an earlier one.
+///
+/// A cache matters only after a run that fills it with another value, which may be rare. So `seeds` are those that have run in this process.
+pub(super) fn find(seeds: &[u64], ask: &dyn Fn(Option<EarlierRun>) -> Option<Answer>) -> Option<Writer> {
     let fresh = ask(None)?.digest;
 
-    // A counter shows after any run, but a cache only after one that fills it with another value.
-    let others = (1..=OTHER_SEEDS + 1).filter(|other| *other != seed).take(OTHER_SEEDS as usize);
-    let (seed, writers) = [None].into_iter().chain(others.map(Some)).find_map(|seed| {
+    let mut earlier_runs = [None].into_iter().chain(seeds.iter().copied().map(Some)).take(MOST_EARLIER_RUNS);
+    let (seed, mut writers) = earlier_runs.find_map(|seed| {
         let answer = ask(Some(EarlierRun { seed, undone: None }))?;
         (answer.digest != fresh).then_some((seed, answer.writers))
     })?;
 
-    let differs_with = |kept: Option<&Writer>| {
-        let undone = writers.iter().filter(|writer| kept.is_none_or(|kept| kept.line != writer.line));
-        let undone = Some(undone.flat_map(|writer| &writer.words).copied().collect());
+    let differs_with_first = |kept: usize| {
+        let undone = Some(writers[kept..].iter().flat_map(|writer| &writer.words).copied().collect());
         ask(Some(EarlierRun { seed, undone })).map(|answer| answer.digest != fresh)
     };
-    if writers.is_empty() || differs_with(None)? {
+    if writers.is_empty() || differs_with_first(0)? {
         return None;
     }
-    let cause = writers.iter().take(MOST_LINES).find(|writer| differs_with(Some(writer)) == Some(true))?;
-    Some(cause.line.clone())
+
+    // A large program has many writers, so they are halved. The run is as a fresh one with `harmless` of them, and differs with `enough`.
+    let mut harmless = 0;
+    let mut enough = writers.len();
+    while enough - harmless > 1 {
+        let middle = harmless.midpoint(enough);
+        if differs_with_first(middle)? { enough = middle } else { harmless = middle }
+    }
+    Some(writers.swap_remove(harmless))
 }

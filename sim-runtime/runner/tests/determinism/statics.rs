@@ -17,15 +17,19 @@ async fn use_later(value: u64) {
     sleep(Duration::from_micros(value)).await;
 }
 
-/// The line that ends with the comment `name` is named for the last of the `seeds`.
-#[track_caller]
-fn assert_writer(name: &str, seeds: &[u64], program: Program) {
+/// Of the line that ends with the comment `name`.
+fn place(name: &str) -> String {
     let is_marked = |line: &str| line.ends_with(&format!("// {name}"));
     let line = include_str!("statics.rs").lines().position(is_marked).expect("a line is marked") + 1;
+    format!("{}:{line}", file!())
+}
 
+/// The [`place`] of `name` is named for the last of the `seeds`.
+#[track_caller]
+fn assert_writer(name: &str, seeds: &[u64], program: Program) {
     let checked = check_determinism(&program, seeds.iter().copied());
     let what = checked.divergences.last().map_or("", |divergence| &divergence.cause.what);
-    assert_eq!(what, format!("the static is written in {}:{line}", file!()), "{checked}");
+    assert_eq!(what, format!("the static is written in {}", place(name)), "{checked}");
     assert!(!checked.to_string().contains("to accept this cause"), "{checked}");
 }
 
@@ -67,10 +71,78 @@ fn a_cache_that_another_seed_has_filled_is_named() {
 }
 
 #[test]
-fn a_static_that_does_not_matter_is_not_named() {
+fn a_cache_that_only_a_rare_seed_fills_is_named() {
+    static IS_SLOW: OnceLock<bool> = OnceLock::new();
+    let program = Program::of(async || {
+        let is_slow = IS_SLOW.get_or_init(|| Handle::current().seed() == 100); // rare
+        use_later(u64::from(*is_slow)).await;
+    });
+    assert_writer("rare", &[100, 200], program);
+}
+
+#[test]
+#[rustfmt::skip]
+fn a_counter_is_named_after_many_other_writers() {
+    static COUNTS: [AtomicU64; 14] = [const { AtomicU64::new(0) }; 14];
+    let program = Program::of(async || {
+        COUNTS[0].fetch_add(1, Relaxed);
+        COUNTS[1].fetch_add(1, Relaxed);
+        COUNTS[2].fetch_add(1, Relaxed);
+        COUNTS[3].fetch_add(1, Relaxed);
+        COUNTS[4].fetch_add(1, Relaxed);
+        COUNTS[5].fetch_add(1, Relaxed);
+        COUNTS[6].fetch_add(1, Relaxed);
+        COUNTS[7].fetch_add(1, Relaxed);
+        COUNTS[8].fetch_add(1, Relaxed);
+        COUNTS[9].fetch_add(1, Relaxed);
+        COUNTS[10].fetch_add(1, Relaxed);
+        COUNTS[11].fetch_add(1, Relaxed);
+        COUNTS[12].fetch_add(1, Relaxed);
+        use_later(COUNTS[13].fetch_add(1, Relaxed)).await; // last of many
+    });
+    assert_writer("last of many", &[1], program);
+}
+
+#[track_caller]
+fn assert_generator(words: &str, name: &str, program: Program) {
+    let text = check_determinism(&program, [1]).to_string();
+    let guess =
+        format!("guess: a random generator has another seed in each run: {words}, first in {};", place(name));
+    assert!(text.contains(&guess), "{text}");
+}
+
+#[test]
+fn the_generator_of_tokio_is_called_what_it_is() {
+    let program = Program::of(async || {
+        for _ in 0..32 {
+            #[rustfmt::skip]
+            let branch = tokio::select! { () = async {} => 1, () = async {} => 2 }; // select
+            use_later(branch).await;
+        }
+    });
+    assert_generator("`tokio::select!` picks a branch with it", "select", program);
+}
+
+#[test]
+fn the_generator_of_fastrand_is_called_what_it_is() {
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "other readings of the clock must not hide that of the generator"
+    )]
+    let program = Program::of(async || {
+        let began = std::time::Instant::now();
+        let wait = fastrand::u64(..1_000_000); // draw
+        std::hint::black_box(began.elapsed());
+        use_later(wait).await;
+    });
+    assert_generator("`fastrand` draws from it", "draw", program);
+}
+
+#[test]
+fn a_static_or_a_generator_that_does_not_matter_is_not_named() {
     static STARTS: AtomicU64 = AtomicU64::new(0);
     let program = Program::of(async || {
-        STARTS.fetch_add(1, Relaxed);
+        STARTS.fetch_add(fastrand::u64(1..9), Relaxed);
         tracing::info!(id = ?std::thread::current().id(), "runs");
     });
 

@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 
 use crate::client::answer::Answer;
 use crate::client::call::Call;
-use crate::client::form::{Form, Kind};
 use crate::client::html::without_query;
 use crate::client::session::Session;
 use crate::context::waiting::Waiting;
@@ -76,24 +75,13 @@ async fn page_with_form(
     None
 }
 
-/// The forms that lead to an account or restore its password are no sign of others.
+/// The forms that lead to an account or restore its password are no sign of others. Fields do not show that: the settings of a
+/// mail server ask for a user and a password too.
 fn has_writing_form(session: &Session<'_>, page: &Answer) -> bool {
     const WORDS: &str = "login signin password forgot install installer setup wizard";
-    let posts = page.html().forms.iter().filter(|form| form.is_post && !is_about_account(form));
+    let posts = page.html().forms.iter().filter(|form| form.is_post);
     let mut actions = posts.filter_map(|form| session.local(page, &form.action));
     actions.any(|path| !session.skips(&path) && !has_word(&path, WORDS))
-}
-
-/// Whether `form` looks like a login or a sign-up. Other forms have passwords too, such as the settings of a mail server.
-fn is_about_account(form: &Form) -> bool {
-    const NAMES: &str = "user username uname login account email mail identifier phone log";
-    let mut texts =
-        form.controls.iter().filter(|it| it.kind != Kind::Password && it.kind.is_typed()).peekable();
-
-    let shows_password = form.controls.iter().any(|it| it.kind == Kind::Password && !it.is_empty());
-    let asks_for_user =
-        texts.peek().is_none() || texts.any(|it| has_word(it.short_name(), NAMES) || it.kind == Kind::Email);
-    form.has_password && asks_for_user && !shows_password
 }
 
 /// The links of `page` that are safe to follow, and may lead to HTML.

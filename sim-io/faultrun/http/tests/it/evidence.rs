@@ -105,6 +105,31 @@ fn the_only_form_of_a_site_may_have_a_password() {
     }
 }
 
+#[test]
+fn the_only_form_of_a_site_is_tried_although_its_fields_are_those_of_a_login() {
+    for controls in [
+        "<input name=user><input type=password name=password>",
+        "<input type=email name=email><input type=password name=password>",
+        "<input name=host><input name=username><input type=password name=secret>",
+    ] {
+        for is_atomic in [false, true] {
+            let submit = async move |process: &Process, request: &Request| {
+                let owner = ["user", "email", "username"].map(|name| request.field(name)).concat();
+                let row = [("owner", owner.as_str())];
+                if !is_atomic {
+                    return add_once(process, "mailboxes", &row).await;
+                }
+                if process.database().find("mailboxes", &row).is_none() {
+                    process.database().insert("mailboxes", &row);
+                }
+                Response::redirect("/")
+            };
+            let (status, words) = if is_atomic { (0, &[][..]) } else { (1, &[DUPLICATE][..]) };
+            site(controls, submit).run().expect(status, words);
+        }
+    }
+}
+
 #[derive(Copy, Clone, PartialEq, Eq)]
 enum Saving {
     Racy,

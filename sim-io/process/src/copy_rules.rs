@@ -32,6 +32,12 @@ pub struct AddedFile {
 }
 
 impl CopyRules {
+    /// The copy has the entries of its folder, and no others.
+    #[cfg_attr(not(supported), allow(dead_code, reason = "no node runs here"))]
+    pub(crate) fn plain() -> Self {
+        Self { is_listed: Box::new(|_| true), modified: None, added: OrderedMap::default() }
+    }
+
     /// The added files below `folder`, with their paths from there.
     #[cfg_attr(not(supported), allow(dead_code, reason = "no node runs here"))]
     pub(crate) fn added_below<'a>(

@@ -2,6 +2,9 @@
 
 use std::path::PathBuf;
 
+#[cfg(supported)]
+pub use crate::native::confinement::{answer_confined, check_confinement, confine, has_confined_thread};
+
 /// The folders and the thread of a test.
 #[derive(Debug)]
 pub struct TestEnvironment {
@@ -25,4 +28,6 @@ pub struct Attempts {
     pub lacks_server: bool,
     /// The real files that they have looked for and cannot see, without those that libraries merely try.
     pub lacking_files: Vec<PathBuf>,
+    /// The real files and folders outside [`TestEnvironment::folders`] whose copies they have used.
+    pub copied_files: Vec<PathBuf>,
 }

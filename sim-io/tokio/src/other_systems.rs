@@ -1,6 +1,7 @@
 //! The interface of `native` for systems on which nodes cannot run.
 
 use std::future::pending;
+use std::path::Path;
 use std::sync::Arc;
 
 use futures::future::LocalBoxFuture;
@@ -20,6 +21,14 @@ pub(crate) async fn run_in_task(
 ) {
     end_run_undecided(UNFIT_MACHINE, concat!("task nodes need ", env!("NEEDS")).to_owned());
     pending().await
+}
+
+pub(crate) fn check_confinement(_folder: &Path) -> Result<(), String> {
+    Err(env!("NEEDS").to_owned())
+}
+
+pub(crate) fn confine(folder: &Path) -> Result<(), String> {
+    check_confinement(folder)
 }
 
 pub(crate) fn keep_order() {}

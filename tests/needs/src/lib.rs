@@ -39,7 +39,7 @@ const REQUIREMENTS: &[Requirement] = &[
         description: "a JDK and junit4",
         is_met: || succeeds("javap", &["-cp", "/usr/share/java/junit4.jar", "org.junit.Test"]),
     },
-    Requirement { name: "landlock", description: "a kernel with Landlock", is_met: has_landlock },
+    Requirement { name: "landlock", description: "Landlock of Linux 6.2", is_met: has_landlock },
     Requirement {
         name: "leveldb",
         description: "libleveldb-dev",
@@ -140,7 +140,7 @@ fn has_header(compiler: &str, header: &str) -> bool {
 #[expect(unsafe_code, reason = "std has no Landlock")]
 fn has_landlock() -> bool {
     // SAFETY: with the flag 1, the call only returns the version.
-    unsafe { libc::syscall(libc::SYS_landlock_create_ruleset, 0_usize, 0_usize, 1) > 0 }
+    unsafe { libc::syscall(libc::SYS_landlock_create_ruleset, 0_usize, 0_usize, 1) >= 3 }
 }
 
 #[cfg(not(target_os = "linux"))]

@@ -56,7 +56,7 @@ pub(super) fn hidden_files(machine: &Machine, text: &str) -> Option<HiddenFiles>
     Some(HiddenFiles { names: names.join(", "), advice: format!("add `.reads({first:?})`"), first })
 }
 
-pub(super) fn is_optional(path: &Path) -> bool {
+pub(crate) fn is_optional(path: &Path) -> bool {
     OPTIONAL_FILES.iter().any(|optional| path.to_string_lossy().starts_with(optional))
 }
 

@@ -37,7 +37,7 @@ mod state;
 mod launch;
 pub(crate) mod attempts;
 pub(crate) mod diagnosis;
-mod hidden_files;
+pub(crate) mod hidden_files;
 mod process;
 mod family;
 mod pipelines;

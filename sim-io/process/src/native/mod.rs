@@ -39,6 +39,8 @@
 //! | `grants` | the real files that a node may read or execute |
 //! | `interpreter` | the interpreters that Linux loads for a program |
 //! | `landlock` | second barrier: Linux refuses changes of files, connections and signals |
+//! | `confinement` | keeps the body of a test, on the real machine, from writing outside one folder |
+//! | `real_paths` | the paths in a system call of this process |
 //! | `fiber` | the threads of a task node, which has no process |
 //!
 //! Invariant: no call of a node changes a real file, reads a hidden one, or reaches a real socket or a foreign process.
@@ -82,4 +84,6 @@ pub(crate) mod policy;
 pub(crate) mod grants;
 pub(crate) mod interpreter;
 pub(crate) mod landlock;
+pub(crate) mod confinement;
+pub(crate) mod real_paths;
 pub(crate) mod fiber;

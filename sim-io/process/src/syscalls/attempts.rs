@@ -31,6 +31,12 @@ pub(crate) fn changes_named_file(number: c_long, arguments: [u64; 6]) -> bool {
         const CHANGES: c_int = libc::O_WRONLY | libc::O_RDWR | libc::O_CREAT | libc::O_TRUNC;
         return arguments[path_at + 1] as c_int & CHANGES != 0;
     }
-    row.changes_files
-        || ["chmod", "chown", "utime", "setxattr", "removexattr"].iter().any(|it| name.contains(it))
+    row.changes_files || changes_metadata(row.number)
+}
+
+/// Whether a call changes the mode, the owner, the times or other attributes of a file.
+pub(crate) fn changes_metadata(call: Sysno) -> bool {
+    ["chmod", "chown", "utime", "setxattr", "removexattr", "file_setattr"]
+        .iter()
+        .any(|it| call.name().contains(it))
 }

@@ -1,29 +1,50 @@
-//! Keeps values that have left a task node from changing the real machine.
+//! Keeps code that has left a task node from changing the real machine.
 //!
-//! A task node shares the memory of its test. So a guard that it returns or shares can be dropped elsewhere, where the calls of `std`
-//! are real. Nothing shows which value makes a call, so the place decides:
+//! A task node shares the memory of its test. So a guard that it returns or shares can be dropped elsewhere, and a hook that it sets can be
+//! called elsewhere, where the calls of `std` are real. Nothing shows which value makes a call, so the place decides:
 //!
-//! | the caller | a removal | another change of a file; a new socket or program |
-//! |---|---|---|
-//! | a task of `sim-io` on a node that has run a task node, or a value of `Run::shared` at its drop | has no effect | fails |
-//! | any other code of the test | has no effect if a task node has created that path on its own disk | is real |
+//! | the caller | a removal | another change of a file | a new program | a new socket |
+//! |---|---|---|---|---|
+//! | a task of `sim-io` on a node that has run a task node, or a value of `Run::shared` at its drop | has no effect | fails | fails | fails |
+//! | a panic hook; or other code in the run of a test's body, such as its subscriber | has no effect | has no effect | fails | is real |
+//! | a script or an invariant | has no effect on a namesake | is real | is real | is real |
+//! | code outside all runs | has no effect on a namesake | fails for a namesake | is real | is real |
+//! | an exit handler after a body | has no effect | has no effect, but to create or write one, as code coverage does | is real | is real |
 //!
-//! Not here: raw system calls, which only a task node traps.
+//! A namesake is a real file whose path a task node has created on its own disk.
+//!
+//! Not here: raw system calls, which only a task node traps; and the exit handlers of a task node, which `sim-tokio` does not register.
 
+use std::backtrace::Backtrace;
 use std::cell::Cell;
 use std::ffi::{c_int, c_long};
-use std::path::{Path, PathBuf, absolute};
+use std::fs::File;
+use std::os::fd::IntoRawFd;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::thread;
 
+use sim_guard::unwatched;
 use sim_guard::watch::if_watched;
 use sim_io::simulation::is_dropping_shared_values;
 use sim_runtime::Handle;
 use sim_runtime::export::is_exporting;
+use sim_runtime::external::without_watchdog;
 
 use super::node::TaskNodes;
-use crate::native::memory::Memory;
+use crate::native::confinement::has_confined_thread;
+use crate::native::real_paths::{named_by, real_path};
 use crate::syscalls::attempts::changes_named_file;
 use crate::syscalls::table;
+
+const REFUSED: i64 = -(libc::EPERM as i64);
+const NULL_DEVICE: &str = "/dev/null";
+
+static PROCESS_HAS_TASK_NODES: AtomicBool = AtomicBool::new(false);
+/// Then the process has no other test, and its runs have no script or invariant of the user.
+static PROCESS_HAS_BODY: AtomicBool = AtomicBool::new(false);
+static EXITS_AFTER_BODY: AtomicBool = AtomicBool::new(false);
 
 /// The real files and folders whose paths a task node has created on its disk. Only existing ones are listed, so random names of
 /// temporary files do not add up.
@@ -39,8 +60,16 @@ fn namesakes() -> MutexGuard<'static, Vec<PathBuf>> {
 }
 
 /// On the thread of a run.
-pub(super) fn note_task_node() {
+pub(super) fn note_task_node(is_body: bool) {
+    PROCESS_HAS_TASK_NODES.store(true, Ordering::Relaxed);
+    PROCESS_HAS_BODY.fetch_or(is_body, Ordering::Relaxed);
     RUN_HAS_TASK_NODES.set(true);
+}
+
+/// The exit handlers are about to run. One may drop a guard that a body has left in a static.
+pub fn note_exit() {
+    let has_body = PROCESS_HAS_BODY.load(Ordering::Relaxed) || has_confined_thread();
+    EXITS_AFTER_BODY.store(has_body, Ordering::Relaxed);
 }
 
 /// A call of a task node has succeeded.
@@ -75,29 +104,80 @@ const HERE: u64 = libc::AT_FDCWD as u64;
 
 /// Answers a call of code outside all nodes in place of Linux, or returns `None`. An error is its negated number.
 pub(super) fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> {
-    let removed = match number {
-        #[cfg(target_arch = "x86_64")]
-        libc::SYS_unlink | libc::SYS_rmdir => Some((HERE, arguments[0])),
-        libc::SYS_unlinkat => Some((arguments[0], arguments[1])),
-        _ => None,
-    };
-    if removed.is_none() && !RUN_HAS_TASK_NODES.get() || is_exporting() {
+    let exits_after_body = EXITS_AFTER_BODY.load(Ordering::Relaxed);
+    if !exits_after_body && !PROCESS_HAS_TASK_NODES.load(Ordering::Relaxed) || is_exporting() {
+        return None;
+    }
+    let changes_file = number == libc::SYS_fchmod || changes_named_file(number, arguments);
+    if !changes_file && !matches!(number, libc::SYS_socket | libc::SYS_execve) {
         return None;
     }
 
-    let has_effect =
-        matches!(number, libc::SYS_socket | libc::SYS_execve) || changes_named_file(number, arguments);
-    if has_effect && is_beside_task_node() {
-        if removed.is_none() {
-            report(number);
-            return Some(-i64::from(libc::EPERM));
+    if exits_after_body && changes_file {
+        return if may_create(number) { None } else { Some(0) };
+    }
+    if is_beside_task_node() {
+        if is_removal(number) {
+            return Some(0);
         }
-        return Some(0);
+        report(number);
+        return Some(REFUSED);
+    }
+    if number == libc::SYS_socket {
+        return None;
     }
 
-    let (folder, path) = removed.filter(|_| !namesakes().is_empty())?;
-    let path = sim_guard::unwatched(|| real_path(folder, path))?;
-    namesakes().iter().any(|namesake| path.starts_with(namesake)).then_some(0)
+    // The simulator itself writes to the memory of node processes.
+    let paths = unwatched(|| named_by(number, arguments));
+    if changes_file && paths.iter().all(|path| path.starts_with("/proc") || path == Path::new(NULL_DEVICE)) {
+        return None;
+    }
+
+    let is_in_run = RUN_HAS_TASK_NODES.get() || if_watched(|| ()).is_some();
+    if is_in_run && PROCESS_HAS_BODY.load(Ordering::Relaxed) || is_in_panic_hook() {
+        return Some(without_effect(number));
+    }
+
+    let is_namesake = |path: &PathBuf| namesakes().iter().any(|namesake| path.starts_with(namesake));
+    match changes_file && paths.iter().any(is_namesake) {
+        true if is_removal(number) => Some(0),
+        true if !is_in_run => Some(REFUSED),
+        _ => None,
+    }
+}
+
+fn is_removal(number: c_long) -> bool {
+    #[cfg(target_arch = "x86_64")]
+    if matches!(number, libc::SYS_unlink | libc::SYS_rmdir) {
+        return true;
+    }
+    number == libc::SYS_unlinkat
+}
+
+fn may_create(number: c_long) -> bool {
+    #[cfg(target_arch = "x86_64")]
+    if number == libc::SYS_mkdir {
+        return true;
+    }
+    matches!(number, libc::SYS_openat | libc::SYS_mkdirat)
+}
+
+/// Only the stack tells a hook from the destructors that run after it, which may be those of the test.
+fn is_in_panic_hook() -> bool {
+    let stack = || without_watchdog(|| unwatched(|| Backtrace::force_capture().to_string()));
+    thread::panicking() && stack().contains("panic_with_hook")
+}
+
+/// At an error, a hook or a subscriber may panic, and so fail a correct test or abort its process.
+fn without_effect(number: c_long) -> i64 {
+    match number {
+        libc::SYS_execve => REFUSED,
+        libc::SYS_openat => {
+            let null = unwatched(|| File::options().read(true).write(true).open(NULL_DEVICE));
+            null.map_or(REFUSED, |null| null.into_raw_fd().into())
+        }
+        _ => 0,
+    }
 }
 
 /// The simulator's own calls are not watched.
@@ -112,13 +192,4 @@ fn report(number: c_long) {
     if let Some((world, row)) = Handle::try_current().zip(table::row(number)) {
         world.refuse_call(&format!("{} on the real machine, beside a task node", row.number.name()));
     }
-}
-
-/// `folder` is a real descriptor, and `path` the address of a string.
-fn real_path(folder: u64, path: u64) -> Option<PathBuf> {
-    let path = Memory::OWN.path(path).ok()?;
-    if folder as c_int == libc::AT_FDCWD {
-        return absolute(path).ok();
-    }
-    Some(Path::new("/proc/self/fd").join((folder as c_int).to_string()).read_link().ok()?.join(path))
 }

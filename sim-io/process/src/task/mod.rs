@@ -15,7 +15,7 @@
 //! | `support` | which calls a task node can make |
 //! | `futex` | waits for locks |
 //! | `watcher` | answers the functions that the guard replaces |
-//! | `escaped` | values that leave a node, and are dropped where calls are real |
+//! | `escaped` | values and hooks that leave a node, and run where calls are real |
 //!
 //! Invariant: a call is simulated, is harmless (`native/fiber/housekeeping.rs`), or ends the run as undecided.
 
@@ -37,6 +37,7 @@ use std::time::Duration;
 use sim_runtime::Handle;
 use sim_runtime::external::needs_process;
 
+pub use self::escaped::note_exit;
 pub use self::node::FIRST_DESCRIPTOR;
 use self::node::{TaskNode, TaskNodes};
 use self::thread::{TaskThread, Wait, with_current};
@@ -51,7 +52,7 @@ use crate::test_environment::TestEnvironment;
 pub async fn run(test: Option<Arc<TestEnvironment>>, main: Box<dyn FnOnce()>) {
     refuse_in_task("starts another task node");
     LazyLock::force(&watcher::REPLACED);
-    escaped::note_task_node();
+    escaped::note_task_node(test.is_some());
 
     match Fiber::spawn(test.as_ref().map(|test| test.thread_name.as_str()), main) {
         Ok(fiber) => TaskThread::first(TaskNode::new(test), fiber).await,

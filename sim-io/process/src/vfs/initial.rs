@@ -90,13 +90,14 @@ pub(crate) struct FileSettings {
     pub(crate) working_folder: Option<PathBuf>,
     /// See [`TestEnvironment::executables`].
     pub(crate) executables: Option<PathBuf>,
+    /// The node gets a copy of each real file that it looks for.
+    pub(crate) copies_missed_files: bool,
 }
 
 impl FileSettings {
     /// Adds the folders of a test.
     pub(crate) fn add_test(&mut self, test: &TestEnvironment) {
-        let rules = CopyRules { is_listed: Box::new(|_| true), modified: None, added: Default::default() };
-        let rules = Arc::new(rules);
+        let rules = Arc::new(CopyRules::plain());
 
         let real = |folder: &PathBuf| unwatched(|| folder.canonicalize()).ok();
         let mut folders: Vec<_> = test.folders.iter().filter_map(real).collect();
@@ -111,6 +112,7 @@ impl FileSettings {
         self.readable.extend(test.executables.clone());
         self.executables.clone_from(&test.executables);
         self.working_folder = Some(test.working_folder.clone());
+        self.copies_missed_files = true;
     }
 }
 
@@ -158,6 +160,7 @@ pub(crate) fn prepare(machine: &Rc<Machine>, settings: &FileSettings) -> io::Res
         // This copies the folders above it in every run.
         vfs.entry_at(folder);
     }
+    files.missed.are_copied.update(|are_copied| are_copied || settings.copies_missed_files);
     let working_folder = settings.working_folder.as_deref().unwrap_or(Path::new(HOME));
     Ok(vfs.entry_at(working_folder).filter(Location::is_folder).unwrap_or_else(|| files.root()))
 }
@@ -246,7 +249,7 @@ impl Vfs<'_> {
     }
 
     /// Copies only the owner's permissions, since the others depend on the real umask.
-    fn install_copy(self, path: &Path, real: &Path, last: LastLink) -> io::Result<()> {
+    pub(super) fn install_copy(self, path: &Path, real: &Path, last: LastLink) -> io::Result<()> {
         let named = |error: io::Error| io::Error::other(format!("cannot copy {}: {error}", real.display()));
         consulted::note(real, Aspect::Entry);
         let found =

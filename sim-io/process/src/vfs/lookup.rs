@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use sim_guard::unwatched;
 
+use super::missed::Request;
 use super::{Vfs, missing};
 use crate::abi::{Errno, Result, require};
 use crate::native::grants::MAX_LINKS;
@@ -50,6 +51,8 @@ struct Walk {
     links: usize,
     /// The folder that it must not leave.
     boundary: Option<Location>,
+    /// Set in the node of a test's body.
+    request: Option<Request>,
 }
 
 impl Vfs<'_> {
@@ -57,7 +60,15 @@ impl Vfs<'_> {
     pub(crate) fn place(self, start: Location, path: &Path, last: LastLink) -> Result<Place> {
         let start = self.refresh(start);
         let boundary = self.restricts(libc::RESOLVE_BENEATH | libc::RESOLVE_IN_ROOT).then(|| start.clone());
-        self.walk(&mut Walk { links: 0, boundary }, start, path, last)
+        let missed = &self.machine.files.missed;
+        let request = if missed.are_copied.get() { Some(Request::new(&start, path, last)) } else { None };
+
+        let mut walk = Walk { links: 0, boundary, request };
+        let place = self.walk(&mut walk, start, path, last)?;
+        if let Some(request) = &walk.request {
+            missed.note_use(request, &place);
+        }
+        Ok(place)
     }
 
     /// The bytes of a small file that the simulator itself reads.
@@ -132,6 +143,7 @@ impl Vfs<'_> {
         };
         if entry.is_none() {
             missing::report(&folder.path, name);
+            entry = walk.request.as_ref().and_then(|request| self.copy_missed(request, &folder, name));
         }
         if let Some(last) = onward
             && let Some(link) = entry.as_ref().filter(|entry| entry.kind() == libc::S_IFLNK)

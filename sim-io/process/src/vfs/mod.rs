@@ -8,12 +8,13 @@
 //! | `network` | `/proc/net` |
 //! | `processes` | `/proc/PID` |
 //! | `missing` | reports files of `/proc` that are not simulated |
+//! | `missed` | copies the real files that the body of a test looks for |
 //! | `initial` | the folders and files that a disk starts with |
 //! | `image` | an image as the root folder, and the mounts over it |
 //! | `mounts` | tmpfs and volumes |
 //! | `tools` | the real machine's programs for a debugger's command |
 //!
-//! Invariant: whether a hidden real file exists has no effect on a run.
+//! Invariant: whether a hidden real file exists has no effect on a run, except in the node of a test's body.
 
 mod lookup;
 mod tree;
@@ -21,6 +22,7 @@ mod system;
 mod network;
 mod processes;
 mod missing;
+mod missed;
 mod initial;
 mod image;
 mod mounts;
@@ -32,6 +34,7 @@ use crate::abi::{Credentials, Pid, ROOT, Tid};
 use crate::machine::Machine;
 pub(crate) use initial::{FileSettings, Source, prepare};
 pub(crate) use lookup::{LastLink, Place};
+pub(crate) use missed::MissedFiles;
 pub(crate) use mounts::Mountable;
 pub(crate) use processes::location_of;
 pub(crate) use system::CGROUP;

@@ -1,5 +1,6 @@
 //! The body of a test with the surroundings that it has under `#[tokio::test]`, and a record of what it does in this process's runs.
 
+use std::collections::BTreeSet;
 use std::future::{pending, poll_fn};
 use std::io::{self, Write};
 use std::panic::{self, AssertUnwindSafe, Location, catch_unwind};
@@ -11,8 +12,9 @@ use std::{env, thread};
 use futures::FutureExt;
 use futures::future::LocalBoxFuture;
 use sim_io::runtime::event::share_events;
+use sim_io::runtime::external::end_run_undecided;
 use sim_io::runtime::guest;
-use sim_io::runtime::verdict::Failure;
+use sim_io::runtime::verdict::{Failure, UNFIT_MACHINE};
 use sim_io::runtime::words::panic_message;
 use sim_process::test_environment::{Attempts, TestEnvironment};
 use sim_runner::should_panic;
@@ -60,6 +62,7 @@ pub(super) struct Body {
 struct Record {
     conduct: Conduct,
     lacking_files: Vec<PathBuf>,
+    copied_files: BTreeSet<PathBuf>,
 }
 
 impl Body {
@@ -121,8 +124,14 @@ impl Body {
         }
     }
 
-    /// Runs it as a task of our executor.
-    pub(super) async fn without_runtime(self: Arc<Self>) -> Option<String> {
+    /// Runs it as a task of our executor. With `only_folder`, it can write nowhere else.
+    pub(super) async fn without_runtime(self: Arc<Self>, only_folder: Option<PathBuf>) -> Option<String> {
+        // Each run has a thread of its own, so the test can still write its reports and its code coverage.
+        if let Some(Err(lack)) = only_folder.as_deref().map(native::confine) {
+            end_run_undecided(UNFIT_MACHINE, format!("a body beside a real server needs {lack}"));
+            return pending().await;
+        }
+
         // `tokio::select!` needs no runtime.
         native::seed_this_thread();
         self.watch_for_missing_runtime();
@@ -172,7 +181,8 @@ impl Body {
     pub(super) fn note_attempts(&self, attempts: Attempts) {
         let mut record = self.record();
         record.conduct.attempts_write |= attempts.has_written;
-        record.conduct.lacks_file_or_server |= attempts.lacks_server || !attempts.lacking_files.is_empty();
+        record.conduct.lacks_server |= attempts.lacks_server;
+        record.copied_files.extend(attempts.copied_files);
         if !attempts.lacking_files.is_empty() {
             record.lacking_files = attempts.lacking_files;
         }
@@ -190,6 +200,14 @@ impl Body {
     /// The real files that the latest such run has looked for in vain.
     pub(super) fn lacking_files(&self) -> Vec<PathBuf> {
         self.record().lacking_files.clone()
+    }
+
+    /// The real files outside its folders whose copies any run has used. A folder is left out if a file in it is listed.
+    pub(super) fn copied_files(&self) -> Vec<PathBuf> {
+        let mut files = Vec::from_iter(self.record().copied_files.iter().rev().cloned());
+        files.dedup_by(|outer, inner| inner.starts_with(outer));
+        files.reverse();
+        files
     }
 
     fn record(&self) -> MutexGuard<'_, Record> {

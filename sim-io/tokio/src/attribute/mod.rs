@@ -7,6 +7,7 @@
 //! | `body` | the body with the surroundings of its test, and what it has done |
 //! | `node` | the simulation around it |
 //! | `stage` | where it runs next |
+//! | `temporary` | its folder beside a real server |
 //! | `unsimulated` | runs it without a node |
 //! | `notes` | tells of a file or a date that may have decided the verdict |
 //!
@@ -16,6 +17,7 @@ mod folders;
 mod body;
 mod node;
 mod stage;
+mod temporary;
 mod unsimulated;
 mod notes;
 
@@ -34,7 +36,8 @@ use sim_runner::{alone, nested, should_panic};
 pub use tokio::runtime::Builder;
 
 use self::body::Body;
-use self::stage::{Ending, Reason, Stage};
+use self::stage::{Conduct, Ending, Reason, Stage};
+use self::temporary::TemporaryFolder;
 
 /// These carry the [`Stage`] into the next process, and whether the body has used its runtime.
 const STAGE: &str = "SIM_TOKIO_STAGE";
@@ -125,9 +128,24 @@ fn run_body(test: &Test, main: body::Main, settings: Settings) {
             }
             (None, None) => Stage::Tasks,
         };
+        let temporary = if stage == Stage::RealServer { Some(enter_temporary_folder()) } else { None };
         // A user who asks for one kind of node gets no other.
-        Attempt { test, body, stage, may_move: chosen.is_none() }.run();
+        Attempt { test, body, stage, may_move: chosen.is_none(), temporary }.run();
     });
+}
+
+/// Makes a new folder that of `env::temp_dir`.
+fn enter_temporary_folder() -> TemporaryFolder {
+    let folder = TemporaryFolder::new().unwrap_or_else(|lack| {
+        should_panic::reject();
+        testing::end_without_verdict(format!("not a pass: a body beside a real server needs {lack}"))
+    });
+    #[allow(unsafe_code, reason = "a body inherits the variables of its process")]
+    // SAFETY: this process has only one test, whose first run has not begun.
+    unsafe {
+        env::set_var("TMPDIR", folder.path());
+    }
+    folder
 }
 
 /// The seeds of a test in one stage.
@@ -136,24 +154,27 @@ struct Attempt<'a> {
     body: Arc<Body>,
     stage: Stage,
     may_move: bool,
+    /// Only in [`Stage::RealServer`].
+    temporary: Option<TemporaryFolder>,
 }
 
 impl Attempt<'_> {
     fn run(&self) {
-        let Self { test, body, stage, may_move } = self;
+        let Self { test, body, stage, may_move, temporary } = self;
         let supervision = Supervision {
             is_serial: self.node() == Some(TokioNode::Task),
             only_seed: if let Stage::Alone(seed) = stage { Some(*seed) } else { None },
             is_body: true,
             node: self.node(),
             may_start_again: *may_move,
-            after_pass: Some(&|| self.start_again_if_due(Ending::Passes, "")),
+            after_pass: Some(&|| _ = self.start_again_if_due(Ending::Passes, "")),
             before_failure: Some(&|run| self.review_failure(run)),
         };
 
         let Some(node) = self.node() else {
             let of_runs = body.clone();
-            let make = move || of_runs.clone().without_runtime().boxed_local();
+            let only_folder = temporary.as_ref().map(|folder| folder.path().to_owned());
+            let make = move || of_runs.clone().without_runtime(only_folder.clone()).boxed_local();
             return testing::run_main_seeds(test, Box::new(make), body.place, &supervision);
         };
         #[allow(unsafe_code, reason = "a body inherits the variables of its process")]
@@ -176,6 +197,7 @@ impl Attempt<'_> {
             should_panic::reject();
             testing::end_without_verdict(message.to_owned());
         }
+        notes::tell_of_copied_files(test, &body.copied_files());
         notes::warn_of_lacking_files(test, &body.lacking_files());
     }
 
@@ -183,7 +205,7 @@ impl Attempt<'_> {
         match self.stage {
             Stage::Tasks | Stage::Alone(_) => Some(TokioNode::Task),
             Stage::Processes | Stage::AfterCrash | Stage::AfterFailure => Some(TokioNode::Process),
-            Stage::RealMachine => None,
+            Stage::RealMachine | Stage::RealServer => None,
         }
     }
 
@@ -200,7 +222,7 @@ impl Attempt<'_> {
             _ => Ending::Fails { seed: *seed, has_fresh_statics },
         };
         self.body.note_failure(first);
-        self.start_again_if_due(ending, first.evidence.lines().next().unwrap_or_default());
+        let of_server = self.start_again_if_due(ending, first.evidence.lines().next().unwrap_or_default());
 
         let Some(node) = self.node() else {
             self.reject_foreign_deadlock(run);
@@ -209,15 +231,19 @@ impl Attempt<'_> {
         // Under `#[tokio::test]`, a body that hangs or crashes does not satisfy `#[should_panic]`. Our assertions count as panics.
         let is_panic = first.property == PANIC || first.category == Category::Invariant;
         let lacking_files = self.body.lacking_files();
-        if !is_panic || notes::is_due_to_lacking_file(first, &lacking_files) {
+        if !is_panic || notes::is_due_to_lacking_file(first, &lacking_files) || of_server.is_some() {
             should_panic::reject();
         }
+        // Not in the report, which a test with `#[should_panic]` does not show.
+        notes::tell_of_copied_files(self.test, &self.body.copied_files());
 
         let may_be_date =
             is_first_seed && first.category == Category::Crash && should_panic::expected().is_none();
         let of_date =
             may_be_date.then(|| notes::of_date(node::simulation(self.test, &self.body, node), *seed));
-        notes::of_lacking_files(&lacking_files) + &of_date.unwrap_or_default()
+        notes::of_lacking_files(&lacking_files)
+            + &of_server.unwrap_or_default()
+            + &of_date.unwrap_or_default()
     }
 
     /// On the real machine, a hang satisfies `#[should_panic]` only in a body that is written for `sim-io`.
@@ -228,18 +254,33 @@ impl Attempt<'_> {
         }
     }
 
-    fn start_again_if_due(&self, ending: Ending, evidence: &str) {
+    /// Returns a note for the report if a move is due, but this machine does not allow it.
+    fn start_again_if_due(&self, ending: Ending, evidence: &str) -> Option<String> {
+        if !self.may_move {
+            return None;
+        }
         let conduct = self.body.conduct();
-        let Some((stage, reason)) = stage::next(self.stage, ending, conduct).filter(|_| self.may_move) else {
-            return;
-        };
+        let mut next = stage::next(self.stage, ending, conduct)?;
+        if next.0 == Stage::RealServer
+            && let Err(lack) = TemporaryFolder::new()
+        {
+            // The failure may still be due to the statics of a task node.
+            let among_nodes = stage::next(self.stage, ending, Conduct { lacks_server: false, ..conduct });
+            let Some(among_nodes) = among_nodes else { return Some(notes::of_unreached_server(&lack)) };
+            next = among_nodes;
+        }
 
+        let (stage, reason) = next;
         let test = self.test;
         let note = match reason {
-            Reason::CallsSimIo => note_of_real_machine(test, "it calls `sim-io`"),
-            Reason::LacksFileOrServer => note_of_real_machine(
-                test,
-                "it has failed without a file or a server that the simulation lacks",
+            Reason::CallsSimIo => format!(
+                "{}: note: the body runs with the real files and sockets of this machine: it uses no tokio runtime, and it calls `sim-io`\n",
+                test.path()
+            ),
+            Reason::LacksServer => format!(
+                "{}: note: the body runs with the real sockets of this machine, and can write only to a temporary folder: \
+                 it uses no tokio runtime, and it has failed without a server that the simulation lacks\n",
+                test.path()
             ),
             Reason::MissesRuntime => {
                 format!("{}: note: the body returns to a node: it needs a runtime\n", test.path())
@@ -252,6 +293,7 @@ impl Attempt<'_> {
             Reason::NeverYields => note_of_processes(test, "a task never yields, and may wait for a thread"),
         };
         eprint!("{note}");
+        self.temporary.iter().for_each(TemporaryFolder::remove);
         alone::start_again(&self.variables(&stage.name()))
     }
 
@@ -263,11 +305,4 @@ impl Attempt<'_> {
 
 fn note_of_processes(test: &Test, why: &str) -> String {
     format!("{}: note: each seed runs as a process, which is slower: {}\n", test.path(), printable(why))
-}
-
-fn note_of_real_machine(test: &Test, why: &str) -> String {
-    format!(
-        "{}: note: the body runs with the real files and sockets of this machine: it uses no tokio runtime, and {why}\n",
-        test.path()
-    )
 }

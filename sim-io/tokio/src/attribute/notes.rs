@@ -11,7 +11,31 @@ use sim_runner::testing::Test;
 
 const SHOWN_FILES: usize = 3;
 
-const READABLE: &str = "a body can read the files of its workspace and of its path dependencies";
+/// Enough for the settings and fixtures of a test. One that walks a folder uses many more.
+const SHOWN_COPIES: usize = 20;
+
+const READABLE: &str = "a body gets copies only of readable files, folders and links";
+
+/// The verdict depends on these files, which another machine may lack.
+pub(super) fn tell_of_copied_files(test: &Test, files: &[PathBuf]) {
+    if files.is_empty() {
+        return;
+    }
+    let mut names = Vec::from_iter(files.iter().take(SHOWN_COPIES).map(|file| file.display().to_string()));
+    if files.len() > SHOWN_COPIES {
+        names.push(format!("and {} more", files.len() - SHOWN_COPIES));
+    }
+    let names = names.join(", ");
+    print_uncaptured(&format!("{}: note: the body has used copies of real files: {names}\n", test.path()));
+}
+
+/// `lack` is what this machine lacks.
+pub(super) fn of_unreached_server(lack: &str) -> String {
+    format!(
+        "\n  note: the test has missed a server, but stays in the simulation: to protect the real files, this machine needs {lack}\
+         \n  help: `SIM_TOKIO=native` or `#[sim_io::test]` runs it with real sockets and real files"
+    )
+}
 
 pub(super) fn of_lacking_files(files: &[PathBuf]) -> String {
     if files.is_empty() {

@@ -5,13 +5,14 @@
 //!     │  ├──needs a process, or hangs───────────────────────────┴──► node process
 //!     │  ├──fails with fresh statics, and does not repeat──► node process, after a failure
 //!     │  └──crashes──► node process, after a crash
-//!     └──is written for `sim-io`, or lacks a real file or server──► real machine ──misses its runtime──► task node
+//!     ├──lacks a real server──► beside that server ──misses its runtime──► task node
+//!     └──calls `sim-io`──► real machine ──misses its runtime──► task node
 //! ```
 //!
-//! The last row also applies to node processes.
+//! The last two rows also apply to node processes, and the last one to a body beside a real server.
 //!
 //! Invariants: the failure of a task node is reported only if its seed also fails with fresh statics; a body that has used its runtime
-//! never reaches the real machine, so the stages form no circle.
+//! never reaches the real machine, so the stages form no circle; only a body that calls `sim-io` can change a real file.
 
 /// Where the seeds of a body run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -26,6 +27,8 @@ pub(super) enum Stage {
     AfterFailure,
     /// On our executor and without a runtime, as under `sim_io::test`.
     RealMachine,
+    /// The same, but it can write only to a temporary folder.
+    RealServer,
 }
 
 /// How a run has ended.
@@ -54,14 +57,14 @@ pub(super) struct Conduct {
     pub(super) uses_runtime: bool,
     pub(super) calls_sim_io: bool,
     pub(super) attempts_write: bool,
-    pub(super) lacks_file_or_server: bool,
+    pub(super) lacks_server: bool,
 }
 
 /// Why a test starts again.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Reason {
     CallsSimIo,
-    LacksFileOrServer,
+    LacksServer,
     MissesRuntime,
     MayUseStatics,
     UsesStatics,
@@ -74,12 +77,16 @@ pub(super) enum Reason {
 pub(super) fn next(stage: Stage, ending: Ending, conduct: Conduct) -> Option<(Stage, Reason)> {
     let has_failed = matches!(ending, Ending::Fails { .. });
     let may_leave_nodes = !conduct.uses_runtime;
-    let needs_real_input = has_failed && conduct.lacks_file_or_server && !conduct.attempts_write;
+    let needs_server = has_failed && conduct.lacks_server && !conduct.attempts_write;
 
     match (stage, ending) {
-        (Stage::RealMachine, _) => conduct.uses_runtime.then_some((Stage::Tasks, Reason::MissesRuntime)),
+        (Stage::RealMachine | Stage::RealServer, _) if conduct.uses_runtime => {
+            Some((Stage::Tasks, Reason::MissesRuntime))
+        }
+        (Stage::RealMachine, _) => None,
         _ if may_leave_nodes && conduct.calls_sim_io => Some((Stage::RealMachine, Reason::CallsSimIo)),
-        _ if may_leave_nodes && needs_real_input => Some((Stage::RealMachine, Reason::LacksFileOrServer)),
+        (Stage::RealServer, _) => None,
+        _ if may_leave_nodes && needs_server => Some((Stage::RealServer, Reason::LacksServer)),
         (Stage::Processes | Stage::AfterCrash | Stage::AfterFailure, _) => None,
 
         (_, Ending::NeedsProcess) => Some((Stage::Processes, Reason::Refusal)),
@@ -108,12 +115,20 @@ impl Stage {
             Self::AfterCrash => "after a crash".to_owned(),
             Self::AfterFailure => "after a failure".to_owned(),
             Self::RealMachine => "real machine".to_owned(),
+            Self::RealServer => "real server".to_owned(),
         }
     }
 
     pub(super) fn named(name: &str) -> Option<Self> {
         let alone = name.parse().ok().map(Self::Alone);
-        let others = [Self::Tasks, Self::Processes, Self::AfterCrash, Self::AfterFailure, Self::RealMachine];
+        let others = [
+            Self::Tasks,
+            Self::Processes,
+            Self::AfterCrash,
+            Self::AfterFailure,
+            Self::RealMachine,
+            Self::RealServer,
+        ];
         alone.or(others.into_iter().find(|stage| stage.name() == name))
     }
 }
@@ -130,7 +145,8 @@ mod tests {
     const DIFFERS_FIRST: Ending = DoesNotRepeat { seed: 1, has_fresh_statics: true };
     const DIFFERS_LATER: Ending = DoesNotRepeat { seed: 7, has_fresh_statics: false };
 
-    const STAGES: [Stage; 6] = [Tasks, Alone(7), Processes, AfterCrash, AfterFailure, RealMachine];
+    const STAGES: [Stage; 7] =
+        [Tasks, Alone(7), Processes, AfterCrash, AfterFailure, RealMachine, RealServer];
     const ENDINGS: [Ending; 8] =
         [Passes, FAILS_FIRST, FAILS_LATER, NeedsProcess, EndsItsProcess, DIFFERS_FIRST, DIFFERS_LATER, Hangs];
 
@@ -139,7 +155,7 @@ mod tests {
             uses_runtime: words.contains("runtime"),
             calls_sim_io: words.contains("sim-io"),
             attempts_write: words.contains("writes"),
-            lacks_file_or_server: words.contains("lacks"),
+            lacks_server: words.contains("lacks"),
         }
     }
 
@@ -161,13 +177,16 @@ mod tests {
             (Tasks, Passes, "sim-io, writes", Some(RealMachine)),
             (Processes, FAILS_FIRST, "sim-io", Some(RealMachine)),
             (Tasks, Passes, "sim-io, runtime", None),
-            (Tasks, FAILS_FIRST, "lacks", Some(RealMachine)),
-            (Processes, FAILS_FIRST, "lacks", Some(RealMachine)),
+            (Tasks, FAILS_FIRST, "lacks", Some(RealServer)),
+            (Processes, FAILS_FIRST, "lacks", Some(RealServer)),
             (Tasks, Passes, "lacks", None),
             (Tasks, FAILS_FIRST, "lacks, writes", None),
             (Tasks, FAILS_FIRST, "lacks, runtime", None),
             (RealMachine, FAILS_LATER, "sim-io", None),
             (RealMachine, Passes, "sim-io, runtime", Some(Tasks)),
+            (RealServer, FAILS_LATER, "lacks", None),
+            (RealServer, Passes, "sim-io", Some(RealMachine)),
+            (RealServer, FAILS_FIRST, "sim-io, runtime", Some(Tasks)),
         ] {
             let found = next(stage, ending, conduct(words)).map(|(stage, _)| stage);
             assert_eq!(found, expected, "{stage:?}, {ending:?}, {words}");
@@ -178,7 +197,7 @@ mod tests {
     #[test]
     fn every_test_comes_to_an_end() {
         fn follow(stage: Stage, has_used_runtime: bool, starts: usize) {
-            assert!(starts <= 8, "{stage:?} is part of a circle");
+            assert!(starts <= 9, "{stage:?} is part of a circle");
             for words in ["", "runtime", "sim-io", "lacks", "sim-io, runtime"] {
                 let mut conduct = conduct(words);
                 conduct.uses_runtime |= has_used_runtime;

@@ -11,6 +11,7 @@ use libc::addrinfo;
 use sim_guard::{Real, c_name};
 use sim_io::net::ToSocketAddrs;
 use sim_process::task::{self, FIRST_DESCRIPTOR};
+use sim_process::test_environment::{answer_confined, has_confined_thread};
 
 use super::note_use_of_runtime;
 
@@ -55,7 +56,7 @@ macro_rules! call_of_glibc {
 /// returns `None`.
 macro_rules! system_calls {
     ($($name:ident($($argument:ident),*) = $($number:ident[$($register:expr),*])|+ $(after $first:expr,)? $(or $outside:expr)?;)*) => {
-        real_functions!($($name)* socketpair getaddrinfo exit posix_spawnp posix_spawn_file_actions_init);
+        real_functions!($($name)* socketpair getaddrinfo exit __cxa_atexit on_exit posix_spawnp posix_spawn_file_actions_init);
         $(
             #[unsafe(no_mangle)]
             unsafe extern "C" fn $name($($argument: u64),*) -> c_long {
@@ -86,6 +87,11 @@ system_calls! {
     linkat(from, old, to, new, flags) = SYS_linkat[from, old, to, new, flags, 0];
     symlink(target, path) = SYS_symlink[target, path, 0, 0, 0, 0] | SYS_symlinkat[target, HERE, path, 0, 0, 0];
     chmod(path, mode) = SYS_chmod[path, mode, 0, 0, 0, 0] | SYS_fchmodat[HERE, path, mode, 0, 0, 0];
+    fchmod(fd, mode) = SYS_fchmod[fd, mode, 0, 0, 0, 0];
+    futimens(fd, times) = SYS_utimensat[fd, 0, times, 0, 0, 0];
+    chown(path, user, group) = SYS_chown[path, user, group, 0, 0, 0] | SYS_fchownat[HERE, path, user, group, 0, 0];
+    truncate(path, len) = SYS_truncate[path, len, 0, 0, 0, 0];
+    truncate64(path, len) = SYS_truncate[path, len, 0, 0, 0, 0];
     epoll_wait(fd, events, most, timeout) = SYS_epoll_wait[fd, events, most, timeout, 0, 0] | SYS_epoll_pwait[fd, events, most, timeout, 0, 8]
         after (timeout as c_int > 0).then(note_use_of_runtime),;
     epoll_create1(flags) = SYS_epoll_create1[flags, 0, 0, 0, 0, 0];
@@ -117,7 +123,10 @@ system_calls! {
 pub(super) unsafe fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> {
     // SAFETY: the caller keeps the contract of the call.
     match unsafe { task::system_call(number, arguments) } {
-        None => task::answer_outside(number, arguments),
+        // SAFETY: as above.
+        None => {
+            task::answer_outside(number, arguments).or_else(|| unsafe { answer_confined(number, arguments) })
+        }
         result => result,
     }
 }
@@ -182,8 +191,36 @@ unsafe extern "C" fn exit(status: c_int) -> ! {
             sim_io::runtime::Handle::current().end_process("exit", false)
         });
     }
+    task::note_exit();
     // SAFETY: the type is that of the C function.
     unsafe { real::exit.get::<unsafe extern "C" fn(c_int) -> !>()(status) }
+}
+
+/// An exit handler would run on the thread of the test, where all calls are real. So the handlers of a task node or a confined body never
+/// run, like those of a killed process. Code coverage has registered its own before.
+fn drops_exit_handlers() -> bool {
+    task::is_inside() || has_confined_thread()
+}
+
+/// `atexit` and the statics of C++ call this.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn __cxa_atexit(handler: u64, argument: u64, library: u64) -> c_int {
+    if drops_exit_handlers() {
+        return 0;
+    }
+    // SAFETY: the arguments are registers, and the caller keeps the contract of the function.
+    unsafe {
+        real::__cxa_atexit.get::<unsafe extern "C" fn(u64, u64, u64) -> c_int>()(handler, argument, library)
+    }
+}
+
+#[unsafe(no_mangle)]
+unsafe extern "C" fn on_exit(handler: u64, argument: u64) -> c_int {
+    if drops_exit_handlers() {
+        return 0;
+    }
+    // SAFETY: the arguments are registers, and the caller keeps the contract of the function.
+    unsafe { real::on_exit.get::<unsafe extern "C" fn(u64, u64) -> c_int>()(handler, argument) }
 }
 
 /// glibc's own keeps the files that it has read in statics. Here it only gets addresses, for which it reads nothing.

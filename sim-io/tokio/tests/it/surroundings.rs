@@ -1,6 +1,6 @@
 //! A body has the subscriber, files and thread that it has under `#[tokio::test]`, and only one of its runs prints.
 
-use crate::outputs::{AS_PROCESS, ON_REAL_MACHINE, assert_has, assert_lacks, output_in};
+use crate::outputs::{AS_PROCESS, ON_REAL_MACHINE, USED_COPIES, assert_has, assert_lacks, output_in};
 
 const KINDS: [(&str, &str); 2] = [("SIM_TOKIO", "task"), ("SIM_TOKIO", "process")];
 
@@ -30,7 +30,7 @@ fn the_subscriber_of_a_body_sees_its_events_and_so_does_the_run() {
 #[test]
 fn a_body_can_read_and_change_the_files_of_its_workspace_in_a_copy() {
     for kind in KINDS {
-        assert_lacks(&output("files", &[kind], true), &["warning"]);
+        assert_lacks(&output("files", &[kind], true), &["warning", USED_COPIES]);
     }
     assert!(std::fs::exists("../../LICENSE").unwrap() && !std::fs::exists("src/new").unwrap());
 }
@@ -48,7 +48,7 @@ fn a_backtrace_needs_no_process_also_in_a_test_that_fails() {
     let frame = text.split("the first frame is at ").nth(1).and_then(|rest| rest.lines().next());
     assert!(frame.is_some_and(|frame| frame.contains("surroundings.rs:")), "{text}");
     assert_has(&text, &["SIM_TOKIO=task"]);
-    assert_lacks(&text, &[AS_PROCESS, "note: the test has looked for"]);
+    assert_lacks(&text, &[AS_PROCESS, "note: the test has looked for", USED_COPIES]);
 }
 
 #[test]
@@ -59,8 +59,25 @@ fn a_failure_for_the_date_says_so() {
 }
 
 #[test]
-fn a_file_that_the_simulation_lacks_is_named() {
+fn a_real_file_that_a_body_misses_is_copied_and_named() {
     let file = tempfile::NamedTempFile::new().unwrap();
+    let path = file.path().to_str().unwrap();
+    let note = format!("{USED_COPIES}: {path}\n");
+
+    for kind in KINDS {
+        let variables = [("FILE", path), kind];
+        assert_has(&output("needs_file", &variables, true), &[&note]);
+        assert_has(&output("expects_no_file", &variables, false), &[&note]);
+        assert_lacks(&output("removes_file", &variables, true), &["warning"]);
+        assert!(file.path().exists());
+    }
+    output("panics_without_file", &[("FILE", path)], false);
+}
+
+#[test]
+#[allow(clippy::disallowed_methods, reason = "the socket is meant to be real")]
+fn a_file_that_cannot_be_copied_is_named() {
+    let file = tempfile::Builder::new().make(|path| std::os::unix::net::UnixListener::bind(path)).unwrap();
     let path = file.path().to_str().unwrap();
 
     for kind in KINDS {
@@ -279,6 +296,15 @@ mod user {
     #[ignore = "its caller runs it"]
     async fn expects_no_file() {
         read_file().await.unwrap_err();
+    }
+
+    #[sim_tokio::test(seeds = 2)]
+    #[ignore = "its caller runs it"]
+    async fn removes_file() {
+        let path = env::var("FILE").unwrap();
+        fs::write(&path, "new").unwrap();
+        fs::remove_file(&path).unwrap();
+        assert!(!fs::exists(path).unwrap());
     }
 
     #[sim_tokio::test(seeds = 2)]

@@ -46,6 +46,7 @@ pub(crate) use mounts::{Mount, VolumeFiles};
 pub(crate) use node::{BLOCK_BYTES, Device, FileSystem, Generated, Key, Location, Node, Status};
 pub(crate) use page_cache::{Mapping, Mirror, copy_to, mappings_of};
 pub(crate) use permission::{may_set_group_id, mode_grants, owner_for};
+pub(crate) use real::is_for_debuggers;
 pub(crate) use stored::{initialise, mark_changed, mark_modified, seals};
 pub(crate) use working_copy::{copied_from, real_origin};
 
@@ -61,6 +62,7 @@ pub(crate) struct Files {
     pub(crate) working_copies: RefCell<Vec<PathBuf>>,
     /// A folder within a working copy that is shown as a readable one, and not copied.
     pub(crate) uncopied: RefCell<Option<PathBuf>>,
+    pub(crate) missed: crate::vfs::MissedFiles,
     pub(crate) cache: Rc<page_cache::PageCache>,
     pub(crate) mounts: mounts::Mounts,
     pub(crate) locks: locks::Locks,
@@ -86,6 +88,7 @@ impl Default for Files {
             image: image::ImageFiles::default(),
             working_copies: RefCell::default(),
             uncopied: RefCell::default(),
+            missed: Default::default(),
             cache,
             mounts: mounts::Mounts::default(),
             locks: locks::Locks::default(),

@@ -150,11 +150,8 @@ impl RealFiles {
 
     /// Notes that a program has not found `path`, if the real machine has it. This has no effect on the run.
     pub(crate) fn note_missing(&self, path: &Path, mut was_opened: bool, call: u64) {
-        // Backtraces look for separate debug information, and do without it.
-        let is_for_debuggers =
-            path.extension().is_some_and(|end| ["dwo", "dwp", "debug"].map(OsStr::new).contains(&end));
         let is_absent = path.as_os_str() == self.last_absent.borrow().as_os_str();
-        if is_for_debuggers || is_absent || !unwatched(|| path.exists()) {
+        if is_for_debuggers(path) || is_absent || !unwatched(|| path.exists()) {
             return;
         }
         let mut hidden = self.hidden.borrow_mut();
@@ -170,6 +167,11 @@ impl RealFiles {
     pub(crate) fn hidden(&self) -> Vec<HiddenFile> {
         self.hidden.borrow().clone()
     }
+}
+
+/// Backtraces look for separate debug information, and do without it.
+pub(crate) fn is_for_debuggers(path: &Path) -> bool {
+    path.extension().is_some_and(|end| ["dwo", "dwp", "debug"].map(OsStr::new).contains(&end))
 }
 
 pub(super) fn describe(path: PathBuf, real: &Metadata) -> RealFile {

@@ -34,6 +34,7 @@ use sim_runtime::external::without_watchdog;
 
 use super::node::TaskNodes;
 use crate::native::confinement::has_confined_thread;
+use crate::native::fiber::is_fiber;
 use crate::native::real_paths::{named_by, real_path};
 use crate::syscalls::attempts::changes_named_file;
 use crate::syscalls::table;
@@ -108,6 +109,11 @@ pub(super) fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> {
     if !exits_after_body && !PROCESS_HAS_TASK_NODES.load(Ordering::Relaxed) || is_exporting() {
         return None;
     }
+    // A handler of a system call runs on the node's fiber. It calls no code of the user, except the subscriber of a body.
+    let has_body = PROCESS_HAS_BODY.load(Ordering::Relaxed);
+    if is_fiber() && !has_body {
+        return None;
+    }
     let changes_file = number == libc::SYS_fchmod || changes_named_file(number, arguments);
     if !changes_file && !matches!(number, libc::SYS_socket | libc::SYS_execve) {
         return None;
@@ -133,8 +139,8 @@ pub(super) fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> {
         return None;
     }
 
-    let is_in_run = RUN_HAS_TASK_NODES.get() || if_watched(|| ()).is_some();
-    if is_in_run && PROCESS_HAS_BODY.load(Ordering::Relaxed) || is_in_panic_hook() {
+    let is_in_run = RUN_HAS_TASK_NODES.get() || is_fiber() || if_watched(|| ()).is_some();
+    if is_in_run && has_body || is_in_panic_hook() {
         return Some(without_effect(number));
     }
 

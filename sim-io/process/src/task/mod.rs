@@ -41,8 +41,8 @@ pub use self::escaped::note_exit;
 pub use self::node::FIRST_DESCRIPTOR;
 use self::node::{TaskNode, TaskNodes};
 use self::thread::{TaskThread, Wait, with_current};
+use crate::native::fiber::Fiber;
 pub use crate::native::fiber::system_call;
-use crate::native::fiber::{Fiber, is_fiber};
 use crate::test_environment::TestEnvironment;
 
 /// Runs `main`, which must not panic, as a task node.
@@ -79,9 +79,9 @@ fn check_entry_of_proc(names: &[&str]) {
     }
 }
 
-/// Answers a call of libc that is made outside task nodes, if it must not reach the real machine. An error is its negated number.
+/// Answers a call of libc that no task node has answered, if it must not reach the real machine. An error is its negated number.
 pub fn answer_outside(number: c_long, arguments: [u64; 6]) -> Option<i64> {
-    if is_fiber() { None } else { escaped::answer(number, arguments) }
+    escaped::answer(number, arguments)
 }
 
 /// The calling task node has looked for a host name that the simulation lacks.

@@ -192,7 +192,8 @@ fn a_guard_that_leaves_a_task_node_changes_nothing_real() {
 fn code_that_a_node_leaves_behind_changes_nothing_real() {
     for kind in KINDS {
         run_with("leaves_code", &[kind], true).assert_no_effect();
-        run_with("leaves_subscriber", &[kind], true).assert_no_effect();
+        let outcome = run_with("leaves_subscriber", &[kind], true);
+        assert_has(&outcome.assert_no_effect().text, &["/proc/modules"]);
     }
     run("node_leaves_code", true).assert_no_effect();
     run("hook_in_a_script", false).assert_no_effect();
@@ -581,7 +582,8 @@ mod user {
             tracing_subscriber::fmt().with_max_level(tracing::Level::TRACE).with_span_events(spans);
         let _ = tracing::subscriber::set_global_default(subscriber.with_writer(open).finish());
         tokio::fs::write("new", "").await.unwrap();
-        tracing::info!("has written");
+        // The simulator reports this lookup with an event of its own.
+        fs::read("/proc/modules").unwrap_err();
     }
 
     #[sim_tokio::test(seeds = 2)]

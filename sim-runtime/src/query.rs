@@ -101,10 +101,14 @@ impl Handle {
             Topic::TokioOrder(request) => reply.number = self.order_tokio_tasks(request),
             Topic::Freedom(request) => reply.freedom = self.hear_of_freedom(request, stack),
             Topic::Wait(request) => reply.wait = self.hear_of_wait(request, thread),
-            Topic::FatalPanic(message) => self.end_with_imported_panic(&message),
+            Topic::FatalPanic(message) => {
+                self.note_failure_of_body();
+                self.end_with_imported_panic(&message);
+            }
             Topic::PassedTest => self.core.has_passed_test.set(true),
             Topic::UsedRuntime => self.core.has_used_runtime.set(true),
             Topic::FailedTest(error) => {
+                self.note_failure_of_body();
                 let evidence = format!("the test returned {}", without_task_ids(&error));
                 self.fail(Category::Crash, "the test failed", "", evidence);
                 self.core.end();

@@ -117,9 +117,10 @@ fn is_coroutine(path: &str) -> bool {
 /// Of a future that is written by hand.
 fn type_name(future: &str) -> Option<String> {
     match future.split('<').next()? {
-        "core::pin::Pin" | "alloc::boxed::Box" | "tracing::instrument::Instrumented" => {
-            type_name(first_argument(future)?)
-        }
+        "core::pin::Pin"
+        | "alloc::boxed::Box"
+        | "tracing::instrument::Instrumented"
+        | "tokio::runtime::blocking::task::BlockingTask" => type_name(first_argument(future)?),
         path if path.contains("dyn ") => None,
         path => Some(format!("`{}`", readable(path))),
     }

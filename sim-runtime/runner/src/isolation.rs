@@ -61,11 +61,29 @@ pub(crate) fn hung_after() -> Duration {
 /// # Panics
 /// If `run` does, with the same payload.
 pub fn isolated<R: Send>(run: impl FnOnce(RunContext) -> R + Send) -> R {
+    isolated_under(&Oversight { on_age: &|_| {}, last_words: &|| None }, run)
+}
+
+/// What the caller of an isolated run does while it waits.
+pub(crate) struct Oversight<'a> {
+    /// Gets the real time that the run has taken, twice a second.
+    pub(crate) on_age: &'a dyn Fn(Duration),
+    /// They are printed if the run hangs, since the process then ends.
+    pub(crate) last_words: &'a dyn Fn() -> Option<String>,
+}
+
+/// The same as [`isolated`].
+pub(crate) fn isolated_under<R: Send>(
+    oversight: &Oversight<'_>,
+    run: impl FnOnce(RunContext) -> R + Send,
+) -> R {
     // Before the run: a process that is forked while another thread reads variables can never set any.
     let hung_after = hung_after();
     let limit = Limit::of(1);
     let progress = Arc::new(RunMonitor::with_limit(hung_after));
-    on_new_thread(&progress, run, &mut |end| end_process_if_hung(&progress, hung_after, limit.as_ref(), end))
+    on_new_thread(&progress, run, &mut |end| {
+        end_process_if_hung(&progress, hung_after, limit.as_ref(), oversight, end)
+    })
 }
 
 /// The same, where the caller has a watchdog that looks at `progress`.
@@ -142,7 +160,13 @@ impl Drop for EndOnDrop<'_> {
 }
 
 /// Returns when the run has ended.
-fn end_process_if_hung(progress: &Arc<RunMonitor>, hung_after: Duration, limit: Option<&Limit>, end: &End) {
+fn end_process_if_hung(
+    progress: &Arc<RunMonitor>,
+    hung_after: Duration,
+    limit: Option<&Limit>,
+    oversight: &Oversight<'_>,
+    end: &End,
+) {
     // Checks are counted, not seconds: a process that was stopped, as by a debugger, is not hung.
     const EVERY: Duration = Duration::from_millis(500);
     let most = hung_after.as_millis() / EVERY.as_millis();
@@ -151,6 +175,7 @@ fn end_process_if_hung(progress: &Arc<RunMonitor>, hung_after: Duration, limit: 
     while !end.comes_within(EVERY) {
         interruption::act_if_overdue();
         age += EVERY;
+        (oversight.on_age)(age);
         if let Some(limit) = limit {
             limit.end_process_if_overdue();
         }
@@ -160,6 +185,9 @@ fn end_process_if_hung(progress: &Arc<RunMonitor>, hung_after: Duration, limit: 
             if mark == last && mark != 0 && !fork_gate::is_waiting(progress) { unchanged + 1 } else { 0 };
         last = mark;
         if unchanged >= most {
+            if let Some(words) = (oversight.last_words)() {
+                let _ = writeln!(std::io::stderr(), "{}", printable(&words));
+            }
             print_hang(progress.seed(), &progress.describe_hang(hung_after));
             std::process::exit(101);
         }

@@ -48,7 +48,7 @@ use crate::conclusion::{Ending, Evidence, HALF_PER_MILLION};
 use crate::determinism::{self, Fresh, Novelty};
 use crate::empty_budget::{Kind, Review};
 use crate::exercised::{blind_invariants, print_if_asked};
-use crate::hang::Examiner;
+use crate::hang::{Examiner, before_stacks};
 use crate::isolation::as_repeat;
 use crate::known::{self, KnownFailures};
 use crate::page::is_page;
@@ -456,10 +456,7 @@ fn evidence_with_waits<S: Scenario>(
     let first = report.findings.first()?;
 
     let of_stuck_run = examiner.of_stuck_run().map(|view| view.evidence(&report.findings.details(first)));
-    of_stuck_run.or_else(|| {
-        let waits = examiner.of_timeout()?.text_of_timeout().replace('\n', "\n  ");
-        Some(format!("{}\n  {waits}", first.evidence))
-    })
+    of_stuck_run.or_else(|| Some(before_stacks(&first.evidence, &examiner.of_timeout()?.text_of_timeout())))
 }
 
 fn needs_process(failure: &Failure) -> bool {

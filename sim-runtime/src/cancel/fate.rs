@@ -162,7 +162,7 @@ impl Handle {
     ) -> Reply {
         let Cancellations { is_permitted, has_begun_in_time, .. } = &self.core.cancellations;
         has_begun_in_time.set(has_begun_in_time.get().max(Some(is_permitted.get())));
-        if !is_permitted.get() {
+        if !is_permitted.get() || self.is_in_experiment() {
             // So that the futures of a later phase have the same keys in each run.
             if let Report::Begins { .. } = report {
                 self.next_key();

@@ -1,32 +1,51 @@
-//! Polls or drops tasks after the last poll of their process, and notes whom that wakes.
+//! Polls or drops tasks after a poll of their process, and notes what follows.
 //!
-//! A stuck process cannot be told anything. So an experiment begins in the reply to that last poll, which an earlier run has counted.
+//! A stuck process cannot be told anything. So an experiment begins in the reply to its last poll, which an earlier run has counted.
 
-use super::log::TaskLog;
-use super::polls::Step;
+use super::log::{TaskKind, TaskLog};
+use super::polls::{Step, TokioTask};
+
+/// An experiment ends after so many polls beyond one for each of its tasks. In a process, they take about a second.
+const MOST_POLLS: usize = 4_000;
+
+/// What an experiment does with its tasks.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Intervention {
+    /// Polls each once more, after all that the one before has woken. Begins again as long as that wakes or ends a task.
+    Poll,
+    /// Drops the task, and those that this wakes.
+    DropChain,
+    /// Drops the task, and lets the others run.
+    Drop,
+}
 
 /// A change to the end of an examined run.
 #[derive(Clone, Debug)]
 pub struct Experiment {
-    /// With [`Step::Poll`], each task is polled once more, after all that the one before has woken. With [`Step::Drop`], the task is
-    /// dropped, and so are those that this wakes.
-    pub step: Step,
+    /// What it does.
+    pub intervention: Intervention,
     /// Their indices.
     pub tasks: Vec<usize>,
-    /// [`super::WaitLog::finished_polls`] of the earlier run.
+    /// The polls of these tasks are noted, and the end of one ends the experiment.
+    pub watched: Vec<usize>,
+    /// A clone of their wakers was woken in the earlier run, and no poll has followed.
+    pub unreached: Vec<usize>,
+    /// It begins at these [`super::WaitLog::finished_polls`].
     pub after_polls: Vec<u64>,
-    /// The waits of the earlier run, up to the last one of an awaited task. From outside a process, the end of a poll of its main
+    /// The waits of the earlier run, up to the last one of a main future. From outside a process, the end of a poll of that
     /// future cannot be seen in time, and this wait stands for it.
     pub after_waits: u64,
-    /// From this time on, a wake of an awaited task is no result of the experiment.
-    pub deadline_ns: u64,
+    /// The tasks whose waits a timer is about to end. What follows their wake by a timer is no result of the experiment.
+    pub timed: Vec<usize>,
 }
 
-/// One poll or drop that an experiment has caused.
+/// One poll or drop during an experiment.
 #[derive(Clone, Debug, Default)]
 pub struct Trial {
     /// The index of the task.
     pub task: usize,
+    /// The experiment has caused it, and no wake has. Otherwise the task is a watched one.
+    pub is_forced: bool,
     /// It has returned, or was dropped.
     pub has_ended: bool,
     /// The waits of other tasks that it has woken: the index of the task, and the number of the wait.
@@ -35,50 +54,68 @@ pub struct Trial {
     pub sites: Vec<u64>,
 }
 
+/// The state of an experiment in one process.
+#[derive(Clone, Default)]
+struct Round {
+    /// The tasks that are left, the next one last.
+    left: Vec<usize>,
+    /// The task that the experiment has woken, and that has not run yet.
+    due: Option<usize>,
+    /// How many tasks have been woken, and have not run yet.
+    outstanding: u64,
+    /// Whether a forced poll has ended or woken a task.
+    has_effect: bool,
+}
+
 /// The state of an experiment.
 pub(super) struct Course {
     experiment: Experiment,
-    /// By process: the tasks that are left, the next one last.
-    left: Vec<Vec<usize>>,
-    /// By process: the task that the experiment has woken, and that has not run yet.
-    due: Vec<Option<usize>>,
-    /// By process: how many tasks have been woken since the beginning, and have not run yet. `None` before the beginning.
-    outstanding: Vec<Option<u64>>,
+    /// By process. `None` before the beginning.
+    rounds: Vec<Option<Round>>,
     pub(super) trials: Vec<Trial>,
-    pub(super) trials_before_progress: Option<usize>,
-    /// The task of the last trial is running.
-    is_in_trial: bool,
+    /// The indices of those whose tasks are running.
+    running: Vec<usize>,
+    polls: usize,
+    is_decided: bool,
 }
 
 impl Course {
     pub(super) fn new(experiment: Experiment) -> Self {
-        let processes = experiment.after_polls.len();
-        Self {
-            experiment,
-            left: vec![Vec::new(); processes],
-            due: vec![None; processes],
-            outstanding: vec![None; processes],
-            trials: Vec::new(),
-            trials_before_progress: None,
-            is_in_trial: false,
-        }
+        let rounds = vec![None; experiment.after_polls.len()];
+        Self { experiment, rounds, trials: Vec::new(), running: Vec::new(), polls: 0, is_decided: false }
+    }
+
+    pub(super) fn has_begun(&self) -> bool {
+        self.rounds.iter().any(Option::is_some)
+    }
+
+    /// Whether the end of a poll in `process` may be followed by a forced one.
+    pub(super) fn polls_in(&self, process: u32) -> bool {
+        self.experiment.intervention == Intervention::Poll
+            && self.rounds.get(process as usize).is_some_and(Option::is_some)
     }
 
     /// The task at `index` is about to run.
     pub(super) fn begin_poll(&mut self, index: usize, task: &TaskLog) -> Step {
-        let process = task.process as usize;
-        let Some(Some(outstanding)) = self.outstanding.get_mut(process) else { return Step::Poll };
-        *outstanding = outstanding.saturating_sub(task.is_woken.into());
-
-        let is_due = self.due[process].take_if(|due| *due == index).is_some();
+        let intervention = self.experiment.intervention;
         let follows_drop =
-            self.experiment.step == Step::Drop && task.is_woken && self.was_woken_by_trial(index);
-        if !is_due && !follows_drop {
-            return Step::Poll;
+            intervention == Intervention::DropChain && task.is_woken && self.was_woken_by_trial(index);
+
+        let Some(Some(round)) = self.rounds.get_mut(task.process as usize) else { return Step::Poll };
+        round.outstanding = round.outstanding.saturating_sub(task.is_woken.into());
+        let is_due = round.due.take_if(|due| *due == index).is_some();
+        self.polls += 1;
+
+        let is_forced = match intervention {
+            // A task that was woken would have been polled anyway.
+            Intervention::Poll => is_due && !task.is_woken,
+            Intervention::DropChain | Intervention::Drop => is_due || follows_drop,
+        };
+        if is_forced || self.experiment.watched.contains(&index) {
+            self.running.push(self.trials.len());
+            self.trials.push(Trial { task: index, is_forced, ..Trial::default() });
         }
-        self.trials.push(Trial { task: index, ..Trial::default() });
-        self.is_in_trial = true;
-        self.experiment.step
+        if is_forced && intervention != Intervention::Poll { Step::Drop } else { Step::Poll }
     }
 
     fn was_woken_by_trial(&self, index: usize) -> bool {
@@ -87,62 +124,99 @@ impl Course {
 
     /// The trial of the task at `index`, while that runs.
     pub(super) fn trial_of(&mut self, index: usize) -> Option<&mut Trial> {
-        self.trials.last_mut().filter(|trial| self.is_in_trial && trial.task == index)
+        let at = self.running.iter().find(|at| self.trials[**at].task == index)?;
+        self.trials.get_mut(*at)
     }
 
-    /// The task at `by` wakes a wait of the one at `index`, which `task` shows as it was before.
-    pub(super) fn note_wake(
-        &mut self,
-        by: Option<usize>,
-        index: usize,
-        task: &TaskLog,
-        wait: u64,
-        now_ns: u64,
-    ) {
-        if let Some(Some(outstanding)) = self.outstanding.get_mut(task.process as usize) {
-            *outstanding += u64::from(!task.is_woken);
+    /// The task at `by` wakes a wait of the one at `index`. `tasks` shows them as they were before.
+    pub(super) fn note_wake(&mut self, by: Option<usize>, index: usize, tasks: &[TaskLog], wait: u64) {
+        let task = &tasks[index];
+        if let Some(Some(round)) = self.rounds.get_mut(task.process as usize) {
+            round.outstanding += u64::from(!task.is_woken);
         }
-        if by == Some(index) || self.trials.is_empty() {
+        if by == Some(index) || !self.has_begun() {
             return;
         }
 
         if let Some(trial) = by.and_then(|by| self.trial_of(by)) {
             trial.woken.push((index, wait));
         }
-        if task.is_awaited && now_ns < self.experiment.deadline_ns {
-            self.trials_before_progress.get_or_insert(self.trials.len());
-        }
+
+        // The workers that fire the timers of a runtime with several threads are jobs.
+        let may_be_timer =
+            by.is_none_or(|by| matches!(tasks[by].kind, TaskKind::Tokio(TokioTask::Job { .. })));
+        self.is_decided |= may_be_timer && self.experiment.timed.contains(&index);
     }
 
     /// The task at `index` has returned from the poll that is number `polls` of its process. Returns the task to wake now.
-    pub(super) fn end_poll(&mut self, index: usize, tasks: &[TaskLog], polls: u64) -> Option<usize> {
-        if let Some(trial) = self.trial_of(index) {
-            trial.has_ended = tasks[index].has_ended;
-            self.is_in_trial = false;
+    pub(super) fn end_poll(&mut self, index: usize, tasks: &mut [TaskLog], polls: u64) -> Option<usize> {
+        let process = tasks[index].process as usize;
+        let has_ended = tasks[index].has_ended;
+        let has_effect = self.end_trial(index, has_ended);
+        if self.experiment.after_polls.get(process) == Some(&polls) {
+            self.begin(process, tasks);
         }
 
-        let process = tasks[index].process as usize;
-        if self.experiment.after_polls.get(process) == Some(&polls) {
-            let is_here = |index: &usize| tasks.get(*index).is_some_and(|it| it.process as usize == process);
-            self.left[process] = self.experiment.tasks.iter().rev().copied().filter(is_here).collect();
-            self.outstanding[process] = Some(0);
-        }
-        if self.outstanding.get(process) != Some(&Some(0)) || self.due[process].is_some() {
+        let Experiment { intervention, tasks: all, .. } = &self.experiment;
+        let round = self.rounds.get_mut(process)?.as_mut()?;
+        round.has_effect |= has_effect;
+        if round.outstanding > 0 || round.due.is_some() {
             return None;
         }
 
-        let left = &mut self.left[process];
-        self.due[process] = std::iter::from_fn(|| left.pop()).find(|next| !tasks[*next].has_ended);
-        self.due[process]
+        let lives_here =
+            |it: &usize| tasks.get(*it).is_some_and(|it| it.process as usize == process && !it.has_ended);
+        while round.left.pop_if(|next| !lives_here(next)).is_some() {}
+
+        if round.left.is_empty()
+            && *intervention == Intervention::Poll
+            && std::mem::take(&mut round.has_effect)
+        {
+            round.left.extend(all.iter().rev().copied().filter(lives_here));
+        }
+        round.due = round.left.pop();
+        round.due
+    }
+
+    /// Returns whether that was a forced trial which has ended or woken a task.
+    fn end_trial(&mut self, index: usize, has_ended: bool) -> bool {
+        let Some(trial) = self.trial_of(index) else { return false };
+        trial.has_ended |= has_ended;
+        let has_effect = trial.is_forced && (has_ended || !trial.woken.is_empty());
+
+        self.running.retain(|at| self.trials[*at].task != index);
+        self.is_decided |= has_ended && self.experiment.watched.contains(&index);
+        has_effect
+    }
+
+    /// A running task has ended the run. The body of a test that fails does so, and never returns.
+    pub(super) fn note_end_of_run(&mut self) {
+        for at in &self.running {
+            self.trials[*at].has_ended = true;
+        }
+    }
+
+    fn begin(&mut self, process: usize, tasks: &mut [TaskLog]) {
+        for index in &self.experiment.unreached {
+            if let Some(task) = tasks.get_mut(*index).filter(|task| task.process as usize == process) {
+                task.is_woken = false;
+            }
+        }
+
+        let is_woken = |index: &usize| tasks.get(*index).is_some_and(|task| task.is_woken);
+        self.is_decided |= self.experiment.timed.iter().any(is_woken);
+
+        let left = self.experiment.tasks.iter().rev().copied().collect();
+        self.rounds[process] = Some(Round { left, ..Round::default() });
     }
 
     /// Whether the rest of the run would show nothing more.
     pub(super) fn is_over(&self) -> bool {
-        let is_at_rest = || self.outstanding.iter().flatten().all(|tasks| *tasks == 0);
-        match self.experiment.step {
-            _ if self.is_in_trial => false,
-            Step::Poll => self.trials_before_progress.is_some(),
-            Step::Drop => !self.trials.is_empty() && is_at_rest(),
+        if self.is_decided || self.polls > self.experiment.tasks.len() + MOST_POLLS {
+            return true;
         }
+        let is_at_rest =
+            self.running.is_empty() && self.rounds.iter().flatten().all(|round| round.outstanding == 0);
+        self.experiment.intervention == Intervention::DropChain && !self.trials.is_empty() && is_at_rest
     }
 }

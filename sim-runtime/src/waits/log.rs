@@ -4,6 +4,8 @@ use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::panic::Location;
 use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use sim_ordered::{OrderedMap, OrderedSet};
 
@@ -13,6 +15,11 @@ use super::transfers::Io;
 use crate::cancel::Stack;
 use crate::frames::Frames;
 use crate::node::{NodeId, Owner};
+
+/// The waits of one poll in so many are kept as samples. It is a prime, so that no short period of a loop hides among them.
+pub const POLLS_PER_SAMPLE: u64 = 1_009;
+/// Those of the latest so many such polls are sure to be there.
+pub const SAMPLES: u64 = 8;
 
 /// The nodes of a run whose code is not in tasks of our executor.
 #[derive(Clone, Debug, Default)]
@@ -35,6 +42,17 @@ pub enum Until {
     Time(u64),
 }
 
+/// An examined run may take another course than the plain one, and never come to rest. Each of these cuts it off before a poll.
+#[derive(Clone, Debug, Default)]
+pub struct Bounds {
+    /// The number of that poll.
+    pub poll: Option<u64>,
+    /// The latest virtual time.
+    pub time_ns: Option<u64>,
+    /// Another thread sets it.
+    pub is_overdue: Arc<AtomicBool>,
+}
+
 /// What an examined run is asked for.
 #[derive(Clone, Debug, Default)]
 pub struct Plan {
@@ -44,6 +62,10 @@ pub struct Plan {
     pub until: Until,
     /// The numbers of the waits whose stacks are taken. An earlier run without stacks tells which ones matter.
     pub stacks: Option<OrderedSet<u64>>,
+    /// The numbers of the waits whose [`WaitLog::queues`] are looked for.
+    pub queues: OrderedSet<u64>,
+    /// Where the run is cut off.
+    pub bounds: Bounds,
     /// It changes the end of the run.
     pub experiment: Option<Experiment>,
 }
@@ -68,11 +90,13 @@ pub struct TaskLog {
     pub kind: TaskKind,
     /// Whether the run cannot end before it.
     pub is_awaited: bool,
-    /// How many polls it has begun.
+    /// How many polls it has begun. A task without any is still in a queue.
     pub polls: u64,
     /// The number of the latest of them among all polls of the run.
     pub latest_poll: u64,
-    /// When that began.
+    /// The [`WaitLog::finished_polls`] of its process when it last returned from one.
+    pub finished_at: u64,
+    /// When its latest poll began.
     pub polled_ns: u64,
     /// That poll has not returned.
     pub is_running: bool,
@@ -84,6 +108,30 @@ pub struct TaskLog {
     pub has_ended: bool,
     /// Those that last, and those that have ended during its latest polls. The oldest comes first.
     pub waits: Vec<Wait>,
+    /// Older ones: see [`POLLS_PER_SAMPLE`].
+    pub samples: Vec<Wait>,
+}
+
+impl TaskLog {
+    /// Before its first poll.
+    pub(super) fn new(owner: Owner, process: u32, kind: TaskKind) -> Self {
+        Self {
+            owner,
+            process,
+            kind,
+            is_awaited: false,
+            polls: 0,
+            latest_poll: 0,
+            finished_at: 0,
+            polled_ns: 0,
+            is_running: false,
+            blocked_at: None,
+            is_woken: false,
+            has_ended: false,
+            waits: Vec::new(),
+            samples: Vec::new(),
+        }
+    }
 }
 
 /// One clone of a waker.
@@ -154,8 +202,10 @@ pub struct WaitLog {
     pub dropped: VecDeque<DroppedIo>,
     /// The steps of the experiment.
     pub trials: Vec<Trial>,
-    /// How many of them had begun when a task that the run awaits was woken.
-    pub trials_before_progress: Option<usize>,
+    /// By the number of a wait: addresses in the head of the queue in which it has stood. They differ between runs.
+    pub queues: OrderedMap<u64, OrderedSet<u64>>,
+    /// The number of the poll before which its [`Bounds`] have ended the run.
+    pub cut_off_at: Option<u64>,
 }
 
 /// Passes a [`Plan`] to a world, and its log back. Clones share both.

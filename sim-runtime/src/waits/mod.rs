@@ -12,6 +12,7 @@
 //! | `polls.rs` | the task's part: reports its polls and the fate of its wakers, also from a node process |
 //! | `remote.rs` | the same for a thread that has none of our code, and whose polls the simulator sees |
 //! | `site.rs` | tells equal stacks apart without reading debug information |
+//! | `memory.rs` | the queue in which a wait stands, and the tasks that have not begun |
 //! | `log.rs` | what an examined run is asked for, and what it finds |
 //! | `recorder.rs` | the run's part: writes that log |
 //! | `experiment.rs` | polls or drops tasks at the end of the run, to find out why they wait |
@@ -23,18 +24,24 @@
 mod polls;
 mod remote;
 mod site;
+mod memory;
 mod log;
 mod recorder;
 mod experiment;
 mod transfers;
 
-pub use self::experiment::{Experiment, Trial};
-pub use self::log::{DroppedIo, Examination, Hosts, Plan, TaskKind, TaskLog, Until, Wait, WaitEnd, WaitLog};
+pub use self::experiment::{Experiment, Intervention, Trial};
+pub use self::log::{
+    Bounds, DroppedIo, Examination, Hosts, POLLS_PER_SAMPLE, Plan, SAMPLES, TaskKind, TaskLog, Until, Wait,
+    WaitEnd, WaitLog,
+};
+pub use self::memory::MemoryReader;
 pub use self::polls::{
     POLL_FRAME, Step, TokioTask, forget_task, is_examined, lend, note_block, note_runtime, note_self_wake,
     poll_tokio_task, track,
 };
 pub(crate) use self::polls::{is_lent, is_watched, with_lent_waker};
+pub use self::recorder::offer_memory;
 pub(crate) use self::recorder::{Recorder, Reply, Request};
 pub use self::remote::{RemoteProcess, RemoteThread, RemoteWait};
 pub use self::transfers::{Io, Transfer, WaitMark};

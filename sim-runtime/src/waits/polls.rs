@@ -77,12 +77,12 @@ thread_local! {
 /// A task of a tokio runtime.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum TokioTask {
-    /// The future in `block_on`. A task `shares_thread` if its runtime has only one.
-    Main { shares_thread: bool },
+    /// The future in `block_on`. A task `shares_thread` if its runtime has only one, and that is the thread of the test.
+    Main { shares_thread: bool, is_in_background: bool },
     /// `id` grows in the order of spawning. `code` is as in [`crate::tokio_order::Step`].
     Spawned { id: u64, code: u64, shares_thread: bool },
     /// A job of `spawn_blocking`.
-    Job,
+    Job { id: u64, code: u64 },
 }
 
 /// What is to be done with a task.
@@ -268,7 +268,18 @@ pub fn track(clone: Waker, is_nested: bool) -> Waker {
     let Some(running) = RUNNING.get() else { return clone };
     let depth = running.floor.wrapping_sub((&raw const running).addr());
     let origin = Origin { waker: clone.data().addr(), depth };
-    track_from(running, origin, clone, &|| begin_wait(running, is_nested))
+    let begun = Cell::new(None);
+    let tracked = track_from(running, origin, clone, &|| {
+        begun.set(begin_wait(running, is_nested));
+        begun.get()
+    });
+
+    if let Some(wait) = begun.get().filter(|wait| wait.wants_queue) {
+        let waker =
+            [tracked.data().addr(), std::ptr::from_ref(tracked.vtable()).addr()].map(|word| word as u64);
+        Request::Stores { wait, waker, stack: (&raw const depth).addr() as u64 }.send();
+    }
+    tracked
 }
 
 /// `begin` reports the wait.

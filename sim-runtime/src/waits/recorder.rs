@@ -3,13 +3,18 @@
 //! Invariant: the recorder holds no waker and runs no code of a program, so a waker may report to it at any time.
 
 use std::cell::RefCell;
+use std::rc::Rc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use serde::{Deserialize, Serialize};
-use sim_ordered::OrderedMap;
+use sim_ordered::{OrderedMap, OrderedSet};
 
 use super::experiment::Course;
-use super::log::{DroppedIo, Examination, TaskKind, TaskLog, Until, Wait, WaitEnd, WaitLog};
+use super::log::{
+    Bounds, DroppedIo, Examination, POLLS_PER_SAMPLE, SAMPLES, TaskKind, TaskLog, Until, Wait, WaitEnd,
+    WaitLog,
+};
+use super::memory::{MemoryReader, StoredWaker};
 use super::polls::{self, Step, TokioTask};
 use super::transfers::{Io, WaitMark};
 use crate::cancel::Stack;
@@ -42,6 +47,7 @@ pub(crate) struct WaitId {
     run: u32,
     task: usize,
     pub(super) number: u64,
+    pub(super) wants_queue: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -53,6 +59,7 @@ pub(crate) enum Request {
     Blocks { task: TaskId, site: u64 },
     Cloned { task: TaskId, is_nested: bool },
     Stands { wait: WaitId, site: u64 },
+    Stores { wait: WaitId, waker: [u64; 2], stack: u64 },
     Yields { wait: WaitId },
     Woken { wait: WaitId, by: Option<TaskId> },
     Dropped { wait: WaitId },
@@ -99,6 +106,10 @@ pub(crate) struct Recorder {
     sites: OrderedMap<u64, u64>,
     /// By the index of a task: the waits that it has ended itself since it last woke another task, or was woken.
     rounds: OrderedMap<usize, u64>,
+    /// By the number of a process.
+    memories: OrderedMap<u32, Rc<dyn MemoryReader>>,
+    /// By the index of a running task: its latest wait, whose queue is not known yet.
+    stored: OrderedMap<usize, (u64, StoredWaker)>,
     polls: u64,
     waits: u64,
     course: Option<Course>,
@@ -118,6 +129,8 @@ impl Recorder {
             threads: OrderedMap::new(),
             sites: OrderedMap::new(),
             rounds: OrderedMap::new(),
+            memories: OrderedMap::new(),
+            stored: OrderedMap::new(),
             polls: 0,
             waits: 0,
             course: examination.plan.experiment.clone().map(Course::new),
@@ -139,6 +152,20 @@ impl Recorder {
             Until::End => false,
             Until::Poll(number) => begins_poll && self.polls + 1 >= number,
             Until::Time(until_ns) => now_ns > until_ns,
+        }
+    }
+
+    fn is_out_of_bounds(&self, now_ns: u64) -> bool {
+        let Bounds { poll, time_ns, is_overdue } = &self.examination.plan.bounds;
+        poll.is_some_and(|poll| self.polls + 1 >= poll)
+            || time_ns.is_some_and(|time_ns| now_ns > time_ns)
+            || is_overdue.load(Ordering::Relaxed)
+    }
+
+    /// The task at `index` has stored its latest clone by now, and no other waiter has come after it.
+    fn find_queue(&mut self, index: usize) {
+        if let Some((wait, stored)) = self.stored.remove(&index) {
+            self.log.queues.insert(wait, stored.queue());
         }
     }
 
@@ -170,6 +197,7 @@ impl Recorder {
 
     fn end_poll(&mut self, id: TaskId, has_ended: bool) -> Option<Reply> {
         let index = *self.indices.get(&id)?;
+        self.find_queue(index);
         self.log.tasks[index].is_running = false;
         self.threads.remove(&index);
         if has_ended {
@@ -178,7 +206,8 @@ impl Recorder {
 
         let polls = self.log.finished_polls.get_mut(id.process as usize)?;
         *polls += 1;
-        let next = self.course.as_mut()?.end_poll(index, &self.log.tasks, *polls)?;
+        self.log.tasks[index].finished_at = *polls;
+        let next = self.course.as_mut()?.end_poll(index, &mut self.log.tasks, *polls)?;
         Some(Reply::Wake(self.places[next].0))
     }
 
@@ -189,12 +218,14 @@ impl Recorder {
             // The waits of an awaited task show whether a timer has ended it.
             if !task.is_awaited {
                 task.waits = Vec::new();
+                task.samples = Vec::new();
             }
         }
     }
 
     fn begin_wait(&mut self, id: TaskId, is_nested: bool) -> Option<Reply> {
         let index = *self.indices.get(&id)?;
+        self.find_queue(index);
         let number = self.waits;
         self.waits += 1;
 
@@ -212,7 +243,8 @@ impl Recorder {
 
         let is_planned = self.examination.plan.stacks.as_ref().is_some_and(|it| it.contains(&number));
         let is_of_trial = self.course.as_mut().is_some_and(|course| course.trial_of(index).is_some());
-        let wait = WaitId { run: self.run, task: index, number };
+        let wants_queue = self.examination.plan.queues.contains(&number);
+        let wait = WaitId { run: self.run, task: index, number, wants_queue };
         Some(Reply::Wait { wait, wants_stack: is_planned || is_of_trial })
     }
 
@@ -268,11 +300,11 @@ impl Recorder {
         }
 
         self.end_wait(id, true, now_ns);
-        let task = self.log.tasks.get_mut(id.task).filter(|task| id.run == self.run && !task.has_ended)?;
+        self.log.tasks.get(id.task).filter(|task| id.run == self.run && !task.has_ended)?;
         if let Some(course) = &mut self.course {
-            course.note_wake(by, id.task, task, id.number, now_ns);
+            course.note_wake(by, id.task, &self.log.tasks, id.number);
         }
-        task.is_woken = true;
+        self.log.tasks[id.task].is_woken = true;
         Some(())
     }
 
@@ -304,6 +336,10 @@ impl Recorder {
             Request::End { task, has_ended } => return self.end_poll(task, has_ended),
             Request::Cloned { task, is_nested } => return self.begin_wait(task, is_nested),
             Request::Gone { task } => self.end_task(task),
+            Request::Stores { wait, waker, stack } => {
+                let memory = self.memories.get(&self.log.tasks.get(wait.task)?.process)?.clone();
+                self.stored.insert(wait.task, (wait.number, StoredWaker::new(memory, waker, stack)));
+            }
             Request::Yields { wait } => {
                 self.wait(wait)?.is_yield = true;
                 self.wake(wait, Some(wait.task), now_ns)?;
@@ -323,7 +359,39 @@ impl Recorder {
 
 fn forget_old_waits(task: &mut TaskLog) {
     let polls = task.polls;
-    task.waits.retain(|wait| wait.end.is_none_or(|end| end.polls + KEPT_POLLS > polls));
+    let is_old = |wait: &mut Wait| wait.end.is_some_and(|end| end.polls + KEPT_POLLS <= polls);
+    let old = task.waits.extract_if(.., is_old);
+
+    task.samples.extend(old.filter(|wait| wait.poll.is_multiple_of(POLLS_PER_SAMPLE)));
+    task.samples.retain(|wait| wait.poll + (SAMPLES + 1) * POLLS_PER_SAMPLE > polls);
+}
+
+/// Lets an examined run read the latest process that it has heard of, or else the simulator's own. The first offer counts.
+pub fn offer_memory(is_process: bool, memory: &dyn Fn() -> Rc<dyn MemoryReader>) {
+    context::with(|world| {
+        let Some(recorder) = world.core.waits.as_deref() else { return };
+        let recorder = &mut *recorder.borrow_mut();
+        let latest = recorder.log.finished_polls.len().saturating_sub(1) as u32;
+        if !is_process || latest > 0 {
+            recorder.memories.entry(if is_process { latest } else { 0 }).or_insert_with(memory);
+        }
+    });
+}
+
+/// Adds the tasks of `process` that have not begun. Only a poll or a job that has not returned keeps one waiting for long.
+fn add_new_tasks(log: &mut WaitLog, process: u32, memory: &dyn MemoryReader) {
+    let of_process = || log.tasks.iter().filter(|task| task.process == process);
+    let Some(owner) = of_process().find(|task| task.is_running && !task.has_ended).map(|task| task.owner)
+    else {
+        return;
+    };
+
+    let id_of = |task: &TaskLog| match task.kind {
+        TaskKind::Tokio(TokioTask::Spawned { id, .. } | TokioTask::Job { id, .. }) => Some(id),
+        _ => None,
+    };
+    let new_tasks = memory.new_tasks(&OrderedSet::from_iter(of_process().filter_map(id_of)));
+    log.tasks.extend(new_tasks.into_iter().map(|kind| TaskLog::new(owner, process, TaskKind::Tokio(kind))));
 }
 
 impl Handle {
@@ -361,7 +429,16 @@ impl Handle {
 
     /// `None` unless the run is examined, and has not passed its moment.
     fn recorder(&self, begins_poll: bool) -> Option<&RefCell<Recorder>> {
-        let recorder = self.core.waits.as_deref().filter(|recorder| !recorder.borrow().is_concluded)?;
+        let recorder = self.core.waits.as_deref()?;
+        if begins_poll && recorder.borrow().is_out_of_bounds(self.now_ns()) {
+            let next_poll = recorder.borrow().polls + 1;
+            recorder.borrow_mut().log.cut_off_at = Some(next_poll);
+            self.conclude_examination();
+            self.core.end();
+        }
+        if recorder.borrow().is_concluded {
+            return None;
+        }
         if recorder.borrow().is_past_moment(begins_poll, self.now_ns()) {
             self.conclude_examination();
             return None;
@@ -376,20 +453,20 @@ impl Handle {
             NodeId::HOST => !nodes.iter().any(|node| node.is_expected_to_end),
             node => nodes[node.index()].is_expected_to_end,
         };
-        TaskLog {
-            owner,
-            process: id.process,
-            kind,
-            is_awaited: is_main && is_awaited,
-            polls: 0,
-            latest_poll: 0,
-            polled_ns: 0,
-            is_running: false,
-            blocked_at: None,
-            is_woken: false,
-            has_ended: false,
-            waits: Vec::new(),
+        TaskLog { is_awaited: is_main && is_awaited, ..TaskLog::new(owner, id.process, kind) }
+    }
+
+    /// The body of a test has failed.
+    pub(crate) fn note_failure_of_body(&self) {
+        if let Some(recorder) = self.core.waits.as_deref() {
+            recorder.borrow_mut().course.iter_mut().for_each(Course::note_end_of_run);
         }
+    }
+
+    /// Whether an experiment causes the polls from now on, so that they must not decide the fate of a marked future.
+    pub(crate) fn is_in_experiment(&self) -> bool {
+        let recorder = self.core.waits.as_deref();
+        recorder.is_some_and(|recorder| recorder.borrow().course.as_ref().is_some_and(Course::has_begun))
     }
 
     /// See [`super::RemoteThread::is_before_experiment`].
@@ -398,8 +475,9 @@ impl Handle {
         let Some(experiment) = &recorder.examination.plan.experiment else { return false };
 
         let polls = recorder.log.finished_polls.get(process as usize).map(|finished| finished + 1);
-        experiment.after_polls.get(process as usize).copied() == polls
-            && experiment.after_waits == recorder.waits
+        let is_last_wait = experiment.after_polls.get(process as usize).copied() == polls
+            && experiment.after_waits == recorder.waits;
+        is_last_wait || recorder.course.as_ref().is_some_and(|course| course.polls_in(process))
     }
 
     /// The task of our executor in this slot is about to be polled. `None` if it is left out.
@@ -432,7 +510,6 @@ impl Handle {
             let mut log = std::mem::take(&mut recorder.log);
             if let Some(course) = recorder.course.take() {
                 log.trials = course.trials;
-                log.trials_before_progress = course.trials_before_progress;
             }
             let stacks = std::mem::take(&mut recorder.stacks);
             (recorder.examination.clone(), log, stacks, std::mem::take(&mut recorder.threads))
@@ -455,6 +532,11 @@ impl Handle {
             let site = u64::MAX - *index as u64;
             stacks.insert(site, Stack::OfProcess(read()));
             log.tasks[*index].blocked_at = Some(site);
+        }
+
+        let memories = std::mem::take(&mut recorder.borrow_mut().memories);
+        for (process, memory) in memories.iter().filter(|_| reads_threads) {
+            add_new_tasks(&mut log, *process, &**memory);
         }
         examination.result.replace((log, stacks));
     }

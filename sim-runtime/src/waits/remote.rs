@@ -44,6 +44,8 @@ pub struct RemoteWait<'a> {
     pub waker: u64,
     /// The stack pointer of its thread.
     pub stack: u64,
+    /// The words of the waker that the process gets in place of a clone.
+    pub stored: [u64; 2],
     /// See [`super::track`].
     pub is_nested: bool,
     /// Returns a number that is equal only for equal stacks.
@@ -115,7 +117,7 @@ impl RemoteThread {
         }
     }
 
-    /// Whether an experiment begins when the running poll ends, and that poll has just begun its last wait.
+    /// Whether an experiment goes on when the running poll ends, and that poll may just have begun its last wait.
     pub fn is_before_experiment(&self) -> bool {
         Handle::current().is_before_experiment(self.process.0)
     }
@@ -130,6 +132,9 @@ fn begin_wait(task: TaskId, used: &RemoteWait<'_>, stack: &StackReader) -> Optio
     else {
         return None;
     };
+    if wait.wants_queue {
+        Request::Stores { wait, waker: used.stored, stack: used.stack }.send();
+    }
     if wants_stack {
         let site = (used.site)().unwrap_or(wait.number);
         Handle::current().hear_of_wait(Request::Stands { wait, site }, Some(stack));

@@ -28,6 +28,7 @@ pub(crate) fn receive(ctx: &Context, message: HostCall) -> Result<()> {
         HostCall::Question | HostCall::SilentQuestion => {
             let mut buffer = ctx.memory.bytes(address, len.min(MAX_COPY_BYTES))?;
             questions::answer(&mut buffer, &stack_reader(ctx)).ok_or(Errno(libc::EINVAL))?;
+            crate::tokio_tasks::memory::offer_fork(ctx.memory);
             ctx.memory.write(address, &buffer)?;
         }
         HostCall::Returned => {

@@ -53,6 +53,7 @@ pub async fn run(test: Option<Arc<TestEnvironment>>, main: Box<dyn FnOnce()>) {
     refuse_in_task("starts another task node");
     LazyLock::force(&watcher::REPLACED);
     escaped::note_task_node(test.is_some());
+    crate::tokio_tasks::memory::offer_task_node();
 
     match Fiber::spawn(test.as_ref().map(|test| test.thread_name.as_str()), main) {
         Ok(fiber) => TaskThread::first(TaskNode::new(test), fiber).await,

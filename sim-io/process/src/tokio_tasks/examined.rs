@@ -67,6 +67,8 @@ pub(super) struct ExaminedThread {
     main: u64,
     /// That of its latest `block_on`.
     main_waker: Option<RealWaker>,
+    /// The test has started it, and may not wait for it.
+    is_in_background: bool,
     /// Whether the log has its main future.
     has_main: bool,
     /// The upper ends of its stack and of the stacks of the spawned tasks that it polls.
@@ -83,19 +85,13 @@ impl ExaminedThread {
         if self.remote.running().is_none() {
             self.has_main = true;
             // An experiment cannot drop it, so that ends without an effect.
-            if self.remote.begin_poll(self.main, TokioTask::Main { shares_thread }) == Step::Drop {
+            let is_in_background = self.is_in_background;
+            let kind =
+                TokioTask::Main { shares_thread: shares_thread && !is_in_background, is_in_background };
+            if self.remote.begin_poll(self.main, kind) == Step::Drop {
                 self.remote.end_poll(true);
             }
         }
-    }
-
-    /// The log numbers the tasks that it has. So it gets also one that has never run, and has no wait to show.
-    pub(super) fn count_task(&mut self, task: &Task) {
-        self.remote.begin_poll(
-            task.address,
-            TokioTask::Spawned { id: task.id, code: task.code, shares_thread: true },
-        );
-        self.remote.end_poll(true);
     }
 
     /// Its main future has returned.
@@ -137,12 +133,19 @@ impl Examination {
         }
     }
 
-    pub(super) fn of_thread(&self, id: Tid, stack: StackReader, stack_end: u64) -> ExaminedThread {
+    pub(super) fn of_thread(
+        &self,
+        id: Tid,
+        stack: StackReader,
+        stack_end: u64,
+        is_in_background: bool,
+    ) -> ExaminedThread {
         let remote = RemoteThread::new(self.process, stack);
         ExaminedThread {
             remote,
             main: id.0.unsigned_abs().into(),
             main_waker: None,
+            is_in_background,
             has_main: false,
             floors: vec![stack_end],
         }
@@ -214,7 +217,7 @@ impl Examination {
         thread: &mut ExaminedThread,
         place: &Place<'_>,
         task: &Task,
-        kind: TokioTask,
+        mut kind: TokioTask,
     ) -> Call {
         // Only the tasks of a `LocalSet` run within a poll of the main future.
         let is_of_runtime =
@@ -223,6 +226,9 @@ impl Examination {
             self.finish_poll(thread, place.stub, false);
         }
 
+        if let TokioTask::Spawned { shares_thread, .. } = &mut kind {
+            *shares_thread &= !thread.is_in_background;
+        }
         thread.floors.push(place.question.frame);
         match thread.remote.begin_poll(task.address, kind) {
             Step::Poll => task.poll,
@@ -280,17 +286,20 @@ impl Examination {
             return Ok(None);
         }
 
+        self.clones += 1;
+        self.is_data_first = place.stub.is_data_first(place.question)?;
+        let stored = Stub::tracked_waker(self.clones, self.is_data_first);
+
         let site = site_of(thread, place);
         let proxy = Arc::new(Proxy(waker, self.deliveries.clone()));
-        let tracked = thread.remote.track(proxy.into(), &wait_at(place, &waker, &site));
+        let tracked =
+            thread.remote.track(proxy.into(), &RemoteWait { stored, ..wait_at(place, &waker, &site) });
         if thread.is_in_main() && thread.remote.is_before_experiment() {
             self.finish_poll(thread, place.stub, false);
         }
 
-        self.clones += 1;
         self.tracked.insert(self.clones, (tracked, 1));
-        self.is_data_first = place.stub.is_data_first(place.question)?;
-        Ok(Some(Stub::tracked_waker(self.clones, self.is_data_first)))
+        Ok(Some(stored))
     }
 
     /// Any thread can use a tracked waker. Returns the result of a clone.
@@ -333,6 +342,7 @@ fn wait_at<'a>(place: &Place<'_>, waker: &RealWaker, site: &'a dyn Fn() -> Optio
     RemoteWait {
         waker: waker.data,
         stack: place.question.frame,
+        stored: [0; 2],
         is_nested: waker.kind == WakerKind::Nested,
         site,
     }

@@ -13,11 +13,13 @@
 //! | `runtime` | what is kept for one runtime or `LocalSet`, and which of its polls are ordered |
 //! | `examined` | reports polls and wakers to a run that looks for the cause of a hang |
 //! | `stacks` | the frames of one poll |
+//! | `memory` | lets such a run read a program, and finds the tasks and jobs that have not begun |
 //!
 //! Invariant: a question takes no virtual time, and lets no other thread run.
 //! Not here: the stub (`native::tokio`), and the scheduler that it drives (crate `sim-tasks`).
 
 mod stacks;
+pub(crate) mod memory;
 mod examined;
 mod threads;
 mod runtime;
@@ -172,10 +174,11 @@ impl TokioWatch {
         *state.programs.entry(path.to_owned()).or_insert(true) &= stub.is_ok();
         let Ok(stub) = stub else { return };
 
+        memory::offer_executable(&stub);
         let process = Running::new(stub, path, state.varies_order, examination);
         let mut first = WatchedThread::new(thread);
         if !process.stub.program.has_libtest {
-            process.examine(&mut first);
+            process.examine(&mut first, false);
         }
         state.processes.insert(first.process, process);
         state.threads.insert(first.id, first);
@@ -194,7 +197,7 @@ impl TokioWatch {
             let fork = process.fork(memory);
             processes.insert(child.process, fork);
         } else if creator.examined.is_some() {
-            process.examine(&mut child);
+            process.examine(&mut child, true);
         } else {
             child.may_be_test = process.stub.program.has_libtest
                 && creator.id.0 == creator.process.0
@@ -211,7 +214,7 @@ impl TokioWatch {
 
         let name = tests.begin(thread, process, start);
         if name.is_some_and(|name| focus.is_none_or(|focus| focus == hash_name(name))) {
-            process.examine(thread);
+            process.examine(thread, false);
         }
     }
 

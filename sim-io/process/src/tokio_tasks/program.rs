@@ -67,11 +67,11 @@ impl Running {
     }
 
     /// From now on, `thread` reports its waits if the run is examined.
-    pub(super) fn examine(&self, thread: &mut WatchedThread) {
+    pub(super) fn examine(&self, thread: &mut WatchedThread, is_in_background: bool) {
         thread.examined = self
             .examination
             .as_ref()
-            .map(|it| it.of_thread(thread.id, thread.stack.clone(), thread.stack_end));
+            .map(|it| it.of_thread(thread.id, thread.stack.clone(), thread.stack_end, is_in_background));
     }
 
     pub(super) fn note_call(&mut self, thread: &mut WatchedThread) {
@@ -84,11 +84,6 @@ impl Running {
 
     /// `thread` has come to rest. If it blocks a main future that has never waited, that `shares_thread` with its tasks or not.
     pub(super) fn note_hang(&mut self, thread: &mut WatchedThread, shares_thread: bool) {
-        let own = self.runtimes.values_mut().filter(|runtime| runtime.thread == thread.id);
-        for task in own.flat_map(Runtime::new_tasks) {
-            thread.examined.iter_mut().for_each(|examined| examined.count_task(task));
-        }
-
         self.find_budget(thread);
         self.note_call(thread);
         if self.is_in_poll(thread) == Some(true) {
@@ -270,7 +265,7 @@ impl Answer<'_> {
         tests.note_concurrency(self.thread);
         let Some(id) = task.scheduler else {
             self.thread.has_run_job = true;
-            self.poll(&task, TokioTask::Job);
+            self.poll(&task, TokioTask::Job { id: task.id, code: task.code });
             return Ok(());
         };
 

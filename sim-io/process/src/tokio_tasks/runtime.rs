@@ -112,14 +112,6 @@ impl Runtime {
         }
     }
 
-    /// The held tasks that have never been polled.
-    pub(super) fn new_tasks(&mut self) -> impl Iterator<Item = &Task> {
-        let Self { scheduler, steps, .. } = self;
-        scheduler
-            .held()
-            .filter(|task| steps.latest(task.address, task.id).is_some_and(|it| it.step.polls == 0))
-    }
-
     /// The sentinel has come round. `None` if it is no longer needed.
     pub(super) fn take_turn(&mut self) -> Option<Chosen> {
         let queue = self.queue.expect("only a scheduler with a queue holds tasks").number;

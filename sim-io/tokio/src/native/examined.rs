@@ -2,6 +2,7 @@
 //!
 //! Not here: what that run does with them (`waits` in crate `sim-runtime`).
 
+use std::cell::Cell;
 use std::future::poll_fn;
 use std::task::Poll;
 
@@ -12,21 +13,28 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 use super::raw_task::RawTask;
 use super::wakers::{self, TaskWaker};
 
+thread_local! {
+    /// Whether this thread polls the main future of its node.
+    static HAS_MAIN: Cell<bool> = const { Cell::new(false) };
+}
+
 #[inline]
 pub(super) fn is_examined() -> bool {
     waits::is_examined() && wakers::prepare_examination()
 }
 
-/// Whether a call that blocks within the current poll stops all other tasks.
+/// Whether a call that blocks within the current poll stops the main future and all other tasks.
 fn shares_thread() -> bool {
-    Handle::try_current().is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::CurrentThread)
+    HAS_MAIN.get()
+        && Handle::try_current().is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::CurrentThread)
 }
 
 #[cold]
 pub(super) fn poll(task: RawTask) {
     let address = task.address();
     let kind = match task.header() {
-        _ if task.is_job() => TokioTask::Job,
+        Some((header, code)) if task.is_job() => TokioTask::Job { id: header.id, code },
+        None if task.is_job() => TokioTask::Job { id: 0, code: 0 },
         Some((header, code)) => TokioTask::Spawned { id: header.id, code, shares_thread: shares_thread() },
         None => return task.poll_unreported(),
     };
@@ -65,7 +73,8 @@ pub(super) fn main_future(main: LocalBoxFuture<'_, ()>) -> LocalBoxFuture<'_, ()
         let address = (&raw const *main).addr();
         let mut result = Poll::Pending;
         if main.0.is_some() {
-            let kind = TokioTask::Main { shares_thread: shares_thread() };
+            HAS_MAIN.set(true);
+            let kind = TokioTask::Main { shares_thread: shares_thread(), is_in_background: false };
             waits::poll_tokio_task(address, kind, cx.waker(), &mut |step| {
                 match (step, &mut main.0) {
                     (Step::Poll, Some(future)) => {

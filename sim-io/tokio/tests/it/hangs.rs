@@ -1,4 +1,6 @@
-//! The report of a hang names the lines at which tasks wait, and states a cause only where it has a proof.
+//! The report of a hang names the lines at which tasks wait, and states a cause only where it has evidence.
+
+mod evidence;
 
 use std::future::{pending, poll_fn};
 use std::path::Path;
@@ -347,7 +349,7 @@ fn a_buffered_stream_can_be_a_futurelock() {
 }
 
 #[sim_tokio::test]
-fn a_future_that_holds_a_lock_and_is_not_polled_is_a_futurelock() {
+fn a_future_that_may_hold_a_lock_gets_no_cause() {
     async fn write(lock: &Mutex<()>) {
         let _guard = lock.lock().await;
         sleep(50 * MS).await; // under the lock
@@ -363,7 +365,7 @@ fn a_future_that_holds_a_lock_and_is_not_polled_is_a_futurelock() {
         drop(lock.lock().await); // after the select
     }
     let waits = [("waits for a Mutex", "after the select"), ("was woken at", "under the lock")];
-    assert_report(|| program(false).boxed(), "futurelock", &waits);
+    assert_report(|| program(false).boxed(), "1 task waits", &waits);
     assert_report(|| program(true).boxed(), "1 task waits", &waits[..1]);
 }
 

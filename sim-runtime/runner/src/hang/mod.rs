@@ -10,33 +10,39 @@
 //! |---|---|
 //! | `site` | the resource and the lines of a stack |
 //! | `tasks` | the waits at which each task stands |
-//! | `causes` | the cause, and its proof |
+//! | `search` | the experiments, and the holders that they find |
+//! | `futurelock` | futures that were woken and are no longer polled |
+//! | `causes` | the cause, and its evidence |
 //! | `text` | the words |
 //! | `dropped` | those for futures that were dropped in the middle of I/O |
 //!
-//! Invariant: a view changes no verdict, kind or digest.
+//! Invariants: a view changes no verdict, kind or digest; each of its runs has bounds.
 //! Not here: how a run records its waits (`waits` in crate `sim-runtime`).
 
 mod site;
 mod tasks;
+mod search;
+mod futurelock;
 mod causes;
 mod text;
 mod dropped;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::Ordering;
+use std::time::Instant;
 
 use sim_ordered::OrderedSet;
 use sim_runtime::NodeId;
 use sim_runtime::details::Details;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, ENDLESS_COMMAND, ENDLESS_TEST, FAILED_TEST, Failure, RunReport};
-use sim_runtime::waits::{Examination, Plan, TaskLog, Until, WaitLog};
+use sim_runtime::waits::{Bounds, Examination, Plan, TaskLog, Until, WaitLog};
 
-use self::causes::{Deadline, Holders, Limit, Search};
+use self::search::{Deadline, Holders, Limit, Search};
 use self::site::{Place, Resource};
 use self::tasks::{Located, Task, Tasks};
 use self::text::Writer;
-use crate::isolation::{as_repeat, isolated};
+use crate::isolation::{Oversight, as_repeat, hung_after, isolated_under};
 
 /// The properties of the runs that the executor ends as stuck.
 const NOTHING_CAN_RUN: &str = "nothing can run again";
@@ -46,6 +52,11 @@ const TIME_LIMIT: &str = "time limit";
 const ELAPSED: [&str; 2] = ["Elapsed(())", "deadline has elapsed"];
 /// Only a paused clock ends a timer sooner.
 const TICK_OF_TOKIO_NS: u64 = 1_000_000;
+
+/// The threads of an examined run can switch at other moments, so it may end later than the plain one: by one part in so many, and by
+/// this time.
+const PARTS_OF_LATENESS: u64 = 8;
+const LATENESS_NS: u64 = 20_000_000;
 
 const DIFFERS: &str =
     "note: these waits are from a run of the same seed that has taken a slightly different course";
@@ -61,7 +72,7 @@ pub struct View {
     /// Without indentation.
     pub lines: Vec<String>,
     has_cause: bool,
-    /// A spin has ended the examined run before the moment that was asked for.
+    /// A spin or its bounds have ended the examined run before the moment that was asked for.
     is_early: bool,
 }
 
@@ -84,7 +95,7 @@ impl View {
     /// The evidence of a stuck run, with this view in place of the executor's list of tasks.
     pub fn evidence(&self, details: &Details) -> String {
         if details.abridged.is_none() {
-            return format!("{details}\n  {}", self.text().replace('\n', "\n  "));
+            return before_stacks(&details.to_string(), &self.text());
         }
 
         // The reason of an invariant is a limit, and advises a longer one. That is no help against a cause.
@@ -111,8 +122,7 @@ impl Examiner<'_> {
     /// The view of a run that is stuck. `None` for any other.
     pub fn of_stuck_run(&self) -> Option<View> {
         let failure = self.report.findings.first().filter(|first| is_stuck(first))?;
-        let (census, _) = self.log(Plan::default())?;
-        let Some(tasks) = self.tasks_after(&census, Until::End) else {
+        let Some(tasks) = self.tasks(Until::End) else {
             // The executor's list names the tasks of `sim-io`, but none of tokio.
             let has_tokio = !self.report.findings.hosts.runtimes.is_empty();
             return has_tokio.then(View::unknown);
@@ -134,7 +144,7 @@ impl Examiner<'_> {
         }
 
         let (log, _) = self.log(Plan::default())?;
-        if log.spinning.is_some() {
+        if log.spinning.is_some() || log.cut_off_at.is_some() {
             let tasks = self.tasks_after(&log, Until::End)?;
             let has_timeout = |main: &Task| main.waits.iter().any(|wait| wait.site.is_within_timeout());
             let is_timed = tasks.0.awaited().any(has_timeout);
@@ -190,11 +200,16 @@ impl Examiner<'_> {
     }
 
     /// Without a `limit`, no cause is looked for.
+    #[expect(clippy::disallowed_methods, reason = "real time decides only how much a report explains")]
     fn view(&self, (tasks, is_same): (Tasks, bool), limit: Option<Limit>) -> Option<View> {
-        let run = |experiment| Some(self.log(Plan { experiment: Some(experiment), ..Plan::default() })?.0);
-        let limit = limit.filter(|_| tasks.spinning.is_none());
+        let began = Instant::now();
+        let run = |plan| {
+            let log = if began.elapsed() < hung_after() { self.log(plan)?.0 } else { return None };
+            log.cut_off_at.is_none().then_some(log)
+        };
+        let limit = limit.filter(|_| tasks.spinning.is_none() && !tasks.is_cut_off);
         let search = limit.map(|limit| Search { tasks: &tasks, run: &run, limit });
-        let (cause, holders) = search.map_or((None, Holders::new()), |search| search.cause());
+        let (cause, holders) = search.map_or((None, Holders::default()), |search| search.cause());
 
         let mut view = Writer { tasks: &tasks, cause, holders, node_name: self.node_name }.view()?;
         let hosts = &self.report.findings.hosts;
@@ -213,9 +228,11 @@ impl Examiner<'_> {
     }
 
     fn tasks_after(&self, census: &WaitLog, until: Until) -> Option<(Tasks, bool)> {
-        let stacks = census.tasks.iter().flat_map(|task| &task.waits).map(|wait| wait.number).collect();
-        let (log, report) = self.log(Plan { until, stacks: Some(stacks), ..Plan::default() })?;
-        if log.spinning.is_some() {
+        let waits = census.tasks.iter().flat_map(|task| task.waits.iter().chain(&task.samples));
+        let stacks = Some(waits.map(|wait| wait.number).collect());
+        let bounds = Bounds { poll: census.cut_off_at, ..Bounds::default() };
+        let (log, report) = self.log(Plan { until, stacks, bounds, ..Plan::default() })?;
+        if log.spinning.is_some() || log.cut_off_at.is_some() {
             // That run has no end to compare.
             return Some((Tasks::of(log), true));
         }
@@ -225,12 +242,24 @@ impl Examiner<'_> {
         (category(&report) == category(self.report)).then(|| (Tasks::of(log), is_same))
     }
 
-    fn log(&self, plan: Plan) -> Option<(WaitLog, RunReport)> {
+    fn log(&self, mut plan: Plan) -> Option<(WaitLog, RunReport)> {
         let hosts = self.report.findings.hosts.clone();
         // Those of a server in another language are not ours to see, and its runs are long.
         if hosts.runtimes.is_empty() && !hosts.programs.is_empty() {
             return None;
         }
+
+        let end_ns = self.report.virtual_ns;
+        if plan.experiment.is_none() {
+            plan.bounds.time_ns = Some(end_ns.saturating_add(end_ns / PARTS_OF_LATENESS + LATENESS_NS));
+        }
+        // A run with stacks is slower, and must come as far as the one before it.
+        let allowed = hung_after().saturating_mul(if plan.stacks.is_some() { 2 } else { 1 });
+        let is_overdue = plan.bounds.is_overdue.clone();
+        let oversight = Oversight {
+            on_age: &|age| is_overdue.store(age >= allowed, Ordering::Relaxed),
+            last_words: &|| self.last_words(),
+        };
 
         let run = self.run;
         let examined = move |context: RunContext| {
@@ -240,7 +269,16 @@ impl Examiner<'_> {
             let report = catch_unwind(AssertUnwindSafe(|| run(&context))).ok()?;
             Some((examination.into_log(), report))
         };
-        as_repeat(|| isolated(examined))
+        as_repeat(|| isolated_under(&oversight, examined))
+    }
+
+    /// The failure, for a process that must end because a poll of an examined run does not.
+    fn last_words(&self) -> Option<String> {
+        let Failure { category, property, evidence, .. } = self.report.findings.first()?;
+        let seed = self.report.seed;
+        Some(format!(
+            "seed {seed}: {category}: {property}: {evidence}\n  note: a run that looks for the waits hangs:"
+        ))
     }
 
     /// The report with the view in its evidence, if it is stuck.
@@ -252,6 +290,13 @@ impl Examiner<'_> {
         report.findings.amend(index, |details| Details::new(view.evidence(&details)));
         Some(report)
     }
+}
+
+/// Adds the lines of `text` to `evidence`, before its stacks. Those are long, and say less.
+pub fn before_stacks(evidence: &str, text: &str) -> String {
+    let start = evidence.find(&sim_runtime::stacks::as_note("")).unwrap_or(evidence.len());
+    let (head, stacks) = evidence.split_at(start);
+    format!("{head}\n  {}{stacks}", text.replace('\n', "\n  "))
 }
 
 /// Whether its evidence has the error of tokio's `timeout`.

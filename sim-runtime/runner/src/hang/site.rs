@@ -147,6 +147,25 @@ impl Resource {
         matches!(self, Self::Mutex | Self::RwLock | Self::Permit | Self::Initialisation)
     }
 
+    /// Whether any task may wake it, also one that holds nothing, and perhaps only to have it look again.
+    pub(super) fn is_signal(self) -> bool {
+        match self {
+            Self::Unknown
+            | Self::Notification
+            | Self::Cancellation
+            | Self::Barrier
+            | Self::Socket
+            | Self::Set => true,
+            Self::Other(words) => words != Self::Room.words(),
+            _ => false,
+        }
+    }
+
+    /// Whether only an idle thread of its runtime notices it.
+    pub(super) fn is_of_driver(self) -> bool {
+        matches!(self, Self::Timer | Self::Turn | Self::Socket | Self::Connection)
+    }
+
     pub(super) fn is_task(self) -> bool {
         matches!(self, Self::Task | Self::AnyTask)
     }
@@ -223,9 +242,7 @@ impl Site {
 
     /// For the channel of another crate.
     fn is_sending(&self) -> bool {
-        let mut of_library =
-            self.calls.iter().take_while(|call| place_of(call).is_none_or(|it| !it.is_of_program));
-        of_library.any(|call| name_of(&call.function).contains("::Send"))
+        self.library_calls().any(|call| name_of(&call.function).contains("::Send"))
     }
 
     fn has(&self, part: &str) -> bool {
@@ -235,6 +252,29 @@ impl Site {
     /// Whether the future that waits here is within a `timeout`.
     pub(super) fn is_within_timeout(&self) -> bool {
         self.calls.iter().any(|call| path_of(call).contains("time/timeout"))
+    }
+
+    /// Whether the wait is that of a `timeout` itself, and not one of the program's code within it.
+    pub(super) fn is_of_timeout(&self) -> bool {
+        self.library_calls().any(|call| path_of(call).contains("time/timeout"))
+    }
+
+    /// For a thread that blocks: whether it waits for a lock or for the end of a thread.
+    pub(super) fn is_lock_or_join(&self) -> bool {
+        const PARTS: [&str; 5] = ["Mutex", "RwLock", "Once", "JoinHandle", "thread::scope"];
+        self.blocking_call().is_some_and(|call| PARTS.iter().any(|part| call.contains(part)))
+    }
+
+    /// For a thread that blocks: whether its task has other futures, which that stops. They are beside the call, or within it.
+    pub(super) fn has_other_futures(&self) -> bool {
+        const FILES: [&str; 2] = ["maybe_done", "futures_unordered"];
+        self.calls.iter().any(|call| FILES.iter().any(|file| path_of(call).contains(file)))
+            || self.blocking_call().is_some_and(|call| call.ends_with("block_on"))
+    }
+
+    /// Those below the innermost line of the program.
+    fn library_calls(&self) -> impl Iterator<Item = &Call> {
+        self.calls.iter().take_while(|call| place_of(call).is_none_or(|it| !it.is_of_program))
     }
 
     /// Whether an async function that stood here has gone on to `later`. It stands at one `.await` only, so it no longer polls this

@@ -31,10 +31,32 @@ pub(super) struct Task {
     pub(super) number: usize,
     /// All that the log has kept, the oldest first.
     pub(super) history: Vec<Located>,
+    /// See [`TaskLog::samples`].
+    pub(super) samples: Vec<Located>,
     /// Those at which it stands, in the order of [`Resource`].
     pub(super) waits: Vec<Located>,
     /// Its poll has not returned, and stands here.
     pub(super) blocked_at: Option<Rc<Site>>,
+}
+
+impl Task {
+    pub(super) fn is_job(&self) -> bool {
+        matches!(self.log.kind, TaskKind::Tokio(TokioTask::Job { .. }))
+    }
+
+    pub(super) fn has_begun(&self) -> bool {
+        self.log.polls > 0
+    }
+
+    /// When the first of its clones was woken since its latest poll began.
+    pub(super) fn woken_ns(&self) -> Option<u64> {
+        let ends = self.log.waits.iter().filter_map(|wait| wait.end);
+        ends.filter(|end| end.is_wake && end.polls == self.log.polls).map(|end| end.at_ns).min()
+    }
+
+    fn is_main_in_background(&self) -> bool {
+        matches!(self.log.kind, TaskKind::Tokio(TokioTask::Main { is_in_background: true, .. }))
+    }
 }
 
 pub(super) struct Tasks {
@@ -44,6 +66,8 @@ pub(super) struct Tasks {
     pub(super) now_ns: u64,
     /// See [`WaitLog::spinning`].
     pub(super) spinning: Option<usize>,
+    /// See [`WaitLog::cut_off_at`].
+    pub(super) is_cut_off: bool,
 }
 
 pub(super) fn sites_of(log: &WaitLog) -> OrderedMap<u64, Rc<Site>> {
@@ -67,20 +91,38 @@ impl Tasks {
             let blocked_at =
                 task.blocked_at.filter(|_| task.is_running).and_then(|key| sites.get(&key).cloned());
             let waits = if task.is_running { Vec::new() } else { current_waits(&history, task.polls) };
-            all.insert(index, Task { index, number: numbers[index], log: task, history, waits, blocked_at });
+            let samples = task.samples.iter().filter_map(locate).collect();
+            all.insert(
+                index,
+                Task { index, number: numbers[index], log: task, history, samples, waits, blocked_at },
+            );
         }
 
         // A worker of a runtime is a job too. It is idle, or has the stack of the task that it polls.
-        let is_job = |task: &Task| task.log.kind == TaskKind::Tokio(TokioTask::Job);
-        let blocked = all.values().filter(|task| !is_job(task)).filter_map(|task| task.blocked_at.clone());
+        let blocked = all.values().filter(|task| !task.is_job()).filter_map(|task| task.blocked_at.clone());
         let blocked = Vec::from_iter(blocked);
         all.retain(|_, task| {
             let is_own = |site: &Rc<Site>| {
                 !site.places.is_empty() && blocked.iter().all(|it| it.places != site.places)
             };
-            !is_job(task) || task.blocked_at.as_ref().is_some_and(is_own)
+            !task.is_job() || !task.has_begun() || task.blocked_at.as_ref().is_some_and(is_own)
         });
-        Self { all, finished_polls: log.finished_polls, now_ns: log.now_ns, spinning: log.spinning }
+
+        // The runtime of another thread may be a server that never ends. Only a test without a main future of its own is taken to wait for it.
+        if all.values().any(|task| task.log.is_awaited && !task.is_main_in_background()) {
+            for task in all.values_mut().filter(|task| task.is_main_in_background()) {
+                task.log.is_awaited = false;
+            }
+        }
+
+        let is_cut_off = log.cut_off_at.is_some();
+        Self {
+            all,
+            finished_polls: log.finished_polls,
+            now_ns: log.now_ns,
+            spinning: log.spinning,
+            is_cut_off,
+        }
     }
 
     pub(super) fn awaited(&self) -> impl Iterator<Item = &Task> {

@@ -7,7 +7,9 @@ use sim_runtime::waits::{TaskKind, TokioTask};
 use sim_runtime::words::{counted, grouped, millis};
 
 use super::View;
-use super::causes::{Cause, Holders, is_loop, left_when_woken};
+use super::causes::{Cause, is_loop};
+use super::futurelock::{abandoned, left_when_woken};
+use super::search::Holders;
 use super::site::{Place, Resource};
 use super::tasks::{Located, Task, Tasks};
 use sim_runtime::frames::with_slashes;
@@ -16,6 +18,9 @@ use sim_runtime::frames::with_slashes;
 const MOST_LINES: usize = 18;
 /// A task shows so many lines at which it waits.
 const MOST_WAITS: usize = 3;
+
+/// tokio's default for `max_blocking_threads`.
+const THREADS_OF_POOL: usize = 512;
 
 const HELP_FOR_LINES: &str = "help: this executable has no debug information, so it has no lines: build it with \
     `CARGO_PROFILE_DEV_DEBUG=line-tables-only`, or with `CARGO_PROFILE_RELEASE_DEBUG` for `--release`";
@@ -88,12 +93,27 @@ impl Writer<'_> {
             )
         }));
 
+        if self.tasks.is_cut_off {
+            let now_ms = millis(self.tasks.now_ns);
+            lines.push(format!(
+                "note: these are the waits at {now_ms} ms, since the run that looks for them takes too long or goes another way"
+            ));
+        }
+        // The queued jobs of a task node cannot be told from those of other runs.
+        if self.tasks.all.values().filter(|task| task.is_job() && task.log.process == 0).count()
+            >= THREADS_OF_POOL
+        {
+            lines.push(format!(
+                "note: tokio's pool has {THREADS_OF_POOL} threads, so any further job is queued"
+            ));
+        }
+
         let count = if all == 1 { "1 task waits".to_owned() } else { format!("{} tasks wait", grouped(all)) };
         Some(View {
             headline: self.headline().unwrap_or(count),
             lines,
             has_cause: self.cause.is_some(),
-            is_early: self.tasks.spinning.is_some(),
+            is_early: self.tasks.spinning.is_some() || self.tasks.is_cut_off,
         })
     }
 
@@ -109,17 +129,11 @@ impl Writer<'_> {
         let name = |index: &usize| self.short_name(self.task(*index));
         Some(match self.cause.as_ref()? {
             Cause::Blocks(task) => format!("{} blocks the only thread of its runtime", name(task)),
-            Cause::Futurelock(task, woken) if woken.resource.is_granted() => {
+            Cause::Futurelock(task, woken) => {
                 format!(
                     "futurelock: {} no longer polls a future that was given {}",
                     name(task),
                     woken.resource.words()
-                )
-            }
-            Cause::Futurelock(task, _) => {
-                format!(
-                    "futurelock: {} no longer polls a future that was woken, and waits for a lock",
-                    name(task)
                 )
             }
             Cause::Loop(task) => format!("{} is in a loop that yields and never waits", name(task)),
@@ -130,12 +144,15 @@ impl Writer<'_> {
         })
     }
 
-    /// The proof of the cause, unless the lines of the tasks have it.
+    /// The evidence for the cause, unless the lines of the tasks have it.
     fn evidence(&self) -> Option<String> {
         match self.cause.as_ref()? {
             Cause::Futurelock(_, woken) => {
                 let at_ms = millis(woken.wait.end?.at_ns);
                 Some(format!("that future was woken at {at_ms} ms, and stands{}", at(&woken.site.places)))
+            }
+            Cause::LostWake(task) if self.task(*task).log.is_woken => {
+                Some("one more poll ends its wait; a waker that it has stored was called, but no longer reaches it".to_owned())
             }
             Cause::LostWake(_) => {
                 Some("one more poll ends its wait, so its waker was not stored or not called".to_owned())
@@ -165,13 +182,20 @@ impl Writer<'_> {
             let rank = (
                 culprit.unwrap_or(usize::MAX),
                 task.blocked_at.is_none(),
+                task.has_begun() || !task.is_job(),
                 !task.is_of_program(),
                 waits.first().map_or(Resource::Unknown, |(resource, _)| *resource),
             );
             // A task that another line names must be found.
             let apart = holding.contains(&task.index).then_some(task.index);
-            let key =
-                (rank, waits, task.blocked_at.as_ref().map(|site| &site.places), self.origin(task), apart);
+            let key = (
+                rank,
+                waits,
+                task.blocked_at.as_ref().map(|site| &site.places),
+                self.origin(task),
+                apart,
+                task.has_begun(),
+            );
 
             let group = groups.entry(key).or_insert_with(|| Group {
                 first: task,
@@ -195,7 +219,8 @@ impl Writer<'_> {
             TaskKind::Own(name, _, place) => (place.line().into(), name),
             TaskKind::Tokio(TokioTask::Spawned { code, .. }) => (code, ""),
             TaskKind::Tokio(TokioTask::Main { .. }) => (0, "main"),
-            TaskKind::Tokio(TokioTask::Job) => (0, "job"),
+            TaskKind::Tokio(TokioTask::Job { .. }) if task.has_begun() => (0, "job"),
+            TaskKind::Tokio(TokioTask::Job { code, .. }) => (code, "job"),
         }
     }
 
@@ -216,7 +241,11 @@ impl Writer<'_> {
 
     /// The function of a spawned task, in brackets.
     fn function(&self, task: &Task) -> String {
-        let TaskKind::Tokio(TokioTask::Spawned { code, .. }) = task.log.kind else { return String::new() };
+        let code = match task.log.kind {
+            TaskKind::Tokio(TokioTask::Spawned { code, .. }) => code,
+            TaskKind::Tokio(TokioTask::Job { code, .. }) if !task.has_begun() => code,
+            _ => return String::new(),
+        };
         let of_code =
             NAME_OF_CODE.get().and_then(|name| name(code)).map(|name| match name.split_once(" at ") {
                 // Its waits have better lines.
@@ -236,6 +265,9 @@ impl Writer<'_> {
             TaskKind::Own(name, ..) if !name.is_empty() => {
                 format!("{} tasks `{name}`{}", grouped(*count), self.of_nodes(nodes))
             }
+            _ if task.is_job() => {
+                format!("{} jobs of `spawn_blocking`{}", grouped(*count), self.of_nodes(nodes))
+            }
             _ => format!("{} tasks{}", grouped(*count), self.of_nodes(nodes)),
         };
         let subject = name + &self.function(task);
@@ -243,6 +275,10 @@ impl Writer<'_> {
         let since =
             format!("{} {} ms", if is_one { "since" } else { "the first since" }, millis(task.log.polled_ns));
 
+        if !task.has_begun() {
+            let state = if is_one { "is queued, and has" } else { "are queued, and have" };
+            return vec![format!("{subject} {state} not begun")];
+        }
         if self.tasks.spinning == Some(task.index) {
             let place = task.blocked_at.as_ref().map(|site| at(&site.places)).unwrap_or_default();
             return vec![format!("{subject} spins{place}")];
@@ -294,7 +330,7 @@ impl Writer<'_> {
 
     /// A set of tasks has many that would do.
     fn named_holder(&self, wait: &Located) -> Option<usize> {
-        self.holders.get(&wait.wait.number).copied().filter(|_| wait.resource != Resource::AnyTask)
+        self.holders.of(wait).first().copied().filter(|_| wait.resource != Resource::AnyTask)
     }
 
     fn holder(&self, wait: &Located) -> Option<String> {
@@ -313,17 +349,35 @@ impl Writer<'_> {
         })
     }
 
-    /// A fact that suggests a futurelock, but does not prove one.
+    /// A fact that suggests a futurelock, but is no evidence for one.
     fn hint(&self, task: &Task) -> Option<String> {
+        if self.cause.is_some() {
+            return None;
+        }
+
         let is_suspect = |woken: &&Located| {
             woken.resource.is_granted()
                 && task.waits.iter().any(|wait| wait.resource == woken.resource)
                 && left_when_woken(task, woken).is_some()
         };
-        let woken = task.history.iter().rfind(is_suspect).filter(|_| self.cause.is_none())?;
-        let resource = woken.resource.words();
+        if let Some(woken) = task.history.iter().rfind(is_suspect) {
+            let resource = woken.resource.words();
+            let place = at(&woken.site.places);
+            return Some(format!(
+                "  while it waited elsewhere, it was given {resource} for its future{place}"
+            ));
+        }
+
+        let lock = task.waits.iter().find(|wait| wait.resource.is_lock())?;
+        let is_within_function = |woken: &&Located| {
+            let pairs = woken.site.places.iter().rev().zip(lock.site.places.iter().rev());
+            // A bare `sleep` holds no guard.
+            woken.site.places.len() >= pairs.take_while(|(one, other)| one == other).count() + 2
+        };
+        let woken = abandoned(task).rfind(is_within_function)?;
         Some(format!(
-            "  while it waited elsewhere, it was given {resource} for its future{}",
+            "  it no longer polls a future that was woken at {} ms, and stands{}; whether that holds the lock is not known",
+            millis(woken.wait.end?.at_ns),
             at(&woken.site.places)
         ))
     }
@@ -338,7 +392,7 @@ pub(super) fn own_name(kind: TaskKind) -> Option<String> {
         TaskKind::Own(name, 0, _) => format!("task `{name}`"),
         TaskKind::Own(name, key, _) => format!("task `{name}({key})`"),
         TaskKind::Tokio(TokioTask::Main { .. }) => "the main future".to_owned(),
-        TaskKind::Tokio(TokioTask::Job) => "a job of `spawn_blocking`".to_owned(),
+        TaskKind::Tokio(TokioTask::Job { .. }) => "a job of `spawn_blocking`".to_owned(),
         TaskKind::Tokio(TokioTask::Spawned { .. }) => return None,
     })
 }

@@ -50,7 +50,9 @@ pub(crate) struct Program {
     number: u64,
     entry: u64,
     text: Range<u64>,
-    tables: Tables,
+    pub(crate) tables: Tables,
+    /// See [`Symbols::next_task_id`].
+    pub(crate) next_task_id: Vec<u64>,
     locals: locals::Places,
     /// See [`Symbols::did_pause_clock`].
     did_pause_clock: Vec<u64>,
@@ -63,6 +65,18 @@ impl Program {
     pub(crate) fn of(file: &File) -> Option<Arc<Self>> {
         static KNOWN: ByFile<Option<Arc<Program>>> = ByFile::new();
         KNOWN.get(file, || Self::read(file).map(Arc::new))
+    }
+
+    /// The [`Task::code`] for the function at the address `poll`.
+    pub(crate) fn code_of(&self, poll: u64) -> u64 {
+        if self.number == 0 { 0 } else { self.number << ADDRESS_BITS | poll }
+    }
+
+    /// The address at which it is loaded, if it is the executable of this process.
+    #[allow(unsafe_code, reason = "std does not give the entry of a program")]
+    pub(crate) fn base_in_own_process(&self) -> u64 {
+        // SAFETY: only integers.
+        unsafe { libc::getauxval(libc::AT_ENTRY) }.wrapping_sub(self.entry)
     }
 
     fn read(file: &File) -> Option<Self> {
@@ -91,6 +105,7 @@ impl Program {
             text: text.address..text.address.checked_add(text.len)?,
             tables,
             locals: locals::Places::of(&elf, &symbols),
+            next_task_id: symbols.next_task_id,
             did_pause_clock: symbols.did_pause_clock,
             has_libtest: has_symbol(b"4test8run_test"),
         })

@@ -174,7 +174,7 @@ pub(crate) struct Stub {
     pub(crate) program: Arc<Program>,
     pub(crate) memory: Memory,
     /// The address at which the program is loaded.
-    pub(super) base: u64,
+    pub(crate) base: u64,
     hooks: Arc<[Hook]>,
 }
 

@@ -8,7 +8,6 @@
 use sim_tasks::layout::header::{COMPLETE, NEXT, NOTIFIED, STATE, SchedulerId, TABLE};
 use sim_tasks::layout::{Header, TABLE_WORDS, WORD};
 
-use super::ADDRESS_BITS;
 use super::stub::{Call, Hook, SENTINELS, Stub};
 use crate::abi::Result;
 
@@ -50,13 +49,12 @@ impl Stub {
         }
 
         let functions = &self.program.tables.tasks[table];
-        let number = self.program.number;
         let call = |function| Call { function: self.loaded(function), argument: address };
         Some(Task {
             address,
             scheduler,
             id,
-            code: if number == 0 { 0 } else { number << ADDRESS_BITS | functions.poll.value },
+            code: self.program.code_of(functions.poll.value),
             poll: call(functions.poll.value),
             schedule: call(functions.schedule.value),
             shutdown: call(functions.shutdown.value),

@@ -7,9 +7,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use sim_io::simulation::causes::{FailureClass, TestRun};
+use sim_runner::hang::before_stacks;
 use sim_runner::interruption::is_overdue;
 use sim_runtime::freedom::Occurrence;
-use sim_runtime::verdict::Category;
+use sim_runtime::verdict::{Category, Failure};
 
 use super::saving::Saver;
 use super::{Campaign, SAVED_KINDS, Tallied, classes};
@@ -32,10 +33,18 @@ pub(super) fn explain(
     let allowed = LEAST_TIME.max(Duration::from_millis(outcome.wall_ms) / 4);
     let has_time = |since: Instant| since.elapsed() < allowed && !is_overdue();
 
+    // A hang says nothing without its waits, and the search for them has bounds of its own.
+    let needs_waits =
+        |failure: &Failure, is_shown: bool| is_shown && TestRun::is_of_waiting(failure) && !is_overdue();
+
     let began = Instant::now();
     let mut cases = Vec::new();
-    for (place, kind) in kinds.iter_mut().enumerate().take_while(|_| has_time(began)) {
+    for (place, kind) in kinds.iter_mut().enumerate() {
         let is_shown = place < SAVED_KINDS;
+        if !has_time(began) && !needs_waits(&kind.failure, is_shown) {
+            continue;
+        }
+
         let wants_class = classes::may_have_class(kind, outcome);
         let wants_waits = is_shown && (wants_class || TestRun::is_of_waiting(&kind.failure));
         let repeats = !kind.example.is_unfinished && kind.failure.category != Category::Hung;
@@ -54,12 +63,19 @@ pub(super) fn explain(
 
     // One slow test must not take the time of all others.
     cases.sort_by_key(|case| case.run.took());
-    for step in [Case::classify, Case::add_details] {
-        let began = Instant::now();
-        for case in cases.iter_mut().take_while(|_| has_time(began)) {
-            if step(case, outcome)?.is_none() {
-                return Ok(());
-            }
+    let began = Instant::now();
+    for case in cases.iter_mut().take_while(|_| has_time(began)) {
+        if case.classify(outcome)?.is_none() {
+            return Ok(());
+        }
+    }
+
+    let began = Instant::now();
+    for case in &mut cases {
+        let is_in_time = has_time(began);
+        let is_wanted = is_in_time || needs_waits(&case.kind.failure, case.is_shown);
+        if is_wanted && case.add_details(is_in_time)?.is_none() {
+            return Ok(());
         }
     }
     Ok(())
@@ -88,9 +104,10 @@ impl Case<'_> {
         Ok(needs_order.map(drop))
     }
 
-    fn add_details(&mut self, _: &Outcome) -> Result<Option<()>, Error> {
+    fn add_details(&mut self, is_in_time: bool) -> Result<Option<()>, Error> {
         let (run, wants_waits) = (self.run.clone(), self.wants_waits);
-        let wants_decisions = self.is_shown
+        let wants_decisions = is_in_time
+            && self.is_shown
             && self.kind.class == FailureClass::TaskOrder
             && run.took() < LONGEST_RUN_FOR_DECISIONS;
         if !wants_waits && !wants_decisions {
@@ -100,9 +117,8 @@ impl Case<'_> {
         let evidence = unless_interrupted(move || {
             let waits = wants_waits.then(|| run.waits()).flatten();
             let decisions = if wants_decisions { run.decisions() } else { Vec::new() };
-            let lines = waits.iter().chain(&decisions).flat_map(|text| text.lines());
-            let added: String = lines.flat_map(|line| ["\n  ", line]).collect();
-            (!added.is_empty()).then(|| run.failure().evidence.clone() + &added)
+            let added = Vec::from_iter(waits.into_iter().chain(decisions)).join("\n");
+            (!added.is_empty()).then(|| before_stacks(&run.failure().evidence, &added))
         })?;
         let Some(evidence) = evidence else { return Ok(None) };
         if let Some(evidence) = evidence {

@@ -249,6 +249,40 @@ fn slow_a_test_that_hangs_is_named_with_its_waits_and_hides_no_other() {
 
 #[test]
 #[ignore = "slow"]
+fn slow_a_hang_has_its_waits_first_and_a_cause_only_with_evidence() {
+    let project = project("causes", include_str!("causes.rs.txt"));
+    for (filter, expected) in [
+        (
+            "with_",
+            &[
+                ("with_a_futurelock", "futurelock: the main future"),
+                ("with_a_lost_wake_for_each_item", "lost wake-up: task 1"),
+                ("with_a_task_behind_a_blocking_call", "the main future blocks the only thread"),
+            ][..],
+        ),
+        (
+            "plain_",
+            &[
+                (
+                    "plain_lock_twice",
+                    "1 task waits\n    the main future waits for a Mutex at tests/causes.rs",
+                ),
+                ("plain_queued_job", "a job of `spawn_blocking` (`causes::plain_queued_job`) is queued"),
+                ("plain_wait_beside_a_blocked_runtime", "2 tasks wait\n"),
+            ],
+        ),
+    ] {
+        let (_, tests) = failed_tests(&project, &format!("--seeds 1 -- cargo test --offline {filter}"));
+        for (name, part) in expected {
+            let evidence = named(&tests, name)["evidence"].as_str().unwrap();
+            let before_stacks = evidence.split("stack of").next().unwrap();
+            assert!(before_stacks.contains(part), "{name} lacks `{part}`: {evidence}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
 fn slow_only_a_fix_of_a_hang_passes_its_check() {
     let project = project("fixes", HANGS);
     let (_, tests) = failed_tests(&project, "--seeds 12 -- cargo test --offline -- a_notification z_always");

@@ -48,6 +48,9 @@ use crate::isolation::{Oversight, as_repeat, hung_after, isolated_under};
 const NOTHING_CAN_RUN: &str = "nothing can run again";
 const TIME_LIMIT: &str = "time limit";
 
+/// How `faultrun test` says that every thread waits without a timeout.
+const DEADLOCK_OF_TEST: &str = "does not end: nothing can wake it";
+
 /// How the error of tokio's `timeout` is printed.
 const ELAPSED: [&str; 2] = ["Elapsed(())", "deadline has elapsed"];
 /// Only a paused clock ends a timer sooner.
@@ -128,8 +131,9 @@ impl Examiner<'_> {
             return has_tokio.then(View::unknown);
         };
 
+        let is_at_rest = failure.property == NOTHING_CAN_RUN || failure.evidence.contains(DEADLOCK_OF_TEST);
         // The limit of a run doubles, or is far beyond its work.
-        let rests_since_ns = if failure.property == NOTHING_CAN_RUN { u64::MAX } else { tasks.0.now_ns / 2 };
+        let rests_since_ns = if is_at_rest { u64::MAX } else { tasks.0.now_ns / 2 };
         self.view(tasks, Some(Limit { deadline: Deadline::None, rests_since_ns }))
     }
 

@@ -159,6 +159,8 @@ pub mod query;
 pub mod external;
 #[doc(hidden)]
 pub mod guest;
+#[doc(hidden)]
+pub mod work;
 mod moment;
 pub mod probe;
 mod activity;

@@ -41,6 +41,8 @@ pub(crate) enum Topic<'a> {
     PassedTest,
     /// It has used its tokio runtime.
     UsedRuntime,
+    /// See [`crate::work::add`].
+    Work(u64),
 }
 
 /// Its answer.
@@ -100,7 +102,11 @@ impl Handle {
             Topic::Point(name) => self.pass_point(interned(&name), self.owner().node),
             Topic::TokioOrder(request) => reply.number = self.order_tokio_tasks(request),
             Topic::Freedom(request) => reply.freedom = self.hear_of_freedom(request, stack),
-            Topic::Wait(request) => reply.wait = self.hear_of_wait(request, thread),
+            Topic::Wait(request) => {
+                self.add_work(request.cost());
+                reply.wait = self.hear_of_wait(request, thread);
+            }
+            Topic::Work(cost) => self.add_work(cost),
             Topic::FatalPanic(message) => {
                 self.note_failure_of_body();
                 self.end_with_imported_panic(&message);

@@ -81,6 +81,7 @@ pub(crate) struct Core {
     pub(crate) limit_ns: Cell<u64>,
     /// The steps that the run had taken when it last reached that time.
     pub(crate) steps_at_limit: Cell<u64>,
+    pub(crate) work: crate::work::WorkMeter,
     pub(crate) executor: RefCell<ExecutorState>,
     pub(crate) born: Cell<u64>,
     /// See [`crate::guest::note_pass`].
@@ -211,6 +212,7 @@ impl World {
             limit_ns: Cell::new(options.limit_ns),
             executor: RefCell::new(ExecutorState::new(Ranking::new(schedule, seed), contests, host)),
             steps_at_limit: Cell::new(0),
+            work: Default::default(),
             born: Cell::new(0),
             has_passed_test: Cell::new(false),
             has_used_runtime: Cell::new(false),

@@ -419,7 +419,7 @@ pub mod tokio_tasks {
 
     impl TokioWatch {
         /// The arguments have no effect.
-        pub fn new(_varies_order: bool, _focus: Option<u64>) -> Self {
+        pub fn new(_varies_order: bool, _focus: Option<u64>, _work_of_each: u64) -> Self {
             Self(())
         }
 

@@ -30,6 +30,8 @@ pub struct Test {
     pub has_tasks: bool,
     /// Whether its thread has not ended yet.
     pub is_running: bool,
+    /// The work that it may still do. Without any, its threads stand still.
+    pub work_left: u64,
 }
 
 /// Whether `program` only builds or starts tests, although it can contain tokio.

@@ -37,6 +37,10 @@ pub(crate) fn seed_this_thread() {}
 
 pub(crate) fn let_polls_take_time() {}
 
+pub(crate) fn count_work() {}
+
+pub(crate) fn note_end_of_poll() {}
+
 /// Nothing shows the use of a runtime here, so each body counts as using it.
 pub(crate) fn watch_use_of_runtime() {
     sim_io::runtime::guest::note_use_of_runtime();

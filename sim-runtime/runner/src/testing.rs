@@ -17,6 +17,7 @@
 //! | `SIM_DEBUG="--host n1 --gdb"` | with `SIM_SEED`: a shell, stacks, a core file or gdb, with the options of `faultrun debug` |
 //! | `SIM_TOKIO=process` | run the body of each `async fn` with `#[sim_tokio::test]` in a process, with `task` in a task node, or with `native` as under `#[tokio::test]` |
 //! | `SIM_HUNG_AFTER=60` | the seconds of real time after which a task that never yields is reported (20) |
+//! | `SIM_WORK_LIMIT=100000` | the units of work after which the body of a tokio test is undecided (20,000) |
 
 use std::fmt::Debug;
 use std::fs::OpenOptions;
@@ -40,7 +41,7 @@ use sim_runtime::freedom::Occurrence;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure, NEEDS_PROCESS, RunReport};
 use sim_runtime::words::{counted, printable};
-use sim_runtime::{status, tokio_order};
+use sim_runtime::{status, tokio_order, work};
 
 use crate::alone;
 use crate::campaign::{self, FailedRun, Summary};
@@ -299,7 +300,16 @@ where
         settings.jobs = 1;
     }
     let failed = settings.failed.clone();
-    let seeds = seeds.take_while(move |_| !failed.load(Ordering::Relaxed));
+    // A body that never rests would use up its work on each worker. So the first seed runs alone.
+    let (end_of_first, has_first_ended) = mpsc::channel::<()>();
+    let mut end_of_first = supervision.is_body.then_some(end_of_first);
+    let first_seed_of_runs = *seeds.start();
+    let seeds = seeds.take_while(move |seed| {
+        if *seed != first_seed_of_runs {
+            _ = has_first_ended.recv();
+        }
+        !failed.load(Ordering::Relaxed)
+    });
     let began = Instant::now();
     let mut latest = began;
     let mut traffic = Traffic::default();
@@ -311,12 +321,18 @@ where
     let may_excuse = should_panic::expected().is_none();
     let run_seed = by_reviewed_seed(scenario.clone(), review.clone(), may_excuse);
     let of_runs = printed.clone();
+    let is_over = settings.failed.clone();
     let run_one = move |seed, context: &RunContext| {
         of_runs.begin_run(seed);
-        run_seed(seed, context)
+        let report = run_seed(seed, context);
+        if is_out_of_work(&report) {
+            is_over.store(true, Ordering::Relaxed);
+        }
+        report
     };
     let summary = campaign::run_confirmed(run_one, seeds, &settings, |report, summary| {
-        if let Some(report) = report.filter(|report| !report.findings.has_new_failure()) {
+        let ends_test = |report: &&RunReport| report.findings.has_new_failure() || is_out_of_work(report);
+        if let Some(report) = report.filter(|report| !ends_test(report)) {
             printed.note_pass(report.seed);
         }
         if report.is_some_and(|report| report.findings.first().is_none()) {
@@ -327,15 +343,17 @@ where
         }
         report.into_iter().for_each(|report| traffic.add(report));
         report.into_iter().for_each(|report| survived.add(report));
-        reports.extend(report.filter(|it| it.findings.has_new_failure()).map(|it| (it.seed, it.clone())));
+        reports.extend(report.filter(ends_test).map(|it| (it.seed, it.clone())));
         novelty.iter_mut().zip(report).for_each(|(novelty, report)| novelty.add(report));
         if latest.elapsed() > PROGRESS {
             latest = Instant::now();
             eprintln!("{}: {}, {} failed", test.path(), counted(summary.runs, "run"), summary.failed());
         }
+        end_of_first = None;
     });
+    let busy = summary.failures.iter().find(|run| work::is_used_up(&run.first));
     let refused = summary.failures.iter().find(|run| needs_process(&run.first));
-    let ending = supervision.before_failure.zip(refused.or(summary.first_failure()));
+    let ending = supervision.before_failure.zip(refused.or(summary.first_failure()).or(busy));
     let notes = ending.map(|(see, run)| see(run)).unwrap_or_default();
 
     print_if_asked(&test.path(), &*scenario, &summary);
@@ -347,7 +365,14 @@ where
     let follows_refusal = |run: &FailedRun| refused.is_some() && run.first.category == Category::Stuck;
     let failing = first_new_failure(test, &summary, known).filter(|run| !follows_refusal(run));
     let timeline_of = |seed| review.timeline(&*scenario, seed);
-    printed.show(failing.map(|run| run.seed));
+    printed.show(failing.or(busy).map(|run| run.seed));
+    if let (None, Some(run)) = (failing, busy) {
+        let timeline = timeline_of(run.seed);
+        print_log(&*scenario, &timeline, busy);
+        let what = verdict_on_busy_run(&*scenario, &timeline, &reports[&run.seed]);
+        summarise(test, run.seed, &what, Vec::new(), file("SIM_SUMMARY"));
+        fail(format!("seed {}: {what}{notes}\n  reproduce: {}", run.seed, test.reproduce(run.seed)));
+    }
     let is_logged = match (&wanted, failing) {
         (&Wanted::One(seed), _) | (_, Some(&FailedRun { seed, .. })) => {
             print_log(&*scenario, &timeline_of(seed), failing)
@@ -457,6 +482,31 @@ fn evidence_with_waits<S: Scenario>(
 
     let of_stuck_run = examiner.of_stuck_run().map(|view| view.evidence(&report.findings.details(first)));
     of_stuck_run.or_else(|| Some(before_stacks(&first.evidence, &examiner.of_timeout()?.text_of_timeout())))
+}
+
+fn is_out_of_work(report: &RunReport) -> bool {
+    report.findings.first().is_some_and(work::is_used_up)
+}
+
+/// The category, the property and the evidence of a run that has used up its work.
+fn verdict_on_busy_run<S: Scenario>(
+    scenario: &S,
+    timeline: &Timeline<S::Config, S::Plan>,
+    report: &RunReport,
+) -> String {
+    let run = |context: &RunContext| run_in(scenario, timeline, context);
+    let view = Examiner { run: &run, report, node_name: &|node| node.to_string() }.of_busy_run();
+    let first = report.findings.first().expect("it has used up its work");
+
+    let mut details = report.findings.details(first);
+    match view {
+        Some(view) if view.has_cause() => {
+            return format!("{}: {}: {}", Category::Stuck, first.property, view.text());
+        }
+        Some(view) => details.sentence += &format!("\n  {}", view.text().replace('\n', "\n  ")),
+        None => {}
+    }
+    format!("{}: {}: {details}", first.category, first.property)
 }
 
 fn needs_process(failure: &Failure) -> bool {

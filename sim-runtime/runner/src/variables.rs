@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use sim_runtime::NodeId;
 use sim_runtime::words::escaped;
+use sim_runtime::work::{self, WorkLimit};
 
 /// The nodes whose system calls are printed.
 #[derive(Debug)]
@@ -22,7 +23,7 @@ pub enum Traced {
 /// # Errors
 /// The message for an invalid one.
 pub fn check_for_runs() -> Result<(), String> {
-    hung_after().and(progress_after()).and(traced()).and(memory_limit_bytes()).map(drop)
+    hung_after().and(progress_after()).and(traced()).and(memory_limit_bytes()).and(work_limit()).map(drop)
 }
 
 /// The same with those that only tests read.
@@ -108,6 +109,16 @@ pub(crate) fn hung_after() -> Result<Duration, String> {
     let default = if *crate::alone::IS_DEBUGGED { u64::MAX } else { 20 };
     // More could overflow an instant.
     Ok(Duration::from_secs(seconds.unwrap_or(default).min(u32::MAX.into())))
+}
+
+/// Reads `SIM_WORK_LIMIT`.
+///
+/// # Errors
+/// The message for an invalid value.
+#[doc(hidden)]
+pub fn work_limit() -> Result<WorkLimit, String> {
+    let units = number(work::VARIABLE, 1, "a whole number, 1 or more")?;
+    Ok(units.map_or(WorkLimit::DEFAULT, |units| WorkLimit { units }))
 }
 
 /// The real time after which a command first shows its progress, if the user has set it.

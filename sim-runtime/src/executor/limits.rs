@@ -3,7 +3,7 @@
 //! Reports tell one stuck run or livelock from another by its *kind*. Shrinking removes nodes and moves times, and has to
 //! leave the kind as it is. So a kind names one task, and neither times nor counts.
 //!
-//! Not here: hanging polls (`monitor.rs`).
+//! Not here: hanging polls (`monitor.rs`), and the limit of work (`work.rs`).
 
 use super::state::ExecutorState;
 use crate::details::Details;
@@ -43,6 +43,9 @@ impl World {
         let now_ns = core.now_ns.get().max(core.limit_ns.get());
         core.now_ns.set(now_ns);
         core.steps_at_limit.set(self.steps);
+        if self.handle.end_if_work_is_used_up(self.steps) {
+            return;
+        }
         let mut decided = None;
         self.ask_invariants(|invariant, view, _| {
             if decided.is_none() {

@@ -156,6 +156,9 @@ impl World {
         if core.trace.borrow().wants_look() {
             self.observe();
         }
+        if core.work.is_due.replace(false) {
+            self.handle.end_if_work_is_used_up(self.steps);
+        }
     }
 
     #[cold]

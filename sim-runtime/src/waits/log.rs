@@ -68,6 +68,28 @@ pub struct Plan {
     pub bounds: Bounds,
     /// It changes the end of the run.
     pub experiment: Option<Experiment>,
+    /// The plain run has used up its work. To repeat all of that would take minutes, so this run has only its beginning.
+    pub is_brief: bool,
+}
+
+impl Plan {
+    /// The work that this run may do, if the plain one may do the `whole`.
+    pub(crate) fn share_of_work(&self, whole: u64) -> u64 {
+        /// The reports of its tasks cost more than their polls.
+        const TIMES_PLAIN_WORK: u64 = 20;
+        /// An examined poll takes several times as long, and a report needs up to 25 runs.
+        const PARTS: u64 = 100;
+        /// A test needs about so much to start its tasks.
+        const LEAST: u64 = 100_000;
+
+        if !self.is_brief {
+            return whole.saturating_mul(TIMES_PLAIN_WORK);
+        }
+        let brief = (whole / PARTS).max(LEAST).min(whole);
+        // These runs have to get beyond the moment that the first examined run has reached.
+        let follows_first = self.stacks.is_some() || self.experiment.is_some();
+        if follows_first { brief + brief / 4 } else { brief }
+    }
 }
 
 /// The kinds of tasks.

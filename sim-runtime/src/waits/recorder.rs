@@ -83,6 +83,11 @@ pub(crate) enum Reply {
 }
 
 impl Request {
+    /// Its work, if a node process sends it. Stacks are free, so that a run which takes them gets as far as one that does not.
+    pub(crate) fn cost(&self) -> u64 {
+        if matches!(self, Self::Stands { .. } | Self::Blocks { .. }) { 0 } else { 50 }
+    }
+
     pub(super) fn send(self) -> Reply {
         match context::try_current() {
             Some(world) => world.hear_of_wait(self, None),
@@ -137,6 +142,10 @@ impl Recorder {
             is_concluded: false,
             examination,
         }))
+    }
+
+    pub(crate) fn plan(&self) -> &super::Plan {
+        &self.examination.plan
     }
 
     fn takes_stacks(&self) -> bool {

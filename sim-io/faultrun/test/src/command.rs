@@ -11,6 +11,7 @@ use sim_io::fs::Side;
 use sim_runtime::verdict::Failure;
 
 use super::builds::{self, Products, Step, is_build_tool, may_compile, without_cached_results};
+use super::busy::BusyTests;
 use super::file_times;
 use super::harness::Harness;
 use super::recording::{Recording, find_program};
@@ -45,6 +46,7 @@ pub(super) fn prepare(
         typed.folder.join(&typed.words[0])
     };
     let mut view = View::new(recording, &program, typed, reads)?;
+    let work_limit = sim_runner::variables::work_limit()?;
     let command = |steps: Vec<Step>, view, seeds| TestCommand {
         is_built: steps[0].words != typed.words,
         steps,
@@ -58,6 +60,7 @@ pub(super) fn prepare(
         harnesses: Vec::new(),
         suite: Suite::default(),
         survey: None,
+        work_limit,
     };
 
     // A timeline of an earlier release has no date, and runs as it did then.
@@ -106,26 +109,43 @@ pub(super) fn prepare(
     let with_steps =
         |steps| TestCommand { harnesses: harnesses.clone(), ..command(steps, view.clone(), seeds) };
     let may_select = order == TaskOrder::Varied && harnesses.iter().any(Option::is_some);
-    let suite =
-        recording.suite.clone().or_else(|| may_select.then(|| suite_of(typed, with_steps(steps.clone()))));
+    let suite = recording
+        .suite
+        .clone()
+        .or_else(|| may_select.then(|| suite_of(typed, &|| with_steps(steps.clone()))));
     Ok(TestCommand { suite: suite.unwrap_or_default(), ..with_steps(steps) })
 }
 
-/// Makes one run of the steps whose tests can be selected, unless this process has done so.
-fn suite_of(typed: &Step, command: TestCommand) -> Suite {
+/// Makes one run of the steps whose tests can be selected, unless this process has done so. If tests use up their work, it makes another
+/// without them, which shows the usual work of the others.
+fn suite_of(typed: &Step, command: &dyn Fn() -> TestCommand) -> Suite {
     let mut latest = SURVEYED.lock().unwrap_or_else(PoisonError::into_inner);
     let key = (typed.folder.clone(), typed.words.clone());
     if let Some((_, suite)) = latest.as_ref().filter(|(known, _)| *known == key) {
         return suite.clone();
     }
 
-    let survey = Arc::<Mutex<Survey>>::default();
-    let simulation = TestCommand { survey: Some(survey.clone()), focus: None, ..command }.simulation();
-    let failures =
-        sim_cli::watch::renamed("listing the tests", || simulation.run_seed(UNDISTURBED)).findings.failures;
+    let mut busy = BusyTests::default();
+    let suite = sim_cli::watch::renamed("listing the tests", || {
+        loop {
+            let survey = Arc::<Mutex<Survey>>::default();
+            let suite = Suite::default().with_busy(busy.clone());
+            let listing = TestCommand { survey: Some(survey.clone()), focus: None, suite, ..command() };
+            let report = listing.simulation().run_seed(UNDISTURBED);
 
-    let survey = std::mem::take(&mut *survey.lock().unwrap_or_else(PoisonError::into_inner));
-    let suite = survey.into_suite(&|test| failures.iter().any(|failure| failure.shape == test));
+            let survey = std::mem::take(&mut *survey.lock().unwrap_or_else(PoisonError::into_inner));
+            let mut has_news = false;
+            for test in survey.tests_out_of_work() {
+                has_news |=
+                    busy.add(test, &report, TestCommand { survey: Some(Arc::default()), ..command() });
+            }
+            if !has_news {
+                let failures = &report.findings.failures;
+                break survey.into_suite(&|test| failures.iter().any(|failure| failure.shape == test));
+            }
+        }
+    });
+    let suite = suite.with_busy(busy);
     latest.insert((key, suite)).1.clone()
 }
 

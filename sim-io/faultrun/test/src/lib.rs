@@ -20,6 +20,7 @@
 //! | `roster` | the tests that the runs of a search have named, and the programs that they have started |
 //! | `verdict` | the failures that an exit and its output show |
 //! | `rust_tests` | tests of Rust that hang, and panics of their tasks |
+//! | `busy` | the tests that use up their work before the search |
 //! | `unjudged` | the failures of runs that have not ended |
 //! | `waiting` | when a process is taken not to end |
 //! | `simulation` | a run, and its verdict |
@@ -45,6 +46,7 @@ mod tokio_tasks;
 mod roster;
 mod verdict;
 mod rust_tests;
+mod busy;
 mod unjudged;
 mod waiting;
 mod simulation;

@@ -17,8 +17,10 @@ use sim_process::tokio_tasks::{self, Test, TokioWatch};
 use sim_process::{Activity, Process};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
+use sim_runtime::invariant::AtLimit;
 use sim_runtime::rng::hash_name;
 use sim_runtime::secrets::Secrets;
+use sim_runtime::work::{WORK_LIMIT, WorkLimit};
 
 use super::builds::Step;
 use super::harness::{self, Harness};
@@ -26,8 +28,8 @@ use super::seeds::{Seeds, UNDISTURBED};
 use super::suite::{Suite, Survey};
 use super::tokio_tasks::{TaskOrder, TokioUse};
 use super::verdict::{ENDLESS_TEST, TEST, Verdict, of_error, of_test};
-use super::waiting::{LONGEST_RUN, NODE, Output, Watched, wait_for};
-use super::{roster, rust_tests, unjudged, view};
+use super::waiting::{LONGEST_RUN, NODE, Output, Unfinished, Watched, wait_for};
+use super::{busy, roster, rust_tests, unjudged, view};
 use faultrun_common::devices::{usual_disk, usual_network};
 use faultrun_common::test_output::TestTotals;
 use faultrun_common::test_output::pipelines::Pipelines;
@@ -54,6 +56,7 @@ pub(super) struct TestCommand {
     pub(super) suite: Suite,
     /// In the run that lists the tests. That has only the steps with a harness.
     pub(super) survey: Option<Arc<Mutex<Survey>>>,
+    pub(super) work_limit: WorkLimit,
 }
 
 /// What the steps of a run have shown so far, besides their verdicts.
@@ -97,6 +100,7 @@ impl TestCommand {
             .node_names(|_, _| "test".to_owned())
             .observe(|run, world| {
                 world.handle().check(CHECK).covers(&[TEST, ENDLESS_TEST, Repetition::START, "exit", "end"]);
+                world.handle().check(CHECK).covers(&[WORK_LIMIT, Repetition::LEFT_OUT]);
                 world.attach(HangNotes(run.shared()));
             })
             .custom_fault(sim_process::hold_threads().weight(0))
@@ -134,7 +138,7 @@ impl TestCommand {
         let (world, output) = (Handle::current(), me.shared::<Output>());
         world.mask(&self.secrets);
         // A repeat can have other draws than its seed, and so other failures.
-        let is_own_run = !sim_io::runner::isolation::is_repeat();
+        let is_own_run = !sim_runner::isolation::is_repeat();
         if is_own_run {
             unjudged::begin(world.seed(), &output.transcript, &self.secrets);
         }
@@ -175,6 +179,9 @@ impl TestCommand {
         results::record(CHECK, &of_all_steps, None);
         results::add_hung_tests(&hung_tests);
         let mut verdicts = output.transcript.lock().verdicts.clone();
+        if self.focus.is_none() {
+            verdicts.extend(self.suite.busy.verdicts(self.work_limit));
+        }
         if verdicts.is_empty() {
             if is_own_run {
                 unjudged::forget(world.seed());
@@ -212,8 +219,9 @@ impl TestCommand {
         let mut all = tokio_tasks::Report::default();
         let mut work = 0;
         let (flow, is_complete) = loop {
+            let work_of_each = self.limit_of_each_test().cost_in(&Handle::current());
             let watch = (self.order != TaskOrder::Unseen)
-                .then(|| TokioWatch::new(self.order == TaskOrder::Varied, self.focus));
+                .then(|| TokioWatch::new(self.order == TaskOrder::Varied, self.focus, work_of_each));
             let ending = self.run_process(&step, watch.as_ref(), rules, output, progress).await;
             work += watch.as_ref().map_or(0, TokioWatch::work);
             let report = watch.map(|watch| watch.report()).unwrap_or_default();
@@ -223,7 +231,7 @@ impl TestCommand {
             all.left_out.extend(report.left_out);
             all.has_tasks |= report.has_tasks;
 
-            let has_time = Duration::from_nanos(Handle::current().now_ns()) < LONGEST_RUN / 2;
+            let has_time = output.counted_time() < LONGEST_RUN / 2;
             match (ending, harness) {
                 (Ending::Exit { is_complete }, _) => break (ControlFlow::Continue(()), is_complete),
                 (Ending::HungTests { settled }, Some(Harness::Libtest)) if has_time => {
@@ -256,6 +264,12 @@ impl TestCommand {
         flow
     }
 
+    /// A test that has kept within its limit in the first run may need more in another order.
+    fn limit_of_each_test(&self) -> WorkLimit {
+        let times = if self.suite.is_listed() { 2 } else { 1 };
+        WorkLimit { units: self.work_limit.units.saturating_mul(times) }
+    }
+
     /// Runs the process of `step` once, and adds its verdicts to the transcript.
     async fn run_process(
         &self,
@@ -271,7 +285,8 @@ impl TestCommand {
         let kept = output.clone();
         let process = progress.pipelines.watch(self.process(step, rules)).watched_by(watch.cloned());
         let mut process = process.on_line(move |line| kept.add(line));
-        let ended = wait_for(&mut process, output, &Watched { watch, suite: &self.suite }).await;
+        let suspect = self.focus.filter(|_| self.survey.is_none());
+        let ended = wait_for(&mut process, output, &Watched { watch, suite: &self.suite, suspect }).await;
 
         let mut transcript = output.transcript.lock();
         let printed = std::mem::take(&mut transcript.lines);
@@ -296,7 +311,12 @@ impl TestCommand {
                 let is_complete = harness::has_run_all_tests(&lines);
                 (of_error(&error, &lines, tests, self.earlier_focus()), Ending::Exit { is_complete })
             }
-            Err(stuck) => {
+            Err(Unfinished::OutOfWork) => {
+                watch.inspect(|watch| watch.conclude_examination());
+                progress.endless = Some(process);
+                of_busy_tests(&watched, self.work_limit, &lines, progress)
+            }
+            Err(Unfinished::Stuck(stuck)) => {
                 watch.inspect(|watch| watch.conclude_examination());
                 progress.endless = Some(process);
                 match stuck.of_tests.filter(|_| watched.iter().any(|test| test.is_running)) {
@@ -389,6 +409,27 @@ fn of_hung_tests(
     )
 }
 
+/// The verdicts on a process in which some of the `watched` tests have used up their work. Others may wait for those, and run again.
+fn of_busy_tests(
+    watched: &[Test],
+    limit: WorkLimit,
+    lines: &[&str],
+    progress: &mut Progress,
+) -> (Vec<Verdict>, Ending) {
+    let failed = failed_tests(lines);
+    let has_passed = |test: &Test| !test.is_running && failed.iter().all(|it| it.name != test.name);
+    progress.has_passed_test |= watched.iter().any(has_passed);
+
+    let settled = watched.iter().filter(|test| test.work_left == 0 || has_passed(test));
+    let settled = settled.map(|test| test.name.clone()).collect();
+    let busy = watched.iter().filter(|test| test.work_left == 0);
+    progress.hung_tests.extend(busy.clone().map(|test| test.name.clone()));
+
+    let of_busy = busy.map(|test| busy::of_busy_test(&test.name, limit));
+    let of_failed = failed.into_iter().map(|test| of_test(test, None));
+    (of_busy.chain(of_failed).collect(), Ending::HungTests { settled })
+}
+
 struct HangNotes(Rc<Output>);
 
 impl Invariant for HangNotes {
@@ -397,6 +438,12 @@ impl Invariant for HangNotes {
     }
 
     fn observe(&mut self, _view: &View<'_>, _found: &mut Findings) {}
+
+    /// Tests that keep working have a limit of work in place of one of time.
+    fn at_limit(&mut self, view: &View<'_>) -> Option<AtLimit> {
+        let is_in_time = self.0.counted_time() < 2 * LONGEST_RUN;
+        is_in_time.then(|| AtLimit::Extend { until_ns: view.now_ns() + LONGEST_RUN.as_nanos() as u64 })
+    }
 
     /// A thread that computes for ever ends the run before its output is judged.
     fn finish(&mut self, _view: &View<'_>, found: &mut Findings) {

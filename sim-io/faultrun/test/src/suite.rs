@@ -12,6 +12,7 @@ use sim_process::tokio_tasks::Test;
 use sim_runtime::rng::hash_name;
 
 use super::builds::Step;
+use super::busy::BusyTests;
 use super::harness::{Harness, target_of};
 
 /// One seed in so many, from seed 1 on, runs all tests.
@@ -30,6 +31,8 @@ pub(super) struct Suite {
     failed: BTreeSet<String>,
     /// The most that a step has done: see `TokioWatch::work`.
     work: u64,
+    #[serde(default, skip_serializing_if = "BusyTests::is_empty")]
+    pub(super) busy: BusyTests,
 }
 
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
@@ -58,6 +61,10 @@ impl Survey {
         self.tests.extend(tests);
     }
 
+    pub(super) fn tests_out_of_work(&self) -> impl Iterator<Item = &Test> {
+        self.tests.iter().filter(|test| test.work_left == 0)
+    }
+
     /// A test that `has_failed` is in every run, or it would seem to be flaky.
     pub(super) fn into_suite(self, has_failed: &dyn Fn(&str) -> bool) -> Suite {
         let failed =
@@ -76,11 +83,22 @@ impl Survey {
             failed,
             work: self.work,
             targets,
+            busy: BusyTests::default(),
         }
     }
 }
 
 impl Suite {
+    pub(super) fn with_busy(mut self, busy: BusyTests) -> Self {
+        self.busy = busy;
+        self
+    }
+
+    /// Whether a run has listed tests that keep within their limit of work.
+    pub(super) fn is_listed(&self) -> bool {
+        !self.targets.is_empty()
+    }
+
     /// The numbers of the concurrent tests and of the others. `None` if all runs have all tests.
     pub(super) fn division(&self) -> Option<(usize, usize)> {
         let concurrent = self.targets.values().map(|target| target.concurrent.len()).sum();
@@ -108,14 +126,14 @@ impl Suite {
     ) -> Option<Step> {
         let is_known =
             |selection: &Selection| self.targets.values().any(|target| !target.names(*selection).is_empty());
-        let Some(selection) = selection.filter(is_known) else { return Some(step.clone()) };
+        let Some(selection) = selection.filter(is_known) else { return self.busy.remove_from(step, harness) };
 
         let of_step = target_of(Path::new(&step.words[0]));
         let is_of_step = |name: &&String| harness == Some(Harness::Nextest) || **name == of_step;
         let targets = Vec::from_iter(self.targets.keys().filter(is_of_step).map(String::as_str));
         let is_concurrent = selection == Selection::Concurrent;
         let Some(harness) = harness.filter(|_| !targets.is_empty()) else {
-            return is_concurrent.then(|| step.clone());
+            return self.busy.remove_from(step, harness).filter(|_| is_concurrent);
         };
 
         let names = BTreeSet::from_iter(targets.iter().flat_map(|name| self.targets[*name].names(selection)));

@@ -10,6 +10,7 @@ use sim_io::time::timeout;
 use sim_process::tokio_tasks::{Test, TokioWatch};
 use sim_process::{Process, ProcessError, SpinWatch, without_colours};
 use sim_runtime::details::Details;
+use sim_runtime::rng::hash_name;
 use sim_runtime::verdict::ENDLESS_COMMAND;
 use sim_runtime::{Handle, NodeId};
 
@@ -24,11 +25,15 @@ pub(super) const NODE: NodeId = NodeId(1);
 const LONGEST_SILENCE: Duration = Duration::from_secs(11 * 60);
 pub(super) const LONGEST_RUN: Duration = Duration::from_secs(2 * 3_600);
 const CHECK_EVERY: Duration = Duration::from_secs(1);
+/// Tests that keep working beyond the longest silence can take months.
+const CHECK_LONG_TESTS_EVERY: Duration = Duration::from_secs(60);
 
 /// Minutes of virtual time take as long in real time if a task keeps yielding, or wakes up each millisecond. So tests with tokio also
 /// have a limit of work, which is lower once Rust's harness would call them slow. Beyond it, time is skipped, since they may be waiting
 /// for a timer.
 const TIMES_USUAL_WORK: u64 = 20;
+/// The limit of time counts only beyond this, so that a test which always takes long can end.
+const TIMES_USUAL_WORK_IF_SILENT: u64 = 2;
 const FURTHER_WORK: u64 = 50_000;
 const FURTHER_WORK_IF_SLOW: u64 = 5_000;
 /// The work beyond that limit that ends a loop which makes no calls, and so skips no time.
@@ -37,6 +42,13 @@ const SLOW_AFTER: Duration = Duration::from_secs(60);
 
 const KEPT_LINES: usize = 100_000;
 const KEPT_CHARS: usize = 400;
+
+/// Why a process is given up.
+pub(super) enum Unfinished {
+    Stuck(Box<Stuck>),
+    /// Tests have used up their work, and no other does any.
+    OutOfWork,
+}
 
 /// A process does not end.
 pub(super) struct Stuck {
@@ -49,6 +61,8 @@ pub(super) struct Stuck {
 pub(super) struct Watched<'a> {
     pub(super) watch: Option<&'a TokioWatch>,
     pub(super) suite: &'a Suite,
+    /// The hash of the name of a test that has failed in the timeline of this run.
+    pub(super) suspect: Option<u64>,
 }
 
 impl Watched<'_> {
@@ -61,9 +75,17 @@ impl Watched<'_> {
         self.running().map(|test| self.suite.usual_work(&test)).min()?
     }
 
+    /// Whether nothing but the time speaks against the tests that still run, which have done so much `work` in silence.
+    fn may_take_long(&self, work: u64) -> bool {
+        self.running().any(|test| match self.suite.usual_work(&test) {
+            Some(usual) => work < usual.saturating_mul(TIMES_USUAL_WORK_IF_SILENT),
+            None => !self.suite.busy.is_hanging(&test) && self.suspect != Some(hash_name(&test.name)),
+        })
+    }
+
     /// Why the tests that still run are taken not to end. The latest line that was no reminder came at `news`. Skips time if
-    /// they are too busy to wait for.
-    fn why_endless(&self, news: Moment, now: Moment) -> Option<String> {
+    /// they are too busy to wait for. While they `keep_working`, no silence is too long.
+    fn why_endless(&self, news: Moment, now: Moment, keep_working: bool) -> Option<String> {
         let silence = (now.time - news.time).saturating_sub(now.paused - news.paused);
         let further = if silence >= SLOW_AFTER { FURTHER_WORK_IF_SLOW } else { FURTHER_WORK };
         let work = now.work - news.work;
@@ -72,7 +94,7 @@ impl Watched<'_> {
         });
         self.watch?.skip_time(excess.is_some());
 
-        let why = if silence >= LONGEST_SILENCE {
+        let why = if silence >= LONGEST_SILENCE && !keep_working {
             format!("it still runs after {} minutes of virtual time", LONGEST_SILENCE.as_secs() / 60)
         } else if excess.is_some_and(|excess| excess >= LAST_WORK) {
             format!("it still runs after {TIMES_USUAL_WORK} times the work that all tests usually do")
@@ -109,11 +131,13 @@ pub(super) async fn wait_for(
     process: &mut Process,
     output: &Output,
     tests: &Watched<'_>,
-) -> Result<Result<(), ProcessError>, Stuck> {
+) -> Result<Result<(), ProcessError>, Unfinished> {
     let mut spins = SpinWatch::begin(NODE);
     let mut news = None;
+    let mut latest_work = Moment::now(&Handle::current(), tests.watch);
+    let mut interval = CHECK_EVERY;
     loop {
-        if let Ok(ended) = timeout(CHECK_EVERY, &mut *process).await {
+        if let Ok(ended) = timeout(interval, &mut *process).await {
             // Observers see its last lines when this step ends.
             sim_runtime::yield_now().await;
             return Ok(ended);
@@ -122,8 +146,23 @@ pub(super) async fn wait_for(
         let now = Moment::now(&Handle::current(), tests.watch);
         let has_news = output.has_news.take();
         let news = *news.insert(news.filter(|_| !has_news).unwrap_or(now));
-        if let Some(stuck) = of_endless_run(output, tests, [news, now], &mut spins) {
-            return Err(stuck);
+        if now.work != latest_work.work {
+            latest_work = now;
+        } else if tests.running().any(|test| test.work_left == 0) {
+            return Err(Unfinished::OutOfWork);
+        }
+
+        let is_working = now.time - latest_work.time < LONGEST_SILENCE;
+        let is_silent = now.time - news.time >= LONGEST_SILENCE;
+        let is_late = is_silent || output.counted_time() >= LONGEST_RUN / 4;
+        let keep_working = is_late && is_working && tests.may_take_long(now.work - news.work);
+        if keep_working {
+            output.excused.update(|excused| excused + interval);
+        }
+        interval = if keep_working && is_silent { CHECK_LONG_TESTS_EVERY } else { CHECK_EVERY };
+
+        if let Some(stuck) = of_endless_run(output, tests, [news, now], keep_working, &mut spins) {
+            return Err(Unfinished::Stuck(Box::new(stuck)));
         }
     }
 }
@@ -133,11 +172,12 @@ fn of_endless_run(
     output: &Output,
     tests: &Watched<'_>,
     [news, now]: [Moment; 2],
+    keep_working: bool,
     spins: &mut SpinWatch,
 ) -> Option<Stuck> {
     let world = Handle::current();
     let is_silent = now.time - output.last_line_at.get() >= LONGEST_SILENCE + now.paused;
-    let of_tests = tests.why_endless(news, now);
+    let of_tests = tests.why_endless(news, now, keep_working);
 
     let (shape, why, of_tests) = if sim_process::is_deadlocked(NODE) {
         let why = "it is in a deadlock, in which every thread waits without a timeout";
@@ -146,7 +186,7 @@ fn of_endless_run(
         let why =
             format!("it has printed no line for {} minutes of virtual time", LONGEST_SILENCE.as_secs() / 60);
         ("time limit", why, of_tests)
-    } else if now.time >= LONGEST_RUN {
+    } else if output.counted_time() >= LONGEST_RUN {
         (
             "time limit",
             format!("it still runs after {} hours of virtual time", LONGEST_RUN.as_secs() / 3_600),
@@ -185,9 +225,16 @@ pub(super) struct Output {
     last_line_at: Cell<Duration>,
     /// Whether a line has come since the latest check, other than those with which nextest reminds of a slow test.
     has_news: Cell<bool>,
+    /// The time for which tests have kept working, and have had only their limit of work.
+    excused: Cell<Duration>,
 }
 
 impl Output {
+    /// The time that counts towards [`LONGEST_RUN`].
+    pub(super) fn counted_time(&self) -> Duration {
+        Duration::from_nanos(Handle::current().now_ns()).saturating_sub(self.excused.get())
+    }
+
     /// Silence counts from now on.
     pub(super) fn end_silence(&self) {
         if let Some(world) = Handle::try_current() {

@@ -21,9 +21,14 @@ use crate::objects::timer_fd::TimerFd;
 const CALL_CPU_TIME: Duration = Duration::from_nanos(100);
 /// See [`crate::Process::crashes_between_calls`].
 const CHANGE_TAKES: Duration = Duration::from_micros(1);
+/// A test that has used up its work stands still, while the others of its process go on.
+const UNTIL_KILLED: Duration = Duration::from_secs(50 * 365 * 86_400);
 
 /// The virtual time that passes before a call is handled. Host calls and unknown calls have no row.
 pub(crate) fn delay(ctx: &Context, row: Option<&Row>) -> Option<Duration> {
+    if super::tokio::is_out_of_work(ctx) {
+        return Some(UNTIL_KILLED);
+    }
     let (polling, launch) = (&ctx.thread.polling, &ctx.process.launch);
     let count = |probe| {
         polling.count(probe, ctx.machine.lead()).inspect(|delay| ctx.machine.wait_totals.add_spin(*delay))

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use sim_runner::printed::StandardStream;
+use sim_runtime::Handle;
 use sim_runtime::time::sleep;
 
 use super::escaped;
@@ -30,10 +31,19 @@ const CALLS_OF_SPIN: u32 = 250;
 const SPIN_TAKES: Duration = Duration::from_millis(1);
 /// So many spins in a row keep that ratio. A loop that merely has much to do then meets its timeouts, as it does in reality.
 const SPINS_AT_REAL_SPEED: u32 = 1_000;
+/// The body of a test has more, so that a long loop which ends keeps that ratio for about half of its limit of work.
+const SPINS_OF_TEST_AT_REAL_SPEED: u32 = 3_000;
 /// Afterwards, the time doubles with so many spins, so that a long wait ends within seconds.
 const SPINS_UNTIL_DOUBLED: u32 = 8;
 /// A spin then takes 25 days, so that an endless loop reaches any limit within 400,000 calls.
 const MOST_DOUBLINGS: u32 = 31;
+/// The limit of work ends the loop of a test, and not that of time, which is twice this. So from here on its spins are short again.
+const END_OF_LONG_SPINS_NS: u64 = 5 * 365 * 86_400 * 1_000_000_000;
+
+/// The work for a call of a test. See `work` in crate `sim-runtime`.
+const CALL_COST: u64 = 5;
+/// Only the executor can end a run at its limit of work, so it gets a turn after so many calls without a wait.
+const CALLS_OF_TURN: u32 = 4_096;
 
 /// A killed thread that makes more calls does not mean to end.
 const MOST_FAILED_CALLS: u32 = 1_000;
@@ -46,6 +56,8 @@ pub(super) struct Pace {
     yields: Cell<u32>,
     spins: Cell<u32>,
     failed_calls: Cell<u32>,
+    /// All calls of a test.
+    calls: Cell<u32>,
 }
 
 impl Pace {
@@ -54,6 +66,7 @@ impl Pace {
         self.fruitless_calls.set(0);
         self.yields.set(0);
         self.spins.set(0);
+        self.calls.set(0);
     }
 }
 
@@ -92,6 +105,9 @@ impl TaskThread {
     fn answer_alive(&self, number: c_long, arguments: [u64; 6]) -> std::result::Result<i64, Killed> {
         let node = &*self.node;
         let is_event_loop = number == EPOLL_WAIT && arguments[0] as c_int == node.descriptors.start;
+        if node.test.is_some() {
+            self.count_work(if is_event_loop { Wait::EventLoop } else { Wait::Call })?;
+        }
         let shortcut = match (number, node.epoll.get()) {
             (libc::SYS_sendto | libc::SYS_recvfrom, _) => self.transfer_at_once(number, arguments),
             (_, Some(epoll)) if is_event_loop => Some(self.wait_for_events(epoll, arguments)?),
@@ -111,6 +127,25 @@ impl TaskThread {
             self.count_towards_spin(&self.pace.fruitless_calls, wait)?;
         }
         Ok(value)
+    }
+
+    fn count_work(&self, wait: Wait) -> std::result::Result<(), Killed> {
+        let pace = &self.pace;
+        sim_runtime::work::add(CALL_COST);
+        pace.calls.set(pace.calls.get() + 1);
+        if pace.calls.get() < CALLS_OF_TURN {
+            return Ok(());
+        }
+
+        // That turn ends no spin.
+        let counters = [&pace.fruitless_calls, &pace.yields, &pace.spins];
+        let counts = counters.map(Cell::get);
+        self.wait(wait, sim_runtime::yield_now())?;
+        for (counter, count) in counters.into_iter().zip(counts) {
+            counter.set(count);
+        }
+        pace.calls.set(0);
+        Ok(())
     }
 
     /// Apart from the shortcuts, which would pay for its large frame.
@@ -216,7 +251,16 @@ impl TaskThread {
         calls.set(calls.get() + 1);
         if calls.get() >= CALLS_OF_SPIN {
             let spins = self.pace.spins.get();
-            let doublings = spins.saturating_sub(SPINS_AT_REAL_SPEED) / SPINS_UNTIL_DOUBLED;
+            let at_real_speed = match self.node.test {
+                None => SPINS_AT_REAL_SPEED,
+                Some(_)
+                    if Handle::try_current().is_some_and(|world| world.now_ns() < END_OF_LONG_SPINS_NS) =>
+                {
+                    SPINS_OF_TEST_AT_REAL_SPEED
+                }
+                Some(_) => u32::MAX,
+            };
+            let doublings = spins.saturating_sub(at_real_speed) / SPINS_UNTIL_DOUBLED;
             self.wait(wait, sleep(SPIN_TAKES * (1 << doublings.min(MOST_DOUBLINGS))))?;
             self.pace.spins.set(spins + 1);
         }

@@ -14,6 +14,7 @@
 //! | `examined` | reports polls and wakers to a run that looks for the cause of a hang |
 //! | `stacks` | the frames of one poll |
 //! | `memory` | lets such a run read a program, and finds the tasks and jobs that have not begun |
+//! | `work` | what the polls and calls of a test cost |
 //!
 //! Invariant: a question takes no virtual time, and lets no other thread run.
 //! Not here: the stub (`native::tokio`), and the scheduler that it drives (crate `sim-tasks`).
@@ -24,6 +25,7 @@ mod examined;
 mod threads;
 mod runtime;
 mod program;
+mod work;
 
 use std::cell::RefCell;
 use std::fs::File;
@@ -86,9 +88,12 @@ pub fn executable_of(code: u64) -> Option<(PathBuf, u64)> {
 }
 
 impl TokioWatch {
-    /// In an examined run, it reports only the waits of the test whose name has the hash `focus`, if that is given.
-    pub fn new(varies_order: bool, focus: Option<u64>) -> Self {
-        Self(Rc::new(RefCell::new(State { varies_order, focus, ..State::default() })))
+    /// In an examined run, it reports only the waits of the test whose name has the hash `focus`, if that is given. Each test
+    /// may do work of the cost `work_of_each`.
+    pub fn new(varies_order: bool, focus: Option<u64>, work_of_each: u64) -> Self {
+        let mut state = State { varies_order, focus, ..State::default() };
+        state.tests.work_of_each = work_of_each;
+        Self(Rc::new(RefCell::new(state)))
     }
 
     /// What it has seen so far.
@@ -128,6 +133,13 @@ impl TokioWatch {
         Some(delay)
     }
 
+    /// Whether the test of `thread` has used up its work.
+    pub(crate) fn is_out_of_work(&self, thread: Tid) -> bool {
+        let state = self.0.borrow();
+        let test = state.threads.get(&thread).and_then(|thread| thread.test);
+        test.is_some_and(|test| state.tests.all[test].work_left == 0)
+    }
+
     /// Whether any program with a known tokio runs.
     pub(crate) fn has_threads(&self) -> bool {
         !self.0.borrow().threads.is_empty()
@@ -135,9 +147,14 @@ impl TokioWatch {
 
     /// `thread` has read clocks so often.
     pub(crate) fn note_readings(&self, thread: Tid, readings: u32) {
-        let state = &mut *self.0.borrow_mut();
-        state.work +=
-            u64::from(state.threads.contains_key(&thread)) * u64::from(readings) * POLLS_PER_READING;
+        let State { processes, threads, tests, work, .. } = &mut *self.0.borrow_mut();
+        let Some(thread) = threads.get_mut(&thread) else { return };
+        *work += u64::from(readings) * POLLS_PER_READING;
+
+        if let Some(process) = processes.get(&thread.process) {
+            let cost = work::of_readings(process, thread, readings.into());
+            tests.add_work(thread, cost);
+        }
     }
 
     /// Ends the log of an examined run, if one of its threads is left. The processes hang, and may be killed next.
@@ -225,11 +242,16 @@ impl TokioWatch {
 
     /// `thread` makes a system call.
     pub(crate) fn note_call(&self, thread: Tid, is_during_hold: bool) {
-        let State { processes, threads, work, .. } = &mut *self.0.borrow_mut();
+        let State { processes, threads, tests, work, .. } = &mut *self.0.borrow_mut();
         let Some(thread) = threads.get_mut(&thread) else { return };
         *work += POLLS_PER_CALL * u64::from(!is_during_hold);
 
-        if let Some(process) = processes.get_mut(&thread.process).filter(|_| thread.examined.is_some()) {
+        let Some(process) = processes.get_mut(&thread.process) else { return };
+        if !is_during_hold {
+            let cost = work::of_call(process, thread);
+            tests.add_work(thread, cost);
+        }
+        if thread.examined.is_some() {
             process.note_call(thread);
         }
     }
@@ -255,7 +277,12 @@ impl TokioWatch {
         let process = processes.get_mut(&thread.process).ok_or(Errno(libc::EBADF))?;
 
         let result = process.answer(thread, tests, call);
-        *work += std::mem::take(&mut process.polls) * u64::from(!is_during_hold);
+        let polls = std::mem::take(&mut process.polls);
+        if !is_during_hold && let Some(question) = process.stub.question(call) {
+            *work += polls;
+            let cost = work::of_question(process, thread, question.hook, polls);
+            tests.add_work(thread, cost);
+        }
         if !process.is_known {
             programs.insert(process.path.clone(), false);
         }

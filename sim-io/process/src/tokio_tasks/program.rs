@@ -10,7 +10,7 @@ use sim_tasks::layout::{Header, WakerKind};
 use sim_tasks::scheduler::{Call, Event, ROUNDS_UNTIL_EVENTS};
 
 use super::examined::{Examination, ExaminedThread, Place};
-use super::runtime::{Chosen, Runtime};
+use super::runtime::{Chosen, MOST_PASSES, Runtime};
 use super::threads::{Tests, WatchedThread};
 use crate::abi::{Errno, Result};
 use crate::native::memory::Memory;
@@ -106,6 +106,16 @@ impl Running {
             (Some(budget), None) => Some(*budget),
             _ => None,
         }
+    }
+
+    /// The operations that are left to the poll on `thread`.
+    pub(super) fn budget_of(&mut self, thread: &WatchedThread) -> Option<u8> {
+        let budget = self.find_budget(thread)?;
+        self.stub.budget(budget, thread.pointer)
+    }
+
+    pub(super) fn is_examined(&self) -> bool {
+        self.examination.is_some()
     }
 
     /// `None` until a budget is found.
@@ -306,6 +316,10 @@ impl Answer<'_> {
         }
         let passes = self.process.runtime(id).take_from_gap();
         self.process.polls += passes;
+        if passes > MOST_PASSES / 8 && self.process.find_budget(self.thread).is_some() {
+            self.thread.samples.polls = passes + 1;
+            self.reply.then = Some((Hook::Polled, task.address));
+        }
         self.process.stub.let_pass(id.owner, passes)
     }
 

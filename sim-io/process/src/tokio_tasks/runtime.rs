@@ -16,7 +16,8 @@ use crate::native::tokio::{Call, Sentinel, Task};
 /// grow with the length of the test.
 const FIRST_WINDOW: u64 = 4_096;
 const LATER_WINDOWS: u64 = 256;
-const MOST_PASSES: u64 = 8_192;
+/// With the poll that asks, that is a prime. So the samples of `work` fall on all tasks of a loop.
+pub(super) const MOST_PASSES: u64 = 1_020;
 
 /// Who has won a turn.
 pub(super) enum Chosen {

@@ -11,6 +11,7 @@ use super::Test;
 use super::examined::ExaminedThread;
 use super::program::Running;
 use super::stacks::{FrameReader, reader_of_poll};
+use super::work::Samples;
 use crate::abi::{Pid, Tid};
 
 /// Linux keeps so many bytes of the name of a thread.
@@ -42,6 +43,7 @@ pub(super) struct WatchedThread {
     /// With the address of the task that it has polled last.
     pub(super) wanted_stacks: Option<(u64, WantedStacks)>,
     pub(super) examined: Option<ExaminedThread>,
+    pub(super) samples: Samples,
 }
 
 impl WatchedThread {
@@ -58,6 +60,7 @@ impl WatchedThread {
             has_run_job: false,
             wanted_stacks: None,
             examined: None,
+            samples: Samples::default(),
         }
     }
 }
@@ -68,6 +71,8 @@ pub(super) struct Tests {
     pub(super) has_unnamed: bool,
     /// Whether tokio has offered any task, also outside a test.
     pub(super) has_tasks: bool,
+    /// See [`Test::work_left`].
+    pub(super) work_of_each: u64,
     /// By the index of a test: the schedulers that it has had.
     schedulers: OrderedMap<Option<usize>, u64>,
 }
@@ -98,6 +103,7 @@ impl Tests {
             is_concurrent: false,
             has_tasks: false,
             is_running: true,
+            work_left: self.work_of_each,
         });
 
         thread.test = Some(self.all.len() - 1);
@@ -115,6 +121,12 @@ impl Tests {
     pub(super) fn note_concurrency(&mut self, thread: &WatchedThread) {
         if let Some(test) = thread.test {
             self.all[test].is_concurrent = true;
+        }
+    }
+
+    pub(super) fn add_work(&mut self, thread: &WatchedThread, cost: u64) {
+        if let Some(test) = thread.test.map(|test| &mut self.all[test]).filter(|test| test.is_running) {
+            test.work_left = test.work_left.saturating_sub(cost);
         }
     }
 

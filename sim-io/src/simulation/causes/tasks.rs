@@ -202,7 +202,7 @@ impl TestRun {
 
     /// Whether `failure` is a hang, or names the error of tokio's `timeout`.
     pub fn is_of_waiting(failure: &Failure) -> bool {
-        is_stuck(failure) || names_timeout(failure)
+        is_stuck(failure) || names_timeout(failure) || sim_runtime::work::is_used_up(failure)
     }
 
     /// Its inputs.
@@ -232,7 +232,7 @@ impl TestRun {
         let run = |context: &_| run_in(&self.core, &self.timeline, context);
         let examiner = Examiner { run: &run, report: &self.report, node_name: &|_| "the test".to_owned() };
         let of_timeout = || examiner.of_timeout().map(|view| view.text_of_timeout());
-        examiner.of_stuck_run().map(|view| view.text()).or_else(of_timeout)
+        examiner.of_stuck_run().or_else(|| examiner.of_busy_run()).map(|view| view.text()).or_else(of_timeout)
     }
 
     /// The decisions about tasks that the failure needs, as sentences.

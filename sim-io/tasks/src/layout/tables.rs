@@ -61,6 +61,8 @@ pub enum WakerKind {
 #[allow(missing_docs, reason = "`RawWakerVTable` describes them")]
 pub struct WakerTable {
     pub kind: WakerKind,
+    /// Of the table itself, and so of its `clone`.
+    pub address: u64,
     pub clone: Word,
     pub wake: Word,
     pub wake_by_ref: Word,
@@ -127,7 +129,8 @@ impl Tables {
                 && let [Some(wake), Some(wake_by_ref), Some(drop)] = [1, 2, 3].map(of_table)
             {
                 let kind = symbols.clones[at].1;
-                tables.wakers.push(WakerTable { kind, clone: first, wake, wake_by_ref, drop });
+                let address = start + index as u64 * WORD;
+                tables.wakers.push(WakerTable { kind, address, clone: first, wake, wake_by_ref, drop });
             }
         }
         tables

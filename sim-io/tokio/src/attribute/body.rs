@@ -97,6 +97,7 @@ impl Body {
 
         let poll = |cx: &mut Context<'_>| {
             let poll = self.poll(&mut main, cx);
+            native::note_end_of_poll();
             if Handle::current().metrics().num_alive_tasks() > 0 {
                 native::note_use_of_runtime();
             }

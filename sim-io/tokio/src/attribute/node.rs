@@ -11,16 +11,24 @@ use sim_io::simulation::Run;
 use sim_io::{Category, Findings, Invariant, Node, Simulation, View};
 use sim_process::AttemptReader;
 use sim_runner::printed::{Printer, StandardStream};
-use sim_runner::testing::Test;
-use sim_runner::variables::TokioNode;
+use sim_runner::testing::{self, Test};
+use sim_runner::variables::{self, TokioNode};
 use tokio::runtime::Builder;
 
 use super::body::Body;
 use crate::native;
 
+/// The work for a step of the executor. That of a process includes its system calls. See `work` in crate `sim-runtime`.
+const STEP_COST_OF_TASK: u64 = 6;
+const STEP_COST_OF_PROCESS: u64 = 40;
+
 /// The body as the only node of a machine as `#[tokio::test]` expects it: without faults or stalls, and the panic of a task is only
 /// that task's result.
 pub(super) fn simulation(test: &Test, body: &Arc<Body>, kind: TokioNode) -> Simulation {
+    let limit = testing::valid(variables::work_limit());
+    let step_cost = if kind == TokioNode::Task { STEP_COST_OF_TASK } else { STEP_COST_OF_PROCESS };
+    native::count_work();
+
     let of_node = body.clone();
     let of_watch = body.clone();
     let mut simulation = Simulation::new(test.name)
@@ -32,6 +40,7 @@ pub(super) fn simulation(test: &Test, body: &Arc<Body>, kind: TokioNode) -> Simu
         })
         .at_phase(|_, _| Handle::current().permit_cancellation(true))
         .observe(move |run, world| world.attach(BodyWatch { body: of_watch.clone(), run: run.clone() }))
+        .observe(move |_, world| world.handle().limit_work(limit, step_cost))
         .workloads(1, move |me| start(&me, of_node.clone(), kind))
         .with_place_of_workloads(body.place);
 
@@ -77,8 +86,8 @@ fn fail_if_unfinished() {
     }
 }
 
-/// Tells the [`Body`] what it has done in a run, and lets it wait for as long as that costs little. It cannot set a limit, as a
-/// simulation can.
+/// Tells the [`Body`] what it has done in a run, and lets it wait for years. It cannot set a limit of time, as a simulation can, and
+/// has one of work instead.
 struct BodyWatch {
     body: Arc<Body>,
     run: Run,
@@ -105,12 +114,11 @@ impl Invariant for BodyWatch {
     }
 
     fn at_limit(&mut self, view: &View<'_>) -> Option<AtLimit> {
-        const MOST_STEPS: u64 = 50_000;
         const LONGEST: Duration = Duration::from_secs(10 * 365 * 86_400);
 
         let now = Duration::from_nanos(view.now_ns());
         let steps = Handle::current().steps_at_limit();
-        Some(if steps < MOST_STEPS && now < LONGEST {
+        Some(if now < LONGEST {
             AtLimit::Extend { until_ns: 2 * view.now_ns() }
         } else {
             let advice = match self.body.settings.flavor {

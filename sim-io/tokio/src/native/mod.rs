@@ -16,6 +16,7 @@
 //! | `executable` | tokio's symbols and tables in this process |
 //! | `libc_calls` | the functions of libc that a task node calls most, and those that change files |
 //! | `runtime_use` | whether the body of a test needs its runtime |
+//! | `work` | what the polls of a body cost |
 //!
 //! Not here: what we assume of tokio's private code (`layout` in crate `sim-tasks`).
 #![allow(unsafe_code, reason = "it calls private functions of tokio, and replaces some of libc")]
@@ -34,6 +35,7 @@ mod statics;
 mod executable;
 mod libc_calls;
 mod runtime_use;
+mod work;
 
 use std::cell::Cell;
 use std::future::{pending, poll_fn};
@@ -61,6 +63,7 @@ use self::executable::Executable;
 pub(crate) use self::hooks::let_polls_take_time;
 pub(crate) use self::runtime_use::{note_use_of_runtime, watch_use_of_runtime};
 use self::statics::Statics;
+pub(crate) use self::work::{count_work, note_end_of_poll};
 
 type Main<'a> = Pin<&'a mut dyn Future<Output = ()>>;
 

@@ -6,7 +6,7 @@ use sim_io::runtime::waits;
 use sim_tasks::layout::header::{OWNER, TABLE};
 use sim_tasks::layout::{Header, TaskTable};
 
-use super::{EXECUTABLE, examined};
+use super::{EXECUTABLE, examined, work};
 
 /// One reference to a task. Dropping it leaks the task.
 #[repr(transparent)]
@@ -63,7 +63,12 @@ impl RawTask {
 
     /// Only within a poll of a task of the same scheduler, or the hook that took its place.
     pub(super) fn poll(self) {
-        if examined::is_examined() { examined::poll(self) } else { self.poll_unreported() }
+        if examined::is_examined() {
+            examined::poll(self)
+        } else {
+            self.poll_unreported()
+        }
+        work::note_end_of_poll();
     }
 
     #[inline(always)]

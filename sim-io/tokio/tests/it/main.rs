@@ -2,6 +2,7 @@
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 mod attribute;
+mod busy;
 mod calls;
 mod freedoms;
 mod hangs;

@@ -18,7 +18,7 @@ pub(super) enum Runner<'a> {
     Node(&'a Setup, Option<Listener>),
 }
 
-/// The simulator takes a test for stuck after about 22,000 parks of its runtime. Each part of a search begins no sequence after so many.
+/// The simulator limits the work of a test. So each part of a search begins no sequence after so many parks of its runtime.
 #[derive(Copy, Clone)]
 pub(super) enum Budget {
     Search = 4_000,

@@ -257,7 +257,7 @@ fn change_variables(command: &mut Command) {
         ["LD_", "DYLD_", "LLVM_", "SYSTEMROOT", "SIM_ALONE", "SIM_TOKIO"]
             .iter()
             .any(|prefix| name.starts_with(prefix))
-            || ["PATH", "TMPDIR", "TZ", "SIM_HUNG_AFTER"].contains(&name.as_str())
+            || ["PATH", "TMPDIR", "TZ", "SIM_HUNG_AFTER", "SIM_WORK_LIMIT"].contains(&name.as_str())
     };
     for (name, _) in env::vars_os() {
         if name.to_str().is_none_or(|name| !needed(name)) {

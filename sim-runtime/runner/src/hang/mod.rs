@@ -15,6 +15,7 @@
 //! | `causes` | the cause, and its evidence |
 //! | `text` | the words |
 //! | `dropped` | those for futures that were dropped in the middle of I/O |
+//! | `busy` | the view of a test that never comes to rest |
 //!
 //! Invariants: a view changes no verdict, kind or digest; each of its runs has bounds.
 //! Not here: how a run records its waits (`waits` in crate `sim-runtime`).
@@ -26,6 +27,7 @@ mod futurelock;
 mod causes;
 mod text;
 mod dropped;
+mod busy;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::Ordering;
@@ -83,6 +85,11 @@ impl View {
     fn unknown() -> Self {
         let headline = "the waiting tasks are not known".to_owned();
         Self { headline, lines: vec![NOT_REPEATED.to_owned()], has_cause: false, is_early: false }
+    }
+
+    /// Whether the headline is a cause.
+    pub fn has_cause(&self) -> bool {
+        self.has_cause
     }
 
     /// The headline, and the other lines indented.
@@ -254,7 +261,9 @@ impl Examiner<'_> {
         }
 
         let end_ns = self.report.virtual_ns;
-        if plan.experiment.is_none() {
+        // A brief run has its share of work as its bound.
+        let is_brief = self.report.findings.first().is_some_and(sim_runtime::work::is_used_up);
+        if plan.experiment.is_none() && !is_brief {
             plan.bounds.time_ns = Some(end_ns.saturating_add(end_ns / PARTS_OF_LATENESS + LATENESS_NS));
         }
         // A run with stacks is slower, and must come as far as the one before it.
@@ -267,7 +276,7 @@ impl Examiner<'_> {
 
         let run = self.run;
         let examined = move |context: RunContext| {
-            let examination = Examination::new(Plan { hosts, ..plan });
+            let examination = Examination::new(Plan { hosts, is_brief, ..plan });
             let context = context.with_examination(examination.clone());
             // An experiment drops tasks that no program would.
             let report = catch_unwind(AssertUnwindSafe(|| run(&context))).ok()?;

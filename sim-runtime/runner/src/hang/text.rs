@@ -224,7 +224,7 @@ impl Writer<'_> {
         }
     }
 
-    fn short_name(&self, task: &Task) -> String {
+    pub(super) fn short_name(&self, task: &Task) -> String {
         let name = own_name(task.log.kind).unwrap_or_else(|| format!("task {}", task.number));
         name + &self.of_nodes(&OrderedSet::from_iter([task.log.owner.node]))
     }
@@ -240,7 +240,7 @@ impl Writer<'_> {
     }
 
     /// The function of a spawned task, in brackets.
-    fn function(&self, task: &Task) -> String {
+    pub(super) fn function(&self, task: &Task) -> String {
         let code = match task.log.kind {
             TaskKind::Tokio(TokioTask::Spawned { code, .. }) => code,
             TaskKind::Tokio(TokioTask::Job { code, .. }) if !task.has_begun() => code,

@@ -108,6 +108,9 @@ impl Repetition {
     pub const NOTHING_PASSED: &str = "runs in which nothing passed";
     /// The property of a run whose command does not start.
     pub const START: &str = "start";
+    /// The property of a test that has used up its work before the search, and that no seed runs. It has no timeline.
+    #[doc(hidden)]
+    pub const LEFT_OUT: &str = "work limit in the first run";
 
     /// Adds the options to `command`.
     pub(crate) fn with_options(command: clap::Command) -> clap::Command {
@@ -238,6 +241,7 @@ fn report_kinds(
     }
     let files = progress::during("saving the timelines", watch::is_quiet(), || {
         Vec::from_iter(kinds[..count].iter().map(|kind| match &kind.alone {
+            _ if kind.failure.property == Repetition::LEFT_OUT => None,
             Some(run) => saver.save_or_warn(Source::Test(run), run.failure(), true),
             None => saver.save_or_warn(
                 Source::Seed(kind.example.seed),

@@ -75,6 +75,12 @@ impl Stub {
         self.memory.get::<u8>(thread_pointer.wrapping_add(distance)) == Ok(SOME)
     }
 
+    /// The operations that are left. `None` outside a poll.
+    pub(crate) fn budget(&self, Budget(distance): Budget, thread_pointer: u64) -> Option<u8> {
+        let [tag, operations] = self.memory.get::<[u8; 2]>(thread_pointer.wrapping_add(distance)).ok()?;
+        (tag == SOME).then_some(operations)
+    }
+
     pub(crate) fn set_budget(
         &self,
         Budget(distance): Budget,

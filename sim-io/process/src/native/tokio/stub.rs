@@ -188,17 +188,19 @@ impl Stub {
         let base = number(&entry[8..]).wrapping_sub(program.entry);
 
         let replaced = replaced_words(&program, reach);
-        let hooks = OWN_HOOKS.into_iter().chain(replaced.iter().map(|(hook, _)| *hook)).collect();
+        let optional = optional_words(&program, reach);
+        let hooks = OWN_HOOKS.into_iter().chain(replaced.iter().chain(&optional).map(|(hook, _)| *hook));
+        let hooks = hooks.collect();
         let stub = Self { program, memory, base, hooks };
         if reach > Reach::Nothing {
-            stub.map(thread, &replaced)?;
+            stub.map(thread, &replaced, &optional)?;
         }
         Ok(stub)
     }
 
-    fn map(&self, thread: &Tracee, replaced: &[(Hook, Word)]) -> Result<()> {
-        let originals =
-            OWN_HOOKS.map(|_| 0).into_iter().chain(replaced.iter().map(|(_, word)| self.loaded(word.value)));
+    fn map(&self, thread: &Tracee, replaced: &[(Hook, Word)], optional: &[(Hook, Word)]) -> Result<()> {
+        let originals = replaced.iter().chain(optional).map(|(_, word)| self.loaded(word.value));
+        let originals = OWN_HOOKS.map(|_| 0).into_iter().chain(originals);
         let mut thunks = Vec::new();
         for ((hook, original), number) in self.hooks.iter().zip(originals).zip(1..) {
             let distance = (CODE + hook.entry() as u64).wrapping_sub(THUNKS + thunks.len() as u64);
@@ -262,6 +264,20 @@ impl Stub {
         self.memory.put(IS_BUSY, u64::from(is_busy))
     }
 
+    /// Sets whether the clones of the wakers of main futures ask. Only for a program that has started, and has less than
+    /// [`Reach::AllWakers`].
+    pub(crate) fn watch_clones_of_main(&self, is_wanted: bool) {
+        let constants = CodeMemory::open(self.memory);
+        for (hook, thunk) in self.hooks.iter().zip((THUNKS..).step_by(THUNK_BYTES as usize)) {
+            let Hook::Clone(index) = *hook else { continue };
+            let table = &self.program.tables.wakers[index];
+            if is_of_main(table) {
+                let function = if is_wanted { thunk } else { self.loaded(table.clone.value) };
+                constants.write(self.loaded(table.address), &function.to_ne_bytes());
+            }
+        }
+    }
+
     /// So many polls of the tasks of `owner` need no question, unless another owner takes its place.
     pub(crate) fn let_pass(&self, owner: u64, polls: u64) -> Result<()> {
         self.memory.put(PASSES + owner % 256 * 2 * WORD, [owner, polls.min(i64::MAX as u64)])
@@ -314,6 +330,19 @@ pub(crate) struct RealWaker {
     pub(crate) clone: Call,
     pub(crate) wake_by_ref: Call,
     pub(crate) drop: Call,
+}
+
+fn is_of_main(table: &WakerTable) -> bool {
+    matches!(table.kind, WakerKind::Runtime | WakerKind::Thread)
+}
+
+/// Those that have a thunk, and are replaced only for a while: see [`Stub::watch_clones_of_main`].
+fn optional_words(program: &Program, reach: Reach) -> Vec<(Hook, Word)> {
+    if reach == Reach::Nothing || reach == Reach::AllWakers {
+        return Vec::new();
+    }
+    let tables = program.tables.wakers.iter().enumerate().filter(|(_, table)| is_of_main(table));
+    tables.map(|(index, table)| (Hook::Clone(index), table.clone)).collect()
 }
 
 fn replaced_words(program: &Program, reach: Reach) -> Vec<(Hook, Word)> {

@@ -283,6 +283,37 @@ fn slow_a_hang_has_its_waits_first_and_a_cause_only_with_evidence() {
 
 #[test]
 #[ignore = "slow"]
+fn slow_a_test_that_never_rests_is_undecided_and_stops_no_other() {
+    const ENDLESS: &str = include_str!("endless.rs.txt");
+    let place = |mark: &str| {
+        let index = ENDLESS.lines().position(|line| line.ends_with(&format!("// {mark}"))).expect(mark);
+        format!("at tests/endless.rs:{}", index + 1)
+    };
+    let project = project("endless", ENDLESS);
+    let search = |status, filter: &str| {
+        let command =
+            format!("faultrun test --seeds 2 --json result.json -- cargo test --offline -- {filter}");
+        shell(&project, &format!("SIM_WORK_LIMIT=100 {command}")).expect(status, &[]);
+        let result: Value = serde_json::from_str(&project.read("result.json")).unwrap();
+        result["tests"].as_array().cloned().unwrap_or_default()
+    };
+
+    let tests = search(1, "");
+    let [hop, join, select] = ["hop", "join", "select"].map(place);
+    for (name, parts) in [
+        ("a_request_goes_round", &["does not end", "SIM_WORK_LIMIT=500", &hop, &join][..]),
+        ("b_selects_on_a_closed_channel", &["the main future keeps running", &select]),
+        ("d_has_a_deadlock_beside_a_ticker", &["does not end", "2 tasks wait for each other"]),
+        ("z_always_fails", &["arithmetic"]),
+    ] {
+        assert_has(named(&tests, name)["evidence"].as_str().unwrap(), parts);
+    }
+    assert_eq!(tests.len(), 4, "{tests:#?}");
+    assert!(search(3, "a_request")[0]["timeline"].is_null());
+}
+
+#[test]
+#[ignore = "slow"]
 fn slow_only_a_fix_of_a_hang_passes_its_check() {
     let project = project("fixes", HANGS);
     let (_, tests) = failed_tests(&project, "--seeds 12 -- cargo test --offline -- a_notification z_always");

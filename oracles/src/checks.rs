@@ -9,7 +9,10 @@ use sim_runtime::verdict::Findings;
 
 use crate::decisions::{self, elections, follower, leader};
 use crate::property::{Names, Premise, Property};
-use crate::{acknowledgements, beliefs, guards, member_changes, monotonicity, writes};
+use crate::{
+    acknowledgements, beliefs, durable_index, guards, match_index, member_changes, monotonicity,
+    snapshot_index, writes,
+};
 
 /// A group of rules that share their evidence.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -93,6 +96,8 @@ const ACKNOWLEDGEMENTS: Row = Row {
         Premise::AppendAcknowledgedEarly.name(),
         decisions::UNANSWERED,
         leader::UNTRUE_ROUND,
+        match_index::GOES_BACK,
+        durable_index::GOES_BACK,
     ],
     symptoms: &[],
 };
@@ -126,6 +131,7 @@ const DURABILITY: Row = Row {
         Premise::HardStateTakenBack.name(),
         Premise::CompactedEarly.name(),
         Premise::TermSentEarly.name(),
+        snapshot_index::GOES_BACK,
     ],
     symptoms: &[],
 };

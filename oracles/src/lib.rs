@@ -25,6 +25,9 @@
 //! | premises: the guards of the specification, on states and on messages | thesis, Appendix B | `guards`, `decisions` |
 //! | premises: a commit has the acknowledgements of a quorum | §5.3 | `acknowledgements` |
 //! | premises: the voters change in safe steps | thesis, §4.1, §4.3 | `member_changes` |
+//! | premise: a leader's match indexes only grow | Figure 2 | `match_index` |
+//! | premise: a follower's durable index only grows | §5.3 | `durable_index` |
+//! | premise: the index of a server's snapshot only grows | §7 | `snapshot_index` |
 //! | premise: what any Raft calls persisted is durable | Figure 2 | `writes` |
 //! | a session lasts for its timeout | thesis, §6.3 | `session_ends` |
 //!
@@ -84,6 +87,9 @@ pub mod fidelity;
 pub mod premises;
 mod acknowledgements;
 mod member_changes;
+mod match_index;
+mod durable_index;
+mod snapshot_index;
 mod beliefs;
 mod guards;
 mod decisions;

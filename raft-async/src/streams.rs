@@ -23,7 +23,7 @@ use crate::trace::{CONNECTION_LOST, MALFORMED_FRAME};
 use crate::wire::{self, FRAME_HEADER_BYTES, MAX_FRAME_BYTES, TYPICAL_FRAME_BYTES};
 use futures::io::{AsyncReadExt, AsyncWriteExt};
 use sim_io::net::{TcpListener, TcpStream};
-use sim_runtime::sync::{Either, Notify, race};
+use sim_runtime::sync::{Either, Mutex, Notify, race};
 use sim_runtime::time::sleep;
 use sim_runtime::{JoinHandle, task};
 use std::cell::{Cell, RefCell};
@@ -101,6 +101,8 @@ struct Arrivals {
     room: Notify,
     ticks: Cell<u64>,
     planted: Planted,
+    /// [`AsyncMutant::ConnectUnderLock`]: all connections share it.
+    peers: Option<Mutex<()>>,
 }
 
 impl Arrivals {
@@ -217,7 +219,9 @@ impl Streams {
         planted: Planted,
     ) -> io::Result<Self> {
         let mut streams = Self::new(servers, connect_timeout);
-        streams.arrivals = Rc::new(Arrivals { planted, ..Arrivals::default() });
+        let peers =
+            if planted.has_async(AsyncMutant::ConnectUnderLock) { Some(Mutex::new(())) } else { None };
+        streams.arrivals = Rc::new(Arrivals { planted, peers, ..Arrivals::default() });
         let listener = TcpListener::bind(own).await?;
         let (incoming, arrivals) = (streams.incoming.clone(), streams.arrivals.clone());
         streams.acceptor =
@@ -344,7 +348,11 @@ async fn keep_connected(
             outbox.filled.notified().await;
             continue;
         }
-        match TcpStream::connect_timeout(to, connect_timeout).await {
+        let connected = match &arrivals.peers {
+            Some(peers) => Box::pin(connect_under_lock(to, connect_timeout, peers)).await,
+            None => TcpStream::connect_timeout(to, connect_timeout).await,
+        };
+        match connected {
             Ok(stream) => exchange(&stream, to, connect_timeout, &outbox, &arrivals).await,
             // The senders will have sent newer frames before the peer listens.
             Err(_) => outbox.bytes.borrow_mut().clear(),
@@ -366,6 +374,11 @@ async fn exchange(
         stream.set_user_timeout(Some(connect_timeout.saturating_mul(SILENT_TIMEOUTS).max(SHORTEST_SILENCE)));
     let ended = if arrivals.planted.has_async(AsyncMutant::HalfReadFrame) {
         Box::pin(read_until_sending(stream, peer, outbox, arrivals)).await
+    } else if let Some(peers) = &arrivals.peers {
+        let writing = write_after_lock(stream, outbox, peers);
+        let (Either::Left(ended) | Either::Right(ended)) =
+            Box::pin(race(read(stream, peer, outbox, arrivals), writing)).await;
+        ended
     } else {
         let (Either::Left(ended) | Either::Right(ended)) =
             race(read(stream, peer, outbox, arrivals), write(stream, outbox)).await;
@@ -397,6 +410,23 @@ async fn read_until_sending(
             Either::Left(()) => stream.write_all(&bytes).await?,
             Either::Right(ended) => return ended,
         }
+        bytes.clear();
+    }
+}
+
+/// [`AsyncMutant::ConnectUnderLock`]: no connection sends meanwhile.
+async fn connect_under_lock(to: SocketAddr, limit: Duration, peers: &Mutex<()>) -> io::Result<TcpStream> {
+    let _peers = peers.lock().await;
+    TcpStream::connect_timeout(to, limit).await
+}
+
+/// [`AsyncMutant::ConnectUnderLock`]: takes the lock before each write, as if to look the stream up.
+async fn write_after_lock(mut stream: &TcpStream, outbox: &Outbox, peers: &Mutex<()>) -> io::Result<()> {
+    let mut bytes = Vec::new();
+    loop {
+        outbox.take(&mut bytes).await;
+        drop(peers.lock().await);
+        stream.write_all(&bytes).await?;
         bytes.clear();
     }
 }

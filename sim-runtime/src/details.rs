@@ -3,6 +3,7 @@
 //! Not here: finding the cause in the output of a program (crate `sim-process`).
 
 use std::fmt;
+use std::ops::Range;
 
 use crate::stacks::as_note;
 use crate::verdict::{Category, NOTE};
@@ -55,12 +56,27 @@ pub struct Details {
     /// follow from the others of its run.
     #[doc(hidden)]
     pub overlap_from_ns: Option<u64>,
+    /// If the program has lost most of its throughput.
+    #[doc(hidden)]
+    pub slowdown: Option<Slowdown>,
     /// The parameters, as JSON, of a smaller run that should have the same failure. Shrinking tries them.
     #[doc(hidden)]
     pub simpler_parameters: Option<String>,
     /// If some nodes have not advanced their work.
     #[doc(hidden)]
     pub stall: Option<Stall>,
+}
+
+/// Two periods of a run with very different throughput.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Slowdown {
+    /// The processes that no fault has struck.
+    pub healthy: Vec<NodeId>,
+    /// The period with the usual throughput.
+    pub calm_ns: Range<u64>,
+    /// The period with the least.
+    pub slow_ns: Range<u64>,
 }
 
 /// Work that has not advanced.

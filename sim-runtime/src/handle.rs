@@ -115,6 +115,11 @@ impl Handle {
         self.core.counters.borrow_mut().add(name, n);
     }
 
+    /// The sum of all calls of [`Handle::count`] with this name so far.
+    pub fn counted(&self, name: &str) -> u64 {
+        self.core.counters.borrow().get(name)
+    }
+
     /// Notes a result of the run beside records and verdict: a history, a returned value. The text is made only when
     /// the run is compared with another.
     pub fn note_output(&self, name: &'static str, text: impl Fn() -> String) {

@@ -290,9 +290,15 @@ impl Handle {
 
     /// The node that took `role` last, among those that are up and still play it.
     pub fn latest_with_role(&self, role: Role) -> Option<NodeId> {
+        self.latest_tenure(role).map(|(node, _)| node)
+    }
+
+    /// [`Handle::latest_with_role`], with a number that changes if that node takes the role again.
+    #[doc(hidden)]
+    pub fn latest_tenure(&self, role: Role) -> Option<(NodeId, u64)> {
         let executor = self.core.executor.borrow();
         let players =
             executor.nodes.iter().enumerate().filter(|(_, node)| node.up && node.role == role.name());
-        players.max_by_key(|(_, node)| node.role_since).map(|(at, _)| NodeId(at as u16))
+        players.max_by_key(|(_, node)| node.role_since).map(|(at, node)| (NodeId(at as u16), node.role_since))
     }
 }

@@ -19,6 +19,10 @@ impl Tally {
         *count += n;
     }
 
+    pub(crate) fn get(&self, name: &str) -> u64 {
+        self.0.values().filter(|(known, _)| *known == name).map(|(_, count)| count).sum()
+    }
+
     pub(crate) fn coverage(&self, into: &mut Coverage) {
         self.0.values().for_each(|(name, count)| into.add(name, *count));
     }

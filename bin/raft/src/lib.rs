@@ -6,6 +6,7 @@
 //! | `swarm`, `plans` | parameters and fault plans of the swarm profile |
 //! | `strikes` | its faults in combinations, and after broken premises |
 //! | `calm` | its seeds whose faults end early |
+//! | `throughput` | its seeds that compare throughput |
 //! | `lost_files`, `idle_connections` | faults of a server's folder and of its open files |
 //! | `settings` | a fault: other settings at each start |
 //! | `clients` | closed-loop clients of the key-value store |
@@ -33,6 +34,7 @@ mod pursuit;
 mod plans;
 mod strikes;
 mod calm;
+mod throughput;
 mod lost_files;
 mod idle_connections;
 mod settings;
@@ -232,6 +234,7 @@ impl Raft {
             } else {
                 progress::obligations
             })
+            .compare_throughput(self.percent_of_comparisons(), Some(moments::LEADER))
             .at_phase(report_phase)
             .settling_in_steps(|run| {
                 let lag = run.shared::<ReplicationLag>().total(&run.processes());
@@ -253,6 +256,12 @@ impl Raft {
             Some(duration_ms) => raft.duration(Duration::from_millis(duration_ms)),
             None => raft,
         }
+    }
+
+    /// A comparison chooses its own duration, and needs sound disks.
+    fn percent_of_comparisons(&self) -> u32 {
+        let has_room = self.profile == Profile::Swarm && self.duration_ms.is_none() && !self.disk_errors;
+        if has_room { throughput::PERCENT_OF_SEEDS } else { 0 }
     }
 
     /// The reference profile.

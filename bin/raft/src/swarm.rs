@@ -22,7 +22,7 @@ use sim_runtime::NodeId;
 use super::features::{Feature, Without};
 use super::parameters::{Config, OperatorParameters, Parameters, recovery_time};
 use super::pursuit::Pursuit;
-use super::{Raft, calm, clients, patience, plans, strikes};
+use super::{Raft, calm, clients, patience, plans, strikes, throughput};
 
 /// The usual election timeout. Everything below is in proportion to it.
 pub(super) const TIMEOUT_MS: u64 = 100;
@@ -71,6 +71,7 @@ impl Raft {
                     config.processes = config.processes.max(5);
                 }
                 let counts: &[u16] = match Pursuit::of(draws) {
+                    _ if draws.compares_throughput() => &[1, 1, 2],
                     _ if patience::has_one_lane(draws) => &[1],
                     Some(Pursuit::Leases) => &[3, 4, 5],
                     Some(Pursuit::FormerLeaders) => &[1],
@@ -79,6 +80,9 @@ impl Raft {
                 config.workloads = clients.unwrap_or_else(|| draws.pick("clients", counts));
                 let transport = transport.unwrap_or_else(|| drawn_transport(draws));
                 draw(draws, config, transport, clock_drift_percent);
+                if draws.compares_throughput() {
+                    throughput::configure(draws, config);
+                }
                 let raft = &mut config.parameters.raft;
                 raft.snapshot_interval = snapshot_every.or(raft.snapshot_interval);
                 without.apply(draws, config);
@@ -97,6 +101,8 @@ impl Raft {
 fn drawn_transport(draws: &Draws) -> Transport {
     match Pursuit::of(draws) {
         Some(Pursuit::LateReplies) => Transport::Tcp,
+        // Only a stream can make its sender wait.
+        _ if draws.compares_throughput() => draws.pick("carrier", &[Transport::Udp, Transport::Tcp]),
         _ => draws.pick("carrier", &[Transport::Udp, Transport::Udp, Transport::Tcp]),
     }
 }

@@ -62,9 +62,10 @@ fn the_report_of_a_failure_is_as_in_its_snapshot() {
 #[test]
 fn a_campaign_is_summarised_for_a_pull_request() {
     let file = folder("summary").join("summary.md");
-    for (mutant, verdict) in
-        [("canary", "3 of 3 runs failed: 1 kind"), ("control_late_reply", "no failure in 3 runs")]
-    {
+    for (mutant, verdict) in [
+        ("canary", "3 of 3 runs failed: 1 kind"),
+        ("control_late_reply", "no failure in 3 runs; 1 check judged nothing"),
+    ] {
         bin(&["campaign", "--seeds", "3", "--mutant", mutant, "--summary", text(&file)]);
         let summary = fs::read_to_string(&file).expect("written");
         assert!(summary.starts_with(&format!("### raft: {verdict}\n")), "{summary}");

@@ -26,4 +26,5 @@ mod story;
 mod subjects;
 mod swarm;
 mod terminal;
+mod throughput;
 mod timelines;

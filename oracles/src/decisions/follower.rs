@@ -57,6 +57,7 @@ impl Decisions {
     pub(super) fn answers_append(&mut self, reply: &AppendReplySent, step: &mut Step<'_, '_>) {
         let (server, index) = (&mut self.servers[step.at], reply.match_index);
         server.has_replied(reply.success != 0, reply.term, step);
+        server.durable_floor.answers(reply, step);
         if index > 0 && (reply.term, index) > server.verified {
             step.breaks(
                 NOT_VERIFIED,

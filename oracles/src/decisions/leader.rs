@@ -10,6 +10,7 @@ use super::{Decisions, Step};
 use crate::acknowledgements::{COMMIT, MatchIndexes};
 use crate::checks::Topic;
 use crate::cluster::Cluster;
+use crate::match_index::MatchIndexFloors;
 use crate::member_changes::Change;
 use crate::quorum::Quorums;
 
@@ -34,6 +35,7 @@ pub(super) struct Leadership {
     /// By place.
     followers: Vec<Follower>,
     matched: MatchIndexes,
+    match_floors: MatchIndexFloors,
     pub rounds: Vec<RoundSent>,
     /// For the next read.
     pub uses_lease: bool,
@@ -94,7 +96,12 @@ impl Decisions {
     }
 
     #[inline]
-    pub(super) fn sends_append(&self, sent: &AppendSent, step: &mut Step<'_, '_>) {
+    pub(super) fn sends_append(&mut self, sent: &AppendSent, step: &mut Step<'_, '_>) {
+        let leadership = &mut self.servers[step.at].leadership;
+        if sent.term == leadership.term {
+            leadership.match_floors.sends(sent, step);
+        }
+
         let (&AppendSent { term, to, prev_index, prev_term, commit_count }, model) = (sent, step.server());
         let matched =
             || self.servers[step.at].leadership.matched.of(step.cluster.place(NodeId(to as u16))?);
@@ -166,6 +173,7 @@ impl Decisions {
         let (leadership, model, tree) =
             (&mut self.servers[step.at].leadership, step.server(), &step.cluster.tree);
         let (new, old) = (tree.configuration(model.log()), tree.configuration(tree.parent(model.log())));
+        leadership.match_floors = MatchIndexFloors::default();
         let me = super::member(model.node());
         let is_confirmed = |at_ns: &u64| old.is_quorum(leadership.following_since(*at_ns, step).or(me));
         let mut times_ns = leadership.rounds.iter().map(|sent| sent.at_ns).chain([step.now_ns()]);

@@ -28,10 +28,12 @@ use sim_runtime::trace::{Kind, Payload, Record};
 
 use crate::checks::Judged;
 use crate::cluster::Cluster;
+use crate::durable_index::DurableIndexFloor;
 use crate::event::decode;
 use crate::property::Report;
 use crate::quorum::Quorums;
 use crate::replica::Replica;
+use crate::snapshot_index::SnapshotIndexFloor;
 use leader::Leadership;
 
 pub(crate) const TERM_IGNORED: &str = "newer term or leader ignored";
@@ -89,6 +91,8 @@ struct Server {
     pre_votes: Members,
     votes: Members,
     leadership: Leadership,
+    durable_floor: DurableIndexFloor,
+    snapshot_floor: SnapshotIndexFloor,
 }
 
 #[derive(Debug)]
@@ -132,7 +136,7 @@ impl<'a> Step<'a, '_> {
 
     /// `what` continues a sentence that begins with the server.
     #[cold]
-    fn breaks(&mut self, rule: &'static str, what: impl std::fmt::Display) {
+    pub fn breaks(&mut self, rule: &'static str, what: impl std::fmt::Display) {
         let Replica { owner, hard, .. } = self.server();
         self.report.broken(rule, format_args!("in term {}, {} {what}", hard.term, owner.node));
     }
@@ -193,6 +197,9 @@ impl Decisions {
             VoteCounted::KIND => self.counts_vote(&decode(record), step),
             PreVoteGranted::KIND => self.grants_pre_vote(step),
             SnapshotInstalled::KIND => self.installs(&decode(record), step),
+            SnapshotStored::KIND if !step.server().recovering() => {
+                server.snapshot_floor.stores(&decode(record), step)
+            }
             RoundSent::KIND => {
                 let sent: RoundSent = decode(record);
                 // Old answers would confirm the reads of a round whose number is used again.

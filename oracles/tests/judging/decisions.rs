@@ -153,3 +153,57 @@ fn each_wrong_decision_breaks_its_rule() {
         assert!(manual.contains(rule), "the manual lacks {rule:?}");
     }
 }
+
+/// Each index goes back in one scene. The other scenes of its rule are the exceptions, and growth.
+#[test]
+fn indexes_only_grow() {
+    let request = |to, prev_index: u64, count| {
+        at(1, AppendSent { term: 1, to, prev_index, prev_term: prev_index.min(1), commit_count: count })
+    };
+    let heartbeat = |prev_index| request(2, prev_index, 0);
+    let reply = |term, success, match_index| at(2, AppendReplySent { term, to: 1, success, match_index });
+    let stores = |index| at(2, SnapshotStored { index, term: 1, log_digest: 0, file: 9, len: 1 });
+    let restarts = at(2, Recovered { term: 1, vote: 1, last_index: 0, last_term: 0, log_digest: 0 });
+    let leads_again =
+        at(1, Became { role: RoleKind::Leader, term: 3, last_index: 1, last_term: 1, commit: 0 });
+    let in_next_term = at(1, AppendSent { term: 3, to: 2, prev_index: 0, prev_term: 0, commit_count: 0 });
+    let configures = at(1, ConfigurationAdopted { digest: 0 });
+
+    let manual = include_str!("../../../sim-io/docs/design/raft_rules.md");
+    let assert_rule = |rule: &str, defects: &[&[Record]], correct: &[&[Record]]| {
+        for (nth, scene) in defects.iter().enumerate() {
+            assert!(broken(scene).contains(&rule), "defect {nth} of {rule}");
+        }
+        for (nth, scene) in correct.iter().enumerate() {
+            assert!(!broken(scene).contains(&rule), "correct scene {nth} of {rule}");
+        }
+        assert!(manual.contains(rule), "the manual lacks {rule:?}");
+    };
+
+    assert_rule(
+        "match index goes back",
+        &[&[heartbeat(1), heartbeat(0)], &[heartbeat(1), request(2, 0, 1)]],
+        &[
+            &[heartbeat(0), heartbeat(1), heartbeat(1)],
+            &[request(2, 1, 1), request(2, 0, 1), heartbeat(0)],
+            &[heartbeat(1), request(3, 0, 0)],
+            &[heartbeat(1), saves(1, 3, 1), leads_again, in_next_term],
+            &[heartbeat(1), configures, heartbeat(0)],
+        ],
+    );
+    assert_rule(
+        "durable index goes back",
+        &[&[reply(1, 1, 1), reply(1, 1, 0)], &[reply(1, 1, 1), reply(1, 0, 0), reply(1, 1, 0)]],
+        &[
+            &[reply(1, 1, 0), reply(1, 1, 1), reply(1, 1, 1)],
+            &[reply(1, 1, 1), reply(1, 0, 0)],
+            &[reply(1, 1, 1), saves(2, 2, 0), reply(2, 1, 0)],
+            &[reply(1, 1, 1), restarts, reply(1, 1, 0)],
+        ],
+    );
+    assert_rule(
+        "snapshot index goes back",
+        &[&[stores(1), stores(0)]],
+        &[&[stores(0), stores(1), stores(1)], &[stores(1), restarts, stores(0)]],
+    );
+}

@@ -10,10 +10,11 @@ pub(crate) enum AsyncMutant {
     ReadWaitsForCommand,
     HalfReadFrame,
     LogWriteTimeout,
+    ConnectUnderLock,
 }
 
 /// In the order of the enum, with their names and sentences.
-const ASYNC_ROWS: [(AsyncMutant, &str, &str); 3] = [
+const ASYNC_ROWS: [(AsyncMutant, &str, &str); 4] = [
     (
         AsyncMutant::ReadWaitsForCommand,
         "read_waits_for_command",
@@ -25,6 +26,7 @@ const ASYNC_ROWS: [(AsyncMutant, &str, &str); 3] = [
         "A connection reads in a select, so that something to send drops a half-read frame.",
     ),
     (AsyncMutant::LogWriteTimeout, "log_write_timeout", "A timeout drops a slow write of the log."),
+    (AsyncMutant::ConnectUnderLock, "connect_under_lock", "A lock for all peers is held while one connects."),
 ];
 
 /// A defect of either kind. Files have its name.
@@ -92,6 +94,7 @@ impl Planted {
             Some(Defect::Async(AsyncMutant::ReadWaitsForCommand | AsyncMutant::LogWriteTimeout)) => {
                 &["progress"]
             }
+            Some(Defect::Async(AsyncMutant::ConnectUnderLock)) => &["throughput"],
             None => &[],
         }
     }

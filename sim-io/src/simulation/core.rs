@@ -26,6 +26,7 @@ use sim_runtime::{NodeId, World};
 use super::attempts::Attempts;
 use super::custom_fault::Definitions;
 use super::scripts::HostScript;
+use super::throughput::ThroughputCheck;
 use super::{
     AnyParameters, CoreConfig, CoreNode, CoreRun, CoreTimeline, Phase, Probes, Recorded, SimulationConfig,
     check, deprecated, lasting,
@@ -66,6 +67,7 @@ pub struct Core {
     pub(super) last_check_of_facts: Option<Readiness>,
     pub(super) pacing: Option<Pacer>,
     pub(super) quorum: Quorum,
+    pub(super) throughput: Option<ThroughputCheck>,
     /// Crates whose assertions are the program's.
     pub(super) asserting: OrderedSet<&'static str>,
     pub(super) config: CoreConfig,
@@ -120,6 +122,7 @@ impl Core {
             last_check_of_facts: None,
             pacing: None,
             quorum: Arc::new(lasting::majority),
+            throughput: None,
             asserting: OrderedSet::new(),
             config: SimulationConfig::new(parameters),
             choices: Choices::default(),

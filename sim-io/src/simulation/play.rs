@@ -22,6 +22,7 @@ use sim_runtime::{Handle, NodeId, Options, World, waiting_loops};
 use super::core::Pacer;
 use super::operator::Operator;
 use super::scripts::HostScript;
+use super::throughput::Comparison;
 use super::{
     Core, CoreRecorded, CoreRun, CoreTimeline, Distance, MS, Node, Parameters, Phase, PhaseHook, Quorum,
     Readiness, Run, Simulation, SimulationTimeline, erase_timeline, lasting, typed_timeline,
@@ -55,6 +56,7 @@ struct BuiltWorld {
     recording: Option<Recording>,
     /// The check [`RUNS_TO_ITS_END`], if the observers have declared no other.
     only_check: Option<CheckHandle>,
+    comparison: Option<Rc<Comparison>>,
 }
 
 /// A run that is over.
@@ -150,6 +152,7 @@ impl Core {
             self.node_names.as_ref().map(|names| names(config)).unwrap_or_default(),
         );
         let from_ns = timeline.plan.heal_at_ns.max(config.work_from_ms.saturating_mul(MS));
+        let from_ns = from_ns.saturating_add(self.longest_comparison_ns(timeline));
         let deploy = Rc::new(Deploy::new(self.shutdown_grace));
         let watch = WorkloadWatch::new(run.clone(), from_ns, deploy.clone());
         let options = Options {
@@ -189,7 +192,8 @@ impl Core {
         let has_checks = !world.handle().declared_checks().is_empty();
         let only_check = (!has_checks).then(|| world.handle().check(RUNS_TO_ITS_END));
         self.scripts.iter().for_each(|script| _ = script.check(&world.handle()));
-        BuiltWorld { world, run, deploy, recording, only_check }
+        let comparison = self.prepare_comparison(timeline, &run, &mut world).map(Rc::new);
+        BuiltWorld { world, run, deploy, recording, only_check, comparison }
     }
 
     /// Runs a timeline; `is_recorded` says whether everything is kept for a story.
@@ -205,7 +209,7 @@ impl Core {
             panic!("invalid timeline: {why}");
         }
         let config = &timeline.config;
-        let BuiltWorld { mut world, run, deploy, recording, only_check } =
+        let BuiltWorld { mut world, run, deploy, recording, only_check, comparison } =
             self.build_world(timeline, context, is_recorded);
         observe(&mut world);
         self.pass_on_interim_reports(&world.handle(), context);
@@ -231,6 +235,7 @@ impl Core {
             last_check_of_facts: self.last_check_of_facts.clone(),
             pacing: self.pacing.clone(),
             quorum: self.quorum.clone(),
+            comparison: comparison.clone(),
         };
         let planned = plan.clone();
         let has_ended = world.run(async move { director.lead(plan, table, deploy).await }).is_some();
@@ -264,6 +269,7 @@ impl Core {
         let faults = || {
             let mut all = struck.clone();
             all.faults.extend(scripted);
+            all.faults.extend(comparison.iter().flat_map(|comparison| comparison.struck()));
             all.built_in().faults
         };
         let tape = recording.map(|recording| recording.into_tape(faults())).unwrap_or_default();
@@ -405,11 +411,15 @@ struct Director {
     last_check_of_facts: Option<Readiness>,
     pacing: Option<Pacer>,
     quorum: Quorum,
+    comparison: Option<Rc<Comparison>>,
 }
 
 impl Director {
     async fn lead(self, mut plan: FullPlan, table: Table, deploy: Rc<Deploy>) {
         let world = Handle::current();
+        if let Some(comparison) = &self.comparison {
+            comparison.note_start();
+        }
         (1..world.node_count()).for_each(|id| world.boot(NodeId(id)));
         if let Some(ready) = &self.readiness {
             world.permit_cancellation(false);
@@ -433,6 +443,9 @@ impl Director {
         let end_scripted_faults = || Script::of(&world).repair(&world);
         end_scripted_faults();
         self.operator.repair_disks();
+        if let Some(comparison) = &self.comparison {
+            comparison.carry_out().await;
+        }
         lasting::begin(&self.run, &self.quorum);
         self.begin(Phase::Recovery);
         self.unfinished.none_is_left(end_scripted_faults).await;

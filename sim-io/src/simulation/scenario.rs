@@ -15,7 +15,7 @@ use sim_runtime::observer::RunContext;
 use sim_runtime::rng::Stream;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
-use super::{Core, CoreConfig, CoreTimeline, reduce};
+use super::{Core, CoreConfig, CoreTimeline, reduce, throughput};
 use crate::draw::Configured;
 use crate::frozen::Plan;
 use crate::plan::{Edit, FaultKind, FullPlan, Table};
@@ -75,7 +75,13 @@ impl Scenario for Core {
     }
 
     fn timeline(&self, seed: u64) -> CoreTimeline {
-        self.choices.timeline(self.configured(seed))
+        let configured = self.configured(seed);
+        let draws = configured.draws.clone();
+        let mut timeline = self.choices.timeline(configured);
+        if draws.compares_throughput() {
+            throughput::add_comparison(&draws, &self.config.faults, &mut timeline);
+        }
+        timeline
     }
 
     fn run(&self, timeline: &CoreTimeline, context: &RunContext) -> RunReport {

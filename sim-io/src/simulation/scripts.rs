@@ -90,8 +90,9 @@ impl Core {
     /// Reports whether the faults of [`Simulation::draw_faults`] have struck, and those that wait for one of the test's marks.
     pub(super) fn check_strikes(&self, world: &Handle, timeline: &CoreTimeline, struck: &FullPlan) {
         let plan = FullPlan::of(timeline);
-        let drawn =
-            self.choices.has_script().then(|| self.choices.drawn_plan(self.configured(timeline.seed)));
+        let configured = self.choices.has_script().then(|| self.configured(timeline.seed));
+        let with_script = configured.filter(|configured| !configured.draws.compares_throughput());
+        let drawn = with_script.map(|configured| self.choices.drawn_plan(configured));
         let is_scripted = |fault: &Entry| drawn.as_ref().is_some_and(|drawn| !drawn.faults.contains(fault));
 
         let mut scripted = 0;

@@ -241,6 +241,7 @@ impl Core {
     fn tell_waits(&self, timeline: &CoreTimeline, report: &RunReport, story: &mut Story) {
         let run = |context: &RunContext| run_in(self, timeline, context);
         let examiner = Examiner { run: &run, report, node_name: &|node| story.entries.name(node) };
+        story.proof.sentences.extend(examiner.grown_waits().unwrap_or_default());
         if let Some(view) =
             examiner.of_stuck_run().or_else(|| examiner.of_stall()).or_else(|| examiner.of_timeout())
         {

@@ -58,6 +58,16 @@ impl Proof {
         let Some(failure) = found.first() else { return Self::default() };
         let noticed = failure.record.min(entries.len());
         let (details, unknown) = (&found.details(failure), Compared::default());
+        if let Some(slowdown) = &details.slowdown {
+            // No single record shows a slowdown, and what follows the slow period is no part of it.
+            let is_later = |record: &u64| entries[*record].time_ns > slowdown.slow_ns.end;
+            let noticed = (0..noticed).find(is_later).unwrap_or(noticed);
+            return Self {
+                sentences: evidence::sentences(failure, found, entries),
+                noticed: Some(noticed),
+                ..Self::default()
+            };
+        }
         if details.overlap_from_ns.is_some() {
             // The events before such a failure belong to later requests.
             let sentences = evidence::sentences(failure, found, entries);

@@ -79,6 +79,8 @@ pub(crate) fn all_before<C: Clone>(
     }
     let struck = struck.into_iter().filter_map(|(id, at_ns, sentence)| match id {
         ids::FIRST_SCRIPTED.. => without_scripted(timeline, id, sentence),
+        // The entry of the comparison stands for these.
+        ids::FIRST_OF_MINORITY.. => None,
         _ => Some(without_fault(timeline, tape, (id, at_ns), sentence)),
     });
     struck.chain(others).chain(of_network(timeline, network)).collect()

@@ -49,6 +49,7 @@ mod story_of_values;
 mod story_reasons;
 mod sweep;
 mod third_party;
+mod throughput;
 mod time_conformance;
 mod undecided;
 mod vacuous;

@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
+use std::ops::Range;
 use std::panic::Location;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -11,6 +12,7 @@ use sim_ordered::{OrderedMap, OrderedSet};
 
 use super::experiment::{Experiment, Trial};
 use super::polls::TokioTask;
+use super::times::WaitTime;
 use super::transfers::Io;
 use crate::cancel::Stack;
 use crate::frames::Frames;
@@ -68,6 +70,8 @@ pub struct Plan {
     pub bounds: Bounds,
     /// It changes the end of the run.
     pub experiment: Option<Experiment>,
+    /// The virtual times in which [`WaitLog::times`] are measured. With any, the stacks of all waits are taken.
+    pub periods: Vec<Range<u64>>,
     /// The plain run has used up its work. To repeat all of that would take minutes, so this run has only its beginning.
     pub is_brief: bool,
 }
@@ -222,6 +226,8 @@ pub struct WaitLog {
     pub spinning: Option<usize>,
     /// The latest ones.
     pub dropped: VecDeque<DroppedIo>,
+    /// By the index of a task, and the site.
+    pub times: OrderedMap<(usize, u64), WaitTime>,
     /// The steps of the experiment.
     pub trials: Vec<Trial>,
     /// By the number of a wait: addresses in the head of the queue in which it has stood. They differ between runs.

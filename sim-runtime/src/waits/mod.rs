@@ -17,6 +17,7 @@
 //! | `recorder.rs` | the run's part: writes that log |
 //! | `experiment.rs` | polls or drops tasks at the end of the run, to find out why they wait |
 //! | `transfers.rs` | futures that are dropped in the middle of I/O |
+//! | `times.rs` | how long each task stands at each wait |
 //!
 //! Invariant: without an experiment, an examined run has the digest of the plain one.
 //! Not here: the report, and the choice of experiments (`hang` in crate `sim-runner`).
@@ -29,6 +30,7 @@ mod log;
 mod recorder;
 mod experiment;
 mod transfers;
+mod times;
 
 pub use self::experiment::{Experiment, Intervention, Trial};
 pub use self::log::{
@@ -44,4 +46,5 @@ pub(crate) use self::polls::{is_lent, is_watched, with_lent_waker};
 pub use self::recorder::offer_memory;
 pub(crate) use self::recorder::{Recorder, Reply, Request};
 pub use self::remote::{RemoteProcess, RemoteThread, RemoteWait};
+pub use self::times::WaitTime;
 pub use self::transfers::{Io, Transfer, WaitMark};

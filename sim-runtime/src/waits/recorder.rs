@@ -16,6 +16,7 @@ use super::log::{
 };
 use super::memory::{MemoryReader, StoredWaker};
 use super::polls::{self, Step, TokioTask};
+use super::times;
 use super::transfers::{Io, WaitMark};
 use crate::cancel::Stack;
 use crate::context;
@@ -185,6 +186,7 @@ impl Recorder {
             self.places.len() - 1
         });
         let task = &mut self.log.tasks[index];
+        times::add(&mut self.log.times, &self.examination.plan.periods, index, task, now_ns);
         let step = self.course.as_mut().map_or(Step::Poll, |course| course.begin_poll(index, task));
 
         // A task may have thousands of waits that last, so not each poll looks at them.
@@ -250,7 +252,9 @@ impl Recorder {
             end: None,
         });
 
-        let is_planned = self.examination.plan.stacks.as_ref().is_some_and(|it| it.contains(&number));
+        let plan = &self.examination.plan;
+        let is_planned =
+            !plan.periods.is_empty() || plan.stacks.as_ref().is_some_and(|it| it.contains(&number));
         let is_of_trial = self.course.as_mut().is_some_and(|course| course.trial_of(index).is_some());
         let wants_queue = self.examination.plan.queues.contains(&number);
         let wait = WaitId { run: self.run, task: index, number, wants_queue };
@@ -528,9 +532,12 @@ impl Handle {
             Until::Time(until_ns) => until_ns.min(self.now_ns()),
             Until::End | Until::Poll(_) => self.now_ns(),
         };
-        for task in &mut log.tasks {
+        for (index, task) in log.tasks.iter_mut().enumerate() {
             let has_exited = task.process > 0 && !self.runs_external_program(task.owner.node);
             task.has_ended |= has_exited || !self.is_live(task.owner);
+            if !task.has_ended {
+                times::add(&mut log.times, &examination.plan.periods, index, task, log.now_ns);
+            }
             forget_old_waits(task);
         }
 

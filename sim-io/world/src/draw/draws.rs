@@ -9,12 +9,13 @@ use sim_runtime::rng::Stream;
 pub struct Draws {
     pub(super) seed: u64,
     pursuit: Option<&'static str>,
+    pub(super) compares_throughput: bool,
 }
 
 impl Draws {
     #[doc(hidden)]
     pub fn new(seed: u64) -> Self {
-        Self { seed, pursuit: None }
+        Self { seed, pursuit: None, compares_throughput: false }
     }
 
     /// For choices that seeds take in turn.
@@ -30,6 +31,11 @@ impl Draws {
     /// The moments that the faults of this seed are after; see `Simulation::pursuit`.
     pub fn pursuit(&self) -> Option<&'static str> {
         self.pursuit
+    }
+
+    /// Whether this seed compares throughput, and has no other faults; see `Simulation::compare_throughput`.
+    pub fn compares_throughput(&self) -> bool {
+        self.compares_throughput
     }
 
     /// The stream of `name`.

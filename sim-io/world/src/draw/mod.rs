@@ -6,6 +6,7 @@
 //! | swarm | all of a swarm | timeout, nodes, links, disks, kinds and pace of faults, schedule | `swarm: NAME` for each value | `swarm`, `surroundings` |
 //! | losses | a set share | bad disks, lost disks or a lasting fault | `swarm: bad disks`, .. | `lasting` |
 //! | the program's `draw` | all of a swarm | any change of the configuration | `swarm: NAME` | |
+//! | throughput | a set share | nothing: it removes the pursuit, the losses and all faults | | `throughput` |
 //! | long outage: times | every fourth, if set | its beginning and duration, which moves the end of the faults | `swarm: long outage: ..` | `long_outage` |
 //! | clocks | all, if set | the drift of each process | `swarm: clock drift of NODE` | `lasting` |
 //! | candidates | all | the nodes that a custom fault may strike: the traitors | `swarm: NAME` | |
@@ -38,6 +39,7 @@ mod stages;
 mod surroundings;
 mod swarm;
 mod lasting;
+mod throughput;
 mod fault;
 mod kind;
 mod incidents;
@@ -87,8 +89,11 @@ impl Choices {
         let (mut draws, mut config, mut table) = (Draws::new(seed), usual.clone(), table.clone());
         config.faults.aims.extend(self.aims.iter().filter(|_| !usual.faults.is_none()).cloned());
         let is_swarm = !self.processes.is_empty();
+        draws.compares_throughput = throughput::is_compared(seed, self.throughput_percent);
         if is_swarm {
-            swarm::draw_pursuit(self, &mut draws, &mut config, &mut table);
+            if !draws.compares_throughput {
+                swarm::draw_pursuit(self, &mut draws, &mut config, &mut table);
+            }
             swarm::vary(self, &draws, &mut config, &mut table);
         }
         lasting::draw_loss(self, &draws, &mut config);
@@ -103,10 +108,13 @@ impl Choices {
         }
         let usual_stages = || Stages::usual(seed, self.rare_moments_percent);
         let stages = self.stages.as_ref().map_or_else(usual_stages, |choose| choose(seed));
+        if draws.compares_throughput {
+            throughput::calm_down(&mut config);
+        }
         let long_outage = self
             .longest_outage
             .as_ref()
-            .filter(|_| stages.has_long_outage())
+            .filter(|_| stages.has_long_outage() && !draws.compares_throughput)
             .and_then(|longest| LongOutage::draw(&draws, longest, &mut config.faults));
         if long_outage.is_some() {
             // With shorter waits, TCP would give up in an outage that it outlasts on Linux.
@@ -125,7 +133,9 @@ impl Choices {
     pub fn timeline(&self, configured: Configured) -> CoreTimeline {
         let (plan, draws, config) = self.draw_plan(configured);
         let mut timeline = plan.into_timeline(draws.seed, config);
-        if let Some(draw_faults) = &self.draw_faults {
+        if let Some(draw_faults) = &self.draw_faults
+            && !draws.compares_throughput
+        {
             draw_faults(&draws, &mut timeline);
         }
         timeline
@@ -150,6 +160,9 @@ impl Choices {
         let usual = &usual;
 
         let mut plan = sequences::plain_plan(seed, usual, &table);
+        if draws.compares_throughput {
+            return (FullPlan { kinds: Vec::new(), ..plan.without_faults() }, draws, config);
+        }
         let has_rare_moments = stages.has_rare_moments();
         if has_rare_moments {
             rare_moments::aim_at_classes(&mut plan, seed, usual);

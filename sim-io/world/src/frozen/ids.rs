@@ -9,6 +9,7 @@
 //! | 1,000,000 × (1,000 + n) | the nth [`Incident`]; the first is the rolling deploy |
 //! | 1,900,000,000 | rare moments, then premises |
 //! | 2,000,000,000 | sweeps |
+//! | 3,000,000,000 | the faults of a minority in a comparison of throughput |
 //! | 4,000,000,000 | the calls of `crate::script` |
 //!
 //! Invariant: these numbers never change. An id seeds the draws of its fault, and what a power loss leaves of a disk.
@@ -23,6 +24,8 @@ pub const FIRST_SHARED: u32 = 1;
 pub const FIRST_AT_RARE_MOMENTS: u32 = 1_900_000_000;
 #[doc(hidden)]
 pub const FIRST_OF_SWEEPS: u32 = 2_000_000_000;
+#[doc(hidden)]
+pub const FIRST_OF_MINORITY: u32 = 3_000_000_000;
 #[doc(hidden)]
 pub const FIRST_SCRIPTED: u32 = 4_000_000_000;
 

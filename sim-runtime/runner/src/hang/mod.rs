@@ -14,6 +14,7 @@
 //! | `futurelock` | futures that were woken and are no longer polled |
 //! | `causes` | the cause, and its evidence |
 //! | `text` | the words |
+//! | `grown` | those for the waits that have grown in a slowdown |
 //! | `dropped` | those for futures that were dropped in the middle of I/O |
 //! | `busy` | the view of a test that never comes to rest |
 //!
@@ -26,6 +27,7 @@ mod search;
 mod futurelock;
 mod causes;
 mod text;
+mod grown;
 mod dropped;
 mod busy;
 
@@ -174,6 +176,22 @@ impl Examiner<'_> {
             Some((tasks, limit))
         })?;
         self.view(tasks, Some(limit))
+    }
+
+    /// The waits that have grown, as sentences, if the failure is a loss of throughput.
+    pub fn grown_waits(&self) -> Option<Vec<String>> {
+        let findings = &self.report.findings;
+        let slowdown = findings.details(findings.first()?).slowdown?;
+        let periods = vec![slowdown.calm_ns.clone(), slowdown.slow_ns.clone()];
+        let (log, report) =
+            self.log(Plan { until: Until::Time(slowdown.slow_ns.end), periods, ..Plan::default() })?;
+
+        // A run that takes another course may be slow at other times.
+        let is_same = report.findings.details(report.findings.first()?).slowdown.as_ref() == Some(&slowdown);
+        if !is_same {
+            return None;
+        }
+        Some(grown::sentences(&log, &slowdown, self.node_name))
     }
 
     /// The view after everything up to this virtual time, without a cause.

@@ -1,0 +1,196 @@
+//! `compare_throughput`, with a primary that copies each request to two backups.
+
+use std::io;
+use std::time::Duration;
+
+use sim_io::checks::OPERATIONS_OK;
+use sim_io::net::{NetConfig, UdpSocket, addr_of};
+use sim_io::probe::Role;
+use sim_io::time::{sleep, timeout};
+use sim_io::{Category, Node, NodeId, Phase, PlanConfig, Scenario, Simulation};
+use sim_runtime::Handle;
+use sim_runtime::check::{Reason, State};
+use sim_runtime::verdict::RunReport;
+
+const PRIMARY: Role = Role::new("primary");
+const FIRST: NodeId = NodeId(1);
+const BACKUPS: [NodeId; 2] = [NodeId(2), NodeId(3)];
+const TIMEOUT: Duration = Duration::from_millis(100);
+const PORT: u16 = 7;
+const SEEDS: u64 = 6;
+
+#[derive(Copy, Clone, PartialEq, Debug)]
+enum Primary {
+    WaitsForOne,
+    /// It waits for both backups, until one has been silent for four timeouts.
+    DetectsFailure,
+    /// The defect: each request waits for both, until a timeout.
+    WaitsForAll,
+}
+
+#[derive(Copy, Clone, PartialEq, Debug)]
+enum Client {
+    Steady,
+    /// It rests for half of the time.
+    InBursts,
+    Rare,
+    Finishes,
+    /// It has no more work soon after the calm period, and stays.
+    Tires,
+    AsksBackupsToo,
+}
+
+async fn server(me: Node, style: Primary) -> io::Result<()> {
+    let socket = UdpSocket::bind(me.address(PORT)).await?;
+    if me.id != FIRST {
+        loop {
+            let (request, sender) = socket.recv().await?;
+            socket.send_to(&request, sender).await?;
+        }
+    }
+
+    let copies = UdpSocket::bind(me.address(0)).await?;
+    let mut needed = if style == Primary::WaitsForOne { 1 } else { 2 };
+    let patience = if style == Primary::DetectsFailure { 4 * TIMEOUT } else { TIMEOUT };
+    Handle::current().set_role(PRIMARY);
+    loop {
+        let (request, client) = socket.recv().await?;
+        for backup in BACKUPS {
+            copies.send_to(&request, addr_of(backup, PORT)).await?;
+        }
+        let began = sim_io::time::Instant::now();
+        let _ = timeout(patience, answers(&copies, &request, needed)).await;
+        if style == Primary::DetectsFailure && began.elapsed() > TIMEOUT / 10 {
+            needed = 1;
+        }
+        socket.send_to(&request, client).await?;
+    }
+}
+
+async fn answers(socket: &UdpSocket, request: &[u8], mut needed: usize) -> io::Result<()> {
+    while needed > 0 {
+        let (answer, _) = socket.recv().await?;
+        needed -= usize::from(answer[..] == *request);
+    }
+    Ok(())
+}
+
+async fn client(me: Node, style: Client) -> io::Result<()> {
+    let socket = UdpSocket::bind(me.address(0)).await?;
+    let world = Handle::current();
+    let mut number = 0_u64;
+    while me.phase() == Phase::Faults {
+        number += 1;
+        socket.send_to(&number.to_le_bytes(), addr_of(FIRST, PORT)).await?;
+        answers(&socket, &number.to_le_bytes(), 1).await?;
+        world.count(OPERATIONS_OK, 1);
+
+        match style {
+            Client::InBursts if number.is_multiple_of(25) => sleep(2 * TIMEOUT).await,
+            Client::Rare => sleep(TIMEOUT).await,
+            Client::Finishes if number == 130 => break,
+            Client::Tires if number == 130 => me.until(Phase::Recovery).await,
+            Client::AsksBackupsToo => {
+                for backup in BACKUPS {
+                    socket.send_to(b"status", addr_of(backup, PORT)).await?;
+                }
+            }
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+fn unchecked(primary: Primary, style: Client) -> Simulation {
+    Simulation::new("backups")
+        .processes(3, move |me| server(me, primary))
+        .workloads(1, move |me| client(me, style))
+        .network(NetConfig::reliable())
+        .duration(TIMEOUT)
+}
+
+fn simulation(primary: Primary, style: Client) -> Simulation {
+    unchecked(primary, style).compare_throughput(100, Some(PRIMARY))
+}
+
+fn state(report: &RunReport) -> State {
+    let mut checks = report.findings.checks().into_iter();
+    checks.find(|check| check.name == "throughput").expect("the check is declared").state
+}
+
+#[test]
+fn correct_primaries_pass_with_any_steady_client() {
+    for primary in [Primary::WaitsForOne, Primary::DetectsFailure] {
+        for client in [Client::Steady, Client::InBursts] {
+            for seed in 1..=SEEDS {
+                let report = simulation(primary, client).run_seed(seed);
+                assert_eq!(
+                    state(&report),
+                    State::Held { amount: 1, unit: "comparison" },
+                    "{primary:?} {client:?} {seed}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn a_primary_that_waits_for_all_fails_with_both_rates_and_its_wait() {
+    for client in [Client::Steady, Client::InBursts] {
+        let simulation = simulation(Primary::WaitsForAll, client);
+        let fails = |seed: &u64| state(&simulation.run_seed(*seed)) == State::Broken;
+        let seed = (1..=SEEDS).find(fails).expect("a seed fails");
+
+        let (report, lines) = simulation.explain(&simulation.timeline(seed));
+        let story = Vec::from_iter(lines.join(" ").split_whitespace()).join(" ");
+        assert_eq!(report.findings.category(), Category::Invariant);
+        for part in [
+            "operations a second in a calm period",
+            "while a minority (n",
+            "The waits that grew",
+            "of n1 waits for",
+        ] {
+            assert!(story.contains(part), "no `{part}` in: {story}");
+        }
+    }
+}
+
+#[test]
+fn a_run_without_its_premise_is_not_judged() {
+    let cases = [
+        (Client::Rare, Reason::NothingToJudge, "a comparison needs 60"),
+        (Client::Finishes, Reason::Incomplete, "n4 has ended"),
+        (Client::Tires, Reason::Inconclusive, "the rate has not returned"),
+        (Client::AsksBackupsToo, Reason::Incomplete, "the clients use every process"),
+    ];
+    for (client, reason, words) in cases {
+        let report = simulation(Primary::WaitsForOne, client).run_seed(1);
+        let state = state(&report);
+        assert!(
+            matches!(&state, State::Undecided(it, why) if *it == reason && why.text.contains(words)),
+            "{state:?}"
+        );
+        assert_eq!(report.findings.first(), None);
+    }
+
+    let without_leader =
+        unchecked(Primary::WaitsForAll, Client::Steady).compare_throughput(100, Some(Role::new("other")));
+    assert!(matches!(state(&without_leader.run_seed(1)), State::Undecided(Reason::Incomplete, _)));
+
+    let without_minority =
+        simulation(Primary::WaitsForAll, Client::Steady).quorum(|_, living| living.len() == 3);
+    assert!(matches!(state(&without_minority.run_seed(1)), State::NotApplicable(_)));
+}
+
+#[test]
+fn other_seeds_stay_as_they_are() {
+    let usual = || unchecked(Primary::WaitsForOne, Client::Steady).faults(PlanConfig::all()).swarm(&[3]);
+    let asking = usual().compare_throughput(4, None);
+    let changed = (1..=100).filter(|seed| asking.timeline(*seed) != usual().timeline(*seed));
+    assert_eq!(Vec::from_iter(changed), [25, 50, 75, 100]);
+
+    let quiet = || unchecked(Primary::WaitsForOne, Client::Steady);
+    let report = quiet().compare_throughput(4, None).run_seed(1);
+    assert_eq!(report.digest(), quiet().run_seed(1).digest());
+    assert!(matches!(state(&report), State::NotApplicable(_)));
+}

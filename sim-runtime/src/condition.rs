@@ -218,7 +218,10 @@ impl Conditions {
     fn read_edited(&self, name: &'static str, key: u64, base: u64, bucket: u64, at_ns: u64) -> Sample {
         let at = ConditionKey { name, key, base };
         let sample = Sample { bits: mix(base, bucket), is_disabled: false };
-        let sample = self.overridden(sample, at, bucket, at_ns);
+        let sample = match self.draws.continuation() {
+            Some(seed) => Sample { bits: mix(sample.bits, seed), ..sample },
+            None => self.overridden(sample, at, bucket, at_ns),
+        };
         self.draws.note_condition(ConditionRead { name, key, bucket, bits: sample.bits });
         sample
     }

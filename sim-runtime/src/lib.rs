@@ -77,6 +77,7 @@
 // | `cancel` | `cancellable`: futures that the seed may drop |
 // | `decision` | orders of tasks and cancellations as parts of a timeline |
 // | `blocking` | virtual time for code that blocks or spins |
+// | `continuation` | a run that draws all chance anew after some step |
 // | `lifecycle` | boot, kill, power off, pause |
 // | `teardown` | end of tasks, of nodes and of the world |
 // | `query` | questions of code in another process |
@@ -143,6 +144,7 @@ pub mod time;
 mod blocking;
 pub mod condition;
 pub mod rng;
+mod continuation;
 pub mod node;
 mod lifecycle;
 mod teardown;

@@ -4,8 +4,8 @@
 //!   starter of a run ──RunContext──► scenario ──RunContext::world──► World ──on_record, on_poll, ..──► RunObserver
 //! ```
 //!
-//! Invariants: an observer may end a run early ([`RunObserver::on_step`]) and changes nothing else, so digests do not
-//! depend on it; without an observer each hook costs one branch.
+//! Invariants: an observer may end a run early ([`RunObserver::on_step`]) or continue it in another way (`continuation.rs`).
+//! It changes nothing else, so digests do not depend on it. Without an observer each hook costs one branch.
 //! Not here: the observers themselves (crate `sim-runner`).
 
 use std::cell::{Cell, Ref};
@@ -46,6 +46,13 @@ pub trait RunObserver {
     fn on_step(&self, world: &StepView<'_>) -> ControlFlow<()> {
         let _ = world;
         ControlFlow::Continue(())
+    }
+
+    /// The number of the continuation that begins after so many steps, if one does. Only an observer of steps is asked.
+    #[doc(hidden)]
+    fn continuation(&self, steps: u64) -> Option<u64> {
+        let _ = steps;
+        None
     }
 
     /// A task starts in `slot`, which is its own until it ends.

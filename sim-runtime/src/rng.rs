@@ -32,6 +32,8 @@ pub(crate) struct Draws(Rc<DrawLog>);
 struct DrawLog {
     digest: Cell<u64>,
     observer: Option<Rc<dyn RunObserver>>,
+    /// The seed of the continuation, once it has begun. Only an observed run can have one, so others never read it for a draw.
+    continuation: Cell<Option<u64>>,
 }
 
 impl fmt::Debug for Draws {
@@ -46,7 +48,16 @@ impl Draws {
     }
 
     pub(crate) fn observed_by(observer: Option<Rc<dyn RunObserver>>) -> Self {
-        Self(Rc::new(DrawLog { digest: Cell::default(), observer }))
+        Self(Rc::new(DrawLog { observer, ..DrawLog::default() }))
+    }
+
+    pub(crate) fn continuation(&self) -> Option<u64> {
+        self.0.continuation.get()
+    }
+
+    pub(crate) fn begin_continuation(&self, seed: u64) {
+        assert!(self.is_observed(), "the draws of a run without an observer ignore a continuation");
+        self.0.continuation.set(Some(seed));
     }
 
     #[inline]
@@ -67,10 +78,23 @@ impl Draws {
         tell(self.0.observer.as_ref(), |observer| observer.on_condition(read));
     }
 
+    /// Notes the next value of a stream, and returns the number that is drawn.
     #[inline]
-    fn note_draw(&self, stream: u64, value: u64) {
+    fn draw(&self, stream: u64, value: u64) -> u64 {
+        if self.is_observed() {
+            return self.draw_observed(stream, value);
+        }
+        self.note(value);
+        value
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn draw_observed(&self, stream: u64, value: u64) -> u64 {
+        let value = self.continuation().map_or(value, |seed| mix(seed, value));
         self.note(value);
         tell(self.0.observer.as_ref(), |observer| observer.on_draw(stream, value));
+        value
     }
 
     pub(crate) fn digest(&self) -> u64 {
@@ -170,10 +194,10 @@ impl TryRng for Stream {
 
     fn try_next_u64(&mut self) -> Result<u64, Infallible> {
         let value = self.generator.next_u64();
-        if let Some((draws, stream)) = &self.draws {
-            draws.note_draw(*stream, value);
-        }
-        Ok(value)
+        Ok(match &self.draws {
+            Some((draws, stream)) => draws.draw(*stream, value),
+            None => value,
+        })
     }
 
     fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), Infallible> {

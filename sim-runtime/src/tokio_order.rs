@@ -173,6 +173,12 @@ pub(crate) struct Queue {
 }
 
 impl Queue {
+    /// Draws the ranks of later steps from `seed`, also if their order was pinned.
+    pub(crate) fn rank_anew(&mut self, seed: u64) {
+        self.ranking = Ranking::new(Schedule::Shuffled, seed);
+        self.pins = None;
+    }
+
     fn key(&self, step: Step) -> u64 {
         mix(mix(self.salt, step.task), step.polls)
     }
@@ -262,8 +268,11 @@ impl Handle {
 
     /// `of_test` has the salt of a [`TestQueue`], and the name of its test.
     fn open_tokio_queue(&self, of_test: Option<(u64, Option<&str>)>) -> Option<u64> {
-        let pins = decision::pins(DecisionKind::TokioOrder, &self.core.options.overrides)
+        let mut pins = decision::pins(DecisionKind::TokioOrder, &self.core.options.overrides)
             .or_else(|| self.is_seed_with_own_order().then(Pins::new));
+        if self.is_in_continuation() {
+            pins = None;
+        }
         // The keys of freedoms name steps, which only a runtime with a queue counts.
         if pins.as_ref().is_some_and(Pins::is_empty) && !self.core.freedoms.has_pins() {
             return None;

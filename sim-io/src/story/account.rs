@@ -6,9 +6,11 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use serde_json::Value;
+use sim_runner::certainty::Certainty;
 
 use super::causal_slice::{Limit, select_with};
-use super::columns::{Style, draw_with};
+use super::certainty;
+use super::columns::{Style, draw_with, wrap};
 use super::description::Program;
 use super::diagnosis::Diagnosis;
 use super::entries::TimelineEntries;
@@ -28,6 +30,8 @@ pub struct Story {
     pub(crate) diagnosis: Diagnosis,
     /// Operations of clients that left no records.
     pub(crate) operations: Vec<TimedOperation>,
+    /// Only a story for which that was searched has it.
+    pub(super) certainty: Option<Certainty>,
 }
 
 impl Story {
@@ -39,7 +43,15 @@ impl Story {
             program: Box::new(program),
             diagnosis: Diagnosis::default(),
             operations: Vec::new(),
+            certainty: None,
         }
+    }
+
+    /// The story with the result of a search of its run.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_certainty(self, certainty: Option<Certainty>) -> Self {
+        Self { certainty, ..self }
     }
 
     /// What connects the failure with its faults, in sentences: lost writes, broken connections, the last steps of a killed node.
@@ -49,7 +61,14 @@ impl Story {
 
     /// For a terminal: a column for each node, the events that led to the failure, and the evidence.
     pub fn lines(&self, limit: Limit, style: Style) -> Vec<String> {
-        draw_with(&self.entries, &self.proof, &self.diagnosis, &*self.program, limit, style)
+        let mut lines = Vec::new();
+        if let Some(found) = &self.certainty {
+            let sentences = certainty::sentences(found, &self.entries);
+            lines.extend(sentences.iter().flat_map(|sentence| wrap(sentence, style.width)));
+            lines.push(String::new());
+        }
+        lines.extend(draw_with(&self.entries, &self.proof, &self.diagnosis, &*self.program, limit, style));
+        lines
     }
 
     /// The same events as JSON, one a line; see [`crate::story::lines`].

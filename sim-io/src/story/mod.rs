@@ -22,6 +22,7 @@
 //! | `diagnosis` | the entries that connect faults and failure in any program, and observations about them |
 //! | `thread_names` | threads by the commands of their processes |
 //! | `race` | held threads, and what the others did meanwhile |
+//! | `certainty`, `certainty_plot` | when the failure became certain, in words and as a plot |
 //! | `rows` | entries that are told in one line: a message with its receipt, one message to many |
 //! | [`columns`] | a column a node, the text at the right, time downwards |
 //! | `side_by_side` | two overlapping requests, a column each |
@@ -69,6 +70,8 @@ pub mod necessity;
 pub(crate) mod diagnosis;
 mod thread_names;
 pub(crate) mod race;
+mod certainty;
+mod certainty_plot;
 mod rows;
 pub mod columns;
 mod side_by_side;

@@ -27,6 +27,7 @@ use super::proof::Proof;
 use super::removable::is_condition;
 use super::side_by_side::SideBySide;
 use super::spans::{TimelineSpan, spans};
+use super::{certainty, certainty_plot};
 use crate::plan::{IDLE, MomentFault, PROBING};
 
 /// The page of a run. `told` are the records that a story of it has.
@@ -48,6 +49,7 @@ pub(super) fn as_page(story: &Story, told: &BTreeSet<u64>, title: &str) -> Strin
         ("style", [STYLE, include_str!("page/page.css")].concat()),
         ("script", [include_str!("page/page.js"), include_str!("page/plot.js")].concat()),
         ("verdict", linked(verdict)),
+        ("certainty", certainty_section(story)),
         ("failure", explanation(rest, &story.diagnosis.observations, proof) + &overlap),
         // A text in a run must not end the script.
         ("data", data.to_string().replace('<', "\\u003c")),
@@ -140,6 +142,17 @@ fn lasting(entries: &TimelineEntries, span: &TimelineSpan) -> Value {
         "to": span.to_ns,
         "struck": struck,
     })
+}
+
+/// When the failure became certain. It is empty unless that was searched for.
+fn certainty_section(story: &Story) -> String {
+    let Some(found) = &story.certainty else { return String::new() };
+    let plot = certainty_plot::svg(found).unwrap_or_default();
+    let paragraph = |sentence: &String| format!("<p>{}</p>", linked(sentence.trim()));
+    let text = String::from_iter(certainty::sentences(found, &story.entries).iter().map(paragraph));
+
+    let summary = "<summary>Share of continuations that fail</summary>";
+    format!(r#"<details id="certainty" open>{summary}<div>{plot}<section>{text}</section></div></details>"#)
 }
 
 /// The rest of the evidence, and what the failure needs.

@@ -33,8 +33,10 @@
 //! | [`testing`] | engine of the attribute [`macro@test`] |
 //! | `unusual` | which unusual behaviour of tokio a failed test needs, and where that can happen |
 //! | `hang` | which task of a stuck run waits at which line, and why |
+//! | `callers` | the functions of the program that have made a record |
 //! | `survived` | warns of panics of tasks in runs that pass |
 //! | [`shrink`] | reduction of a failing timeline |
+//! | `certainty` | the step of a run after which its failure is certain |
 //! | [`explore`] | guided search |
 //! | [`determinism`] | `check_determinism`, and a list of common causes |
 //! | `target` | platform properties that can change a run |
@@ -75,10 +77,14 @@ pub mod testing;
 mod unusual;
 #[doc(hidden)]
 pub mod hang;
+#[doc(hidden)]
+pub mod callers;
 mod survived;
 #[doc(hidden)]
 pub mod should_panic;
 pub mod shrink;
+#[doc(hidden)]
+pub mod certainty;
 pub mod explore;
 pub mod determinism;
 mod target;

@@ -210,7 +210,9 @@ impl Handle {
     }
 
     fn strike_of(&self, key: u64) -> Option<Strike> {
-        if let Some(pins) = &self.core.cancellations.pins {
+        if let Some(pins) = &self.core.cancellations.pins
+            && !self.is_in_continuation()
+        {
             return Strike::of_value(*pins.get(&key)?);
         }
 

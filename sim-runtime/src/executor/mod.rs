@@ -114,6 +114,7 @@ impl World {
 
         core.main.set(main.running_task());
         core.attention.set(true);
+        core.continue_if_asked(self.steps);
         loop {
             if core.attention.replace(false) && self.attend(core, main) {
                 return;
@@ -127,6 +128,7 @@ impl World {
                 if observer.on_step(&StepView::new(&self.handle, self.steps)).is_break() {
                     core.end();
                 }
+                core.continue_if_asked(self.steps);
             }
             if let Some(progress) = progress {
                 progress.set_steps(self.steps);

@@ -80,6 +80,14 @@ impl ExecutorState {
         })
     }
 
+    /// Lets `ranking` order the tasks from now on, also if their order was pinned. A program's own scheduler stays.
+    pub(crate) fn rank_anew(&mut self, ranking: Ranking) {
+        if !matches!(self.ranking, Ranking::Custom(_)) {
+            self.ranking = ranking;
+            self.contests = None;
+        }
+    }
+
     /// The tasks that have yielded go on at this instant.
     #[inline(never)]
     pub(crate) fn end_yields(&mut self, now_ns: u64) {

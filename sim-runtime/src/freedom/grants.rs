@@ -161,7 +161,7 @@ impl Handle {
     }
 
     pub(crate) fn seed_of_tokio(&self) -> u64 {
-        self.core.freedoms.controls.seed(self.seed())
+        self.core.draws.continuation().unwrap_or_else(|| self.core.freedoms.controls.seed(self.seed()))
     }
 
     fn change_node<R>(&self, change: impl FnOnce(&mut NodeState) -> R) -> R {

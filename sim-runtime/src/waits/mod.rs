@@ -46,5 +46,6 @@ pub(crate) use self::polls::{is_lent, is_watched, with_lent_waker};
 pub use self::recorder::offer_memory;
 pub(crate) use self::recorder::{Recorder, Reply, Request};
 pub use self::remote::{RemoteProcess, RemoteThread, RemoteWait};
+pub use self::site::of_caller as site_of_caller;
 pub use self::times::WaitTime;
 pub use self::transfers::{Io, Transfer, WaitMark};

@@ -3,7 +3,7 @@
 /// A hash of the return addresses of the frames that are newer than the stack address `floor`. `None` if this system has no cheap way.
 #[cfg(all(unix, any(target_arch = "x86_64", target_arch = "aarch64")))]
 #[allow(unsafe_code, reason = "std does not give the addresses of a backtrace")]
-pub(super) fn of_caller(floor: usize) -> Option<u64> {
+pub fn of_caller(floor: usize) -> Option<u64> {
     use std::ffi::{c_int, c_void};
 
     const GO_ON: c_int = 0;
@@ -38,6 +38,7 @@ pub(super) fn of_caller(floor: usize) -> Option<u64> {
 }
 
 #[cfg(not(all(unix, any(target_arch = "x86_64", target_arch = "aarch64"))))]
-pub(super) fn of_caller(_floor: usize) -> Option<u64> {
+/// This system has no cheap way.
+pub fn of_caller(_floor: usize) -> Option<u64> {
     None
 }

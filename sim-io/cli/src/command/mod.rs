@@ -8,6 +8,7 @@
 //! | `recurrence` | searches around a stored failure, for `replay --nearby` and for a corpus |
 //! | `narrowing`, `attempt_search` | the short ways to shrink a race between requests, and to check its fix |
 //! | `shrinking` | shrinks and saves one failure, for every command that does |
+//! | `certainty` | finds when the failure of `shrink` became certain |
 //! | `report_files` | the reports of `campaign` and `merge` |
 //! | the others | the commands of these names, with their options |
 //!
@@ -21,6 +22,7 @@ mod attempt_search;
 mod recurrence;
 mod narrowing;
 mod shrinking;
+mod certainty;
 pub(crate) mod report_files;
 pub(crate) mod campaign;
 pub(crate) mod replay;

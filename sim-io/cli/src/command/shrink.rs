@@ -14,6 +14,7 @@ use sim_runner::conclusion::{Ending, Evidence};
 use sim_runner::overrun::{self, Cutoff};
 use sim_runtime::verdict::{Category, RunReport};
 
+use super::certainty;
 use super::options::{ResultFile, Workers, heading};
 use super::shrinking::{Explained, NoFailure, Size, Target, USUAL_TIME, settings, shrink_to};
 use super::time_limit::Deadline;
@@ -120,7 +121,12 @@ impl ShrinkOptions {
             return Ok(Status::NotAPass);
         }
         let wall_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
+        let mut certainty_as_json = None;
         if let Some(story) = story {
+            let found = certainty::search(&simulation, &shrunk.timeline, time, &settings.stop)?;
+            certainty_as_json = found.as_ref().map(certainty::to_json);
+            let story = story.with_certainty(found);
+
             // The steps of threads say nothing about a time or a random value.
             if causes.is_empty()
                 || causes
@@ -146,6 +152,9 @@ impl ShrinkOptions {
             "wall_ms": wall_ms,
             "file": file,
         });
+        if let Some(certainty) = certainty_as_json {
+            value["certainty"] = certainty;
+        }
         if let [before @ (1..), after] = holds {
             (value["before"]["holds"], value["after"]["holds"]) = (before.into(), after.into());
         }

@@ -194,3 +194,23 @@ fn a_runtime_that_the_program_builds_is_reported_as_not_covered() {
         None
     );
 }
+
+/// The order of the tasks is noticed two seconds later.
+async fn notices_order_late() {
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    let log = Log::default();
+    three_tasks(log.clone()).await;
+
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    assert!(!log.text().starts_with('c'), "the last task is first");
+}
+
+#[sim_tokio::test]
+fn a_failure_becomes_certain_at_the_order_of_tokios_tasks() {
+    let simulation = Simulation::new("task").workloads(1, |_| on_tokio_task(notices_order_late()));
+    let seed = (1..=40).find(|seed| simulation.run_seed(*seed).findings.category() == Category::Crash);
+
+    let story =
+        simulation.tell_with_certainty(&simulation.timeline(seed.expect("a seed fails"))).1.to_string();
+    assert!(story.starts_with("The failure became certain at 100"), "{story}");
+}

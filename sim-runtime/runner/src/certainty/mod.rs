@@ -1,0 +1,169 @@
+//! Finds the step of a run after which its failure is certain.
+//!
+//! ```text
+//!   the run:   ──────────────┬──────────── step ┬──────────────────────► symptom
+//!   continuations:           ├─► passes         ├─► fails
+//!                            ├─► fails          ├─► fails
+//!                            └─► passes         └─► fails
+//! ```
+//!
+//! A *continuation* repeats the run up to a step, and then draws all chance anew (`continuation.rs` in crate `sim-runtime`). A
+//! bisection finds the first step after which nearly all continuations fail as the run does.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `trial` | one continuation, and whether it fails in the same way |
+//! | `search` | the steps that are tried, within a budget |
+//! | `sites` | the different stacks at which the tasks of a run act |
+//! | `events` | what the program does at a step, and what passing continuations do in its place |
+//!
+//! Invariant: the result is a function of the timeline, unless [`Settings::must_stop`] ends the search. The budget counts steps and
+//! records, and no real time.
+//! Not here: the words and the plot (`story` in crate `sim-io`).
+
+mod trial;
+mod search;
+mod sites;
+mod events;
+
+use sim_runtime::NodeId;
+use sim_runtime::observer::RunContext;
+use sim_runtime::verdict::{Category, Failure};
+
+pub use self::events::{Event, Events};
+use self::search::Search;
+pub use self::sites::Action;
+use self::trial::Subject;
+use crate::scenario::{Scenario, Timeline, run_in};
+
+/// How to search.
+#[derive(Copy, Clone)]
+pub struct Settings<'a> {
+    /// Whether a run takes seconds, whatever its steps. The search then makes few runs.
+    pub is_costly: bool,
+    /// Whether a node runs the program under test. Its events are shown before those of clients.
+    pub is_server: &'a dyn Fn(NodeId) -> bool,
+    /// Is asked before each continuation.
+    pub must_stop: &'a dyn Fn() -> bool,
+}
+
+/// The continuations after one step.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Point {
+    /// The steps that they share with the run.
+    pub steps: u64,
+    /// The virtual time of the last of those.
+    pub time_ns: u64,
+    /// How many were run.
+    pub runs: u32,
+    /// How many of them fail in the same way.
+    pub failed: u32,
+}
+
+impl Point {
+    /// The share that fails, from 0 to 100.
+    pub fn percent(&self) -> u32 {
+        100 * self.failed / self.runs.max(1)
+    }
+}
+
+/// Two points between which the share of failing continuations rises.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Rise {
+    /// The earlier point.
+    pub before: Point,
+    /// The later point.
+    pub after: Point,
+}
+
+impl Rise {
+    /// Whether one step lies between the points.
+    pub fn is_one_step(&self) -> bool {
+        self.after.steps == self.before.steps + 1
+    }
+
+    fn percent(&self) -> u32 {
+        self.after.percent().saturating_sub(self.before.percent())
+    }
+}
+
+/// When a failure has become certain.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Onset {
+    /// Nearly all continuations fail, even those that share no step with the run.
+    FromStart(Point),
+    /// Within this rise, which ends before the instant of the symptom.
+    Within(Rise),
+    /// No earlier than the instant of the symptom. These are the last continuations of which several pass.
+    AtSymptom(Point),
+    /// The search has ended too soon to say.
+    Unknown,
+}
+
+/// Why a search has ended early.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Cut {
+    /// The runs are too long for its budget.
+    Budget,
+    /// By [`Settings::must_stop`].
+    Stopped,
+}
+
+/// The result of a search.
+#[derive(Clone, Debug)]
+pub struct Certainty {
+    /// The failure that continuations are compared with: the first broken rule, or else the verdict.
+    pub failure: Failure,
+    /// When it has become certain.
+    pub onset: Onset,
+    /// A greater rise before the onset, if the failure was likely by then. The events are then those of this rise.
+    pub earlier_rise: Option<Rise>,
+    /// What the program does there.
+    pub events: Events,
+    /// The shares over time, for a plot.
+    pub points: Vec<Point>,
+    /// All continuations.
+    pub runs: u64,
+    /// `None` if the search is complete. A budget that ends only the plot is no cut.
+    pub cut: Option<Cut>,
+}
+
+/// Searches the run of `timeline`. `None` if it passes, or if its failure cannot be repeated at will.
+pub fn find<S: Scenario + ?Sized>(
+    scenario: &S,
+    timeline: &Timeline<S::Config, S::Plan>,
+    settings: Settings<'_>,
+) -> Option<Certainty> {
+    find_in(Subject::of(&|context: &RunContext| run_in(scenario, timeline, context))?, settings)
+}
+
+/// Not generic, so that a scenario does not compile the search again.
+fn find_in(subject: Subject<'_>, settings: Settings<'_>) -> Option<Certainty> {
+    if matches!(subject.failure.category, Category::Hung | Category::Nondeterministic) {
+        return None;
+    }
+
+    let mut search = Search::new(&subject, settings);
+    let last_rise = search.find_onset();
+    let cut = search.cut();
+    search.fill_plot();
+
+    let onset = search.onset(last_rise);
+    let earlier_rise = last_rise.and_then(|rise| search.find_greater_rise(rise));
+    let is_stopped = search.cut() == Some(Cut::Stopped);
+    let events = match (onset, earlier_rise.or(last_rise)) {
+        (Onset::Unknown, _) => Events::default(),
+        (_, Some(rise)) => Events::of(&subject, rise, &search.passing(rise.before.steps), settings),
+        (_, None) => Events::of_whole_run(&subject, settings),
+    };
+
+    Some(Certainty {
+        failure: subject.failure.clone(),
+        onset,
+        earlier_rise,
+        events,
+        points: search.points(),
+        runs: search.runs(),
+        cut: if is_stopped { Some(Cut::Stopped) } else { cut },
+    })
+}

@@ -116,6 +116,7 @@ impl Handle {
     }
 
     /// The sum of all calls of [`Handle::count`] with this name so far.
+    #[doc(hidden)]
     pub fn counted(&self, name: &str) -> u64 {
         self.core.counters.borrow().get(name)
     }

@@ -33,6 +33,7 @@
 //! | [`testing`] | engine of the attribute [`macro@test`] |
 //! | `unusual` | which unusual behaviour of tokio a failed test needs, and where that can happen |
 //! | `hang` | which task of a stuck run waits at which line, and why |
+//! | `callers` | the functions of the program that have made a record |
 //! | `survived` | warns of panics of tasks in runs that pass |
 //! | [`shrink`] | reduction of a failing timeline |
 //! | [`explore`] | guided search |
@@ -75,6 +76,8 @@ pub mod testing;
 mod unusual;
 #[doc(hidden)]
 pub mod hang;
+#[doc(hidden)]
+pub mod callers;
 mod survived;
 #[doc(hidden)]
 pub mod should_panic;

@@ -60,9 +60,10 @@ impl Beliefs {
         matches!(kind, LeaderHeard::KIND | PreVoteGranted::KIND | LeaseUsed::KIND)
     }
 
-    /// `cluster` is the state after these records.
+    /// `cluster` is the state after these records, of which the first has the ordinal `first`.
     pub fn step(
         &mut self,
+        first: u64,
         records: &[Record],
         cluster: &Cluster,
         clock_ns: impl Fn(NodeId) -> u64,
@@ -70,23 +71,31 @@ impl Beliefs {
     ) {
         let mut reconfigured = None;
         // Most records are of the network, and the match below takes 26 instructions to ignore one.
-        for record in records.iter().filter(|record| KINDS_OF_SERVERS.contains(&record.kind.0)) {
+        for (ordinal, record) in
+            (first..).zip(records).filter(|(_, record)| KINDS_OF_SERVERS.contains(&record.kind.0))
+        {
             let Some(at) = cluster.place(record.node) else { continue };
             let server = &mut self.servers[at];
             match record.kind {
-                Recovered::KIND => (*server, reconfigured) = (Server::default(), Some(at)),
+                Recovered::KIND => (*server, reconfigured) = (Server::default(), Some((at, ordinal))),
                 ConfigurationAdopted::KIND => {
                     server.in_force = Some(decode::<ConfigurationAdopted>(record).digest);
-                    reconfigured = Some(at);
+                    reconfigured = Some((at, ordinal));
                 }
                 ConfigurationNamed::KIND | LogTruncated::KIND | SnapshotInstalled::KIND => {
-                    reconfigured = Some(at)
+                    reconfigured = Some((at, ordinal))
                 }
                 SnapshotConfigured::KIND => {
                     server.in_next_snapshot = Some(decode::<SnapshotConfigured>(record).digest);
                 }
                 SnapshotStored::KIND => {
-                    stores(cluster, record.node, &decode(record), server.in_next_snapshot.take(), found);
+                    stores(
+                        cluster,
+                        record.node,
+                        (ordinal, &decode(record)),
+                        server.in_next_snapshot.take(),
+                        found,
+                    );
                 }
                 Became::KIND => {
                     let Became { role, term, .. } = decode(record);
@@ -97,17 +106,17 @@ impl Beliefs {
                 }
                 LeaderHeard::KIND => server.heard_ns = Some(clock_ns(record.node)),
                 PreVoteGranted::KIND if self.hears_leader(at, clock_ns(record.node)) => {
-                    found.premise(PRE_VOTE_EARLY, || {
+                    found.because([ordinal]).premise(PRE_VOTE_EARLY, || {
                         let (node, PreVoteGranted { to }) = (record.node, decode(record));
                         format!("{node} grants n{to} a pre-vote within the shortest election timeout of hearing a leader")
                     });
                 }
-                LeaseUsed::KIND => self.uses_lease(cluster, at, &decode(record), &clock_ns, found),
+                LeaseUsed::KIND => self.uses_lease(cluster, at, (ordinal, &decode(record)), &clock_ns, found),
                 _ => {}
             }
         }
-        if let Some(at) = reconfigured {
-            self.compare_configuration(cluster, at, found);
+        if let Some((at, ordinal)) = reconfigured {
+            self.compare_configuration(cluster, at, ordinal, found);
         }
     }
 
@@ -115,10 +124,10 @@ impl Beliefs {
         self.servers[at].heard_ns.is_some_and(|heard_ns| now_ns.saturating_sub(heard_ns) < self.timeout_ns)
     }
 
-    fn compare_configuration(&self, cluster: &Cluster, at: usize, found: &mut Findings) {
+    fn compare_configuration(&self, cluster: &Cluster, at: usize, ordinal: u64, found: &mut Findings) {
         let server = cluster.server(at);
         if !server.log_unknown && !is_of(cluster, server.log(), self.servers[at].in_force) {
-            found.premise(WRONG_CONFIGURATION, || {
+            found.because([ordinal]).premise(WRONG_CONFIGURATION, || {
                 let (node, entries) = (server.node(), server.last_index());
                 let voters = cluster.tree.configuration(server.log()).all_voters();
                 format!("{node} does not use the configuration of its {entries} entries, which has the voters {voters}")
@@ -130,7 +139,7 @@ impl Beliefs {
         &self,
         cluster: &Cluster,
         at: usize,
-        lease: &LeaseUsed,
+        (ordinal, lease): (u64, &LeaseUsed),
         clock_ns: impl Fn(NodeId) -> u64,
         found: &mut Findings,
     ) {
@@ -148,7 +157,7 @@ impl Beliefs {
         } else {
             return;
         };
-        found.premise(LEASE_NOT_PROMISED, || {
+        found.because([ordinal]).premise(LEASE_NOT_PROMISED, || {
             format!("{} uses its lease of term {}, although {reason}", leader.node(), lease.term)
         });
     }
@@ -157,13 +166,13 @@ impl Beliefs {
 fn stores(
     cluster: &Cluster,
     node: NodeId,
-    snapshot: &SnapshotStored,
+    (ordinal, snapshot): (u64, &SnapshotStored),
     configuration: Option<u64>,
     found: &mut Findings,
 ) {
     let log = cluster.tree.with_digest(snapshot.index, snapshot.log_digest);
     if log.is_some_and(|log| !is_of(cluster, log, configuration)) {
-        found.premise(WRONG_SNAPSHOT, || {
+        found.because([ordinal]).premise(WRONG_SNAPSHOT, || {
             format!("the snapshot of {node} has another configuration than its {} entries", snapshot.index)
         });
     }

@@ -196,7 +196,13 @@ impl<C: RecordObserver> Invariant for Judge<C> {
             found,
         );
         if let Some(beliefs) = &mut self.beliefs {
-            beliefs.step(view.fresh(), &self.checkers.cluster, |node| view.clock_ns(node), found);
+            beliefs.step(
+                view.first_fresh(),
+                view.fresh(),
+                &self.checkers.cluster,
+                |node| view.clock_ns(node),
+                found,
+            );
         }
     }
 

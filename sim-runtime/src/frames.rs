@@ -58,7 +58,7 @@ const DEPENDENCIES: [&str; 3] = ["/registry/src/", "/git/checkouts/", "/vendor/"
 /// These pass a call on to the system: the crate that calls them says more.
 const WRAPPERS: [&str; 2] = ["/getrandom-", "/rand_core-"];
 /// The simulator's packages, each with its folder in a checkout.
-const SIMULATOR: [(&str, &str); 8] = [
+const SIMULATOR: [(&str, &str); 9] = [
     ("sim-runtime", "sim-runtime"),
     ("sim-guard", "sim-runtime/guard"),
     ("sim-runner", "sim-runtime/runner"),
@@ -67,6 +67,7 @@ const SIMULATOR: [(&str, &str); 8] = [
     ("sim-tasks", "sim-io/tasks"),
     ("sim-process", "sim-io/process"),
     ("sim-tokio", "sim-io/tokio"),
+    ("oracles", "oracles"),
 ];
 /// The frames below this module started the run.
 const EXECUTOR: &str = "sim_runtime::executor::";

@@ -63,6 +63,12 @@ impl Record {
         }
     }
 
+    /// The same without the syntax of Rust, for reports: `lock granted: token 7, owner n1`.
+    #[doc(hidden)]
+    pub fn in_words(&self) -> String {
+        struct_in_words(&self.describe())
+    }
+
     /// A hash of all fields.
     #[inline]
     pub fn digest(&self, seed: u64) -> u64 {
@@ -79,6 +85,24 @@ impl Record {
         let right = c ^ d.rotate_left(31);
         fold(left ^ K[1], right ^ K[0]).wrapping_add(left.rotate_left(7)) ^ seed.rotate_left(29)
     }
+}
+
+/// `debug` is a struct as `{:?}` prints it.
+fn struct_in_words(debug: &str) -> String {
+    let (name, fields) = debug.split_once(" { ").unwrap_or((debug, ""));
+    let mut text = String::new();
+    for letter in name.chars() {
+        if letter.is_uppercase() && !text.is_empty() {
+            text.push(' ');
+        }
+        text.extend(letter.to_lowercase());
+    }
+
+    let Some(fields) = fields.strip_suffix(" }") else { return text };
+    let word =
+        |word: &str| word.strip_suffix(':').map_or_else(|| word.to_owned(), |field| field.replace('_', " "));
+    let fields = Vec::from_iter(fields.split(' ').map(word)).join(" ");
+    format!("{text}: {}", fields.replace("{ ", "(").replace(" }", ")"))
 }
 
 /// A typed record. `decode(encode(p)) == p`.
@@ -279,4 +303,20 @@ records! {
     LibraryEvent = 8 { /** Hash of name, level and fields. */ digest }
     /// A [marked future](crate::cancellable) is about to be dropped.
     FutureCancelled = 9 { /** The number of its wait, from 1. */ wait }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::struct_in_words;
+
+    #[test]
+    fn a_record_in_words_has_no_syntax_of_rust() {
+        for (debug, words) in [
+            ("TimerReset", "timer reset"),
+            ("LockGranted { fencing_token: 7, owner: n1 }", "lock granted: fencing token 7, owner n1"),
+            ("Moved { to: Point { x: 1, y: 2 } }", "moved: to Point (x 1, y 2)"),
+        ] {
+            assert_eq!(struct_in_words(debug), words);
+        }
+    }
 }

@@ -11,6 +11,7 @@ mod exploring;
 mod help;
 mod origins;
 mod output;
+mod own_invariant;
 #[cfg(unix)] // Links, and files in /dev.
 mod replacing;
 mod progress;
@@ -18,6 +19,7 @@ mod protocols;
 mod released_commands;
 mod released_digests;
 mod released_files;
+mod reports;
 mod retries;
 mod shrinking;
 #[cfg(unix)] // Windows has only Ctrl-C.

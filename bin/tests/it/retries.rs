@@ -38,7 +38,14 @@ fn assert_has(story: &str, parts: &[&str]) {
 fn a_patient_client_finds_a_read_that_nothing_wakes() {
     let applier = line_of!("server/applier.rs", "node.committed.notified().await");
     let parts = ["does not answer a request that it has read", "It has not answered s2#1 get k2", &applier];
-    assert_has(&story("read_waits_for_command", "116"), &parts);
+    let story = story("read_waits_for_command", "116");
+    assert_has(&story, &parts);
+
+    assert_has(
+        &story,
+        &["c1 has waited for s2#1 get k2 since", "c1→n2 s2#1 get k2", "are idle or still run"],
+    );
+    assert!(!story.contains("task `main`") && !story.contains("task `role`"), "{story}");
 }
 
 #[test]
@@ -64,7 +71,7 @@ fn slow_a_stall_has_states_one_round_and_waits() {
         "n4 becomes LEADER of term 5",
         "n5 is follower in term 5: its log ends 13/1",
         "n5 has sent n4 462 messages. The last: AppendReply t5: matches up to 0",
-        "task `role` of n4 waits for",
+        "are idle or still run",
     ];
     assert_has(&story, &parts);
     assert!(!story.contains("different course"), "{story}");

@@ -42,7 +42,10 @@ const SNAPSHOT: &str = include_str!("story.txt");
 #[cfg(feature = "mutants")]
 #[test]
 fn a_story_to_the_letter() {
-    let text = tell(&forgetful()).1.to_string();
+    // The lines of the frames move with each edit of the Raft.
+    let story = tell(&forgetful()).1.to_string();
+    let is_frame = |line: &&str| line.starts_with("    in `") || line.starts_with("    from `");
+    let text = String::from_iter(story.split_inclusive('\n').filter(|line| !is_frame(line)));
     assert_eq!(text, SNAPSHOT, "the story is now:\n{text}");
 }
 

@@ -39,7 +39,16 @@ pub enum Message {
 impl Message {
     /// In words, for a story.
     pub fn read(bytes: &[u8]) -> Option<String> {
-        serde_json::from_slice(bytes).ok().map(|message: Self| format!("{message:?}"))
+        /// A promise can list every slot of a run.
+        const MOST_PROPOSALS: usize = 3;
+
+        Some(match serde_json::from_slice(bytes).ok()? {
+            Self::Promise(ballot, accepted) => {
+                let proposals = accepted.iter().map(|proposal| format!("{proposal:?}"));
+                format!("Promise({ballot:?}, [{}])", sim_runtime::words::listed(proposals, MOST_PROPOSALS))
+            }
+            message => format!("{message:?}"),
+        })
     }
 }
 

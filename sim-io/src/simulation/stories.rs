@@ -9,6 +9,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
+use sim_runner::callers::callers_at;
 use sim_runner::hang::{Examiner, View};
 use sim_runner::isolation::{as_repeat, isolated};
 use sim_runner::scenario::{Scenario, run_in};
@@ -26,6 +27,7 @@ use super::{
 };
 use crate::checks::KeptOperations;
 use crate::plan::{self, FaultKind};
+use crate::story::code::Code;
 use crate::story::diagnosis::{Case, Reruns, Subject, note_answers};
 use crate::story::necessity::explain_with;
 use crate::story::traffic::decode_sessions;
@@ -362,6 +364,10 @@ impl Told {
             let blame = core.blame(&timeline, &report, &case, &|node| story.entries.name(node));
             story.diagnosis.tell_decisions(blame);
             story.proof.needs = needs;
+
+            let suspects = Code::suspects(&report.findings, &story.proof, &story.entries, &tape);
+            let callers = callers_at(&|context| run_in(core, &timeline, context), &report, &suspects);
+            story.diagnosis.code = Code::new(&suspects, &callers);
             core.tell_waits(&timeline, &report, &mut story);
         }
         (timeline, report, story)

@@ -8,6 +8,7 @@ use std::fmt;
 use serde_json::Value;
 
 use super::causal_slice::{Limit, select_with};
+use super::code::Extent;
 use super::columns::{Style, draw_with};
 use super::description::Program;
 use super::diagnosis::Diagnosis;
@@ -47,6 +48,12 @@ impl Story {
         &self.diagnosis.observations
     }
 
+    /// For a summary: the records of the violation, each with the innermost functions of the program that have made it.
+    #[doc(hidden)]
+    pub fn code_lines(&self) -> Vec<String> {
+        self.diagnosis.code.lines(&self.entries, Extent::SUMMARY)
+    }
+
     /// For a terminal: a column for each node, the events that led to the failure, and the evidence.
     pub fn lines(&self, limit: Limit, style: Style) -> Vec<String> {
         draw_with(&self.entries, &self.proof, &self.diagnosis, &*self.program, limit, style)
@@ -55,7 +62,7 @@ impl Story {
     /// The same events as JSON, one a line; see [`crate::story::lines`].
     pub fn json_lines(&self, limit: Limit) -> Vec<String> {
         let shown = select_with(&self.entries, &self.proof, &self.diagnosis, limit, BTreeSet::len);
-        json_lines_with(&self.entries, &shown, &self.proof, self.observations())
+        json_lines_with(&self.entries, &shown, &self.proof, &self.diagnosis)
     }
 
     /// Every record in a line, without columns.

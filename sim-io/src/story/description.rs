@@ -19,6 +19,9 @@ use super::frames::{self, Frame};
 use super::labels::Track;
 use crate::checks::{OPERATION_BEGINS, OPERATION_ENDS};
 
+/// After a stall, a stream delivers hundreds of messages at once. Those after so many bytes of text are only counted.
+const LONGEST_JOINED: usize = 200;
+
 /// How much an entry matters by itself, to a reader who wants to know how it came to the end.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub enum Weight {
@@ -113,7 +116,18 @@ impl Description {
             }
         }
         let text = |(text, times)| if times == 1 { text } else { format!("{text} (×{times})") };
-        all.text = texts.into_iter().map(text).collect::<Vec<_>>().join("; ");
+        let mut texts = texts.into_iter();
+        let mut shown = Vec::<String>::new();
+        while shown.iter().map(String::len).sum::<usize>() < LONGEST_JOINED
+            && let Some(next) = texts.next()
+        {
+            shown.push(text(next));
+        }
+        let more: u32 = texts.map(|(_, times)| times).sum();
+        if more > 0 {
+            shown.push(format!("and {more} more"));
+        }
+        all.text = shown.join("; ");
         all
     }
 

@@ -70,7 +70,7 @@ impl<'a> Devices<'a> {
             .or_else(|| self.of_faults(ordinal, record))
             .or_else(|| self.of_disks(ordinal, record))
             .or_else(|| self.of_network(ordinal, record))
-            .unwrap_or_else(|| Description::new(Weight::Detail, record.describe()))
+            .unwrap_or_else(|| Description::new(Weight::Detail, format!("records {}", record.in_words())))
     }
 
     fn of_nodes(&mut self, ordinal: u64, record: &Record) -> Option<Description> {

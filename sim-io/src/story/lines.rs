@@ -10,31 +10,48 @@
 //! `causes` are records; `proves` tells those that the violation rests on. `what` may also be `sent`, with `to` (a
 //! node), `arrivals` (records), and `lost` (a reason) if it did not arrive; or `received`, with `from` (a node) and `sent`
 //! (a record, or null). The last line is `{"violation": ["sentence", ..], "roots": [..], "needs": [{"fault": "..",
-//! "without": ".."}, ..], "observations": ["sentence", ..]}`, all empty where nothing is wrong.
+//! "without": ".."}, ..], "observations": ["sentence", ..]}`, all empty where nothing is wrong. If the code behind the violation is known,
+//! that line also has `"code": [{"records": [..], "frames": [{"function": "..", "file": "..", "line": 7}, ..]}, ..]`, with the
+//! innermost frame first, and null for a part that is not known.
 
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
+use sim_runner::callers::Caller;
 
+use super::code::Stack;
+use super::diagnosis::Diagnosis;
 use super::entries::{Passage, TimelineEntries, TimelineEntry};
 use super::proof::Proof;
 
 /// The entries that are shown, and the proof.
 pub fn as_json_lines(entries: &TimelineEntries, shown: &BTreeSet<u64>, proof: &Proof) -> Vec<String> {
-    json_lines_with(entries, shown, proof, &[])
+    json_lines_with(entries, shown, proof, &Diagnosis::default())
 }
 
 pub(super) fn json_lines_with(
     entries: &TimelineEntries,
     shown: &BTreeSet<u64>,
     proof: &Proof,
-    observations: &[String],
+    diagnosis: &Diagnosis,
 ) -> Vec<String> {
     let of = |ordinal: &u64| object(entries, *ordinal, proof.roots.contains(ordinal)).to_string();
     let needs = proof.needs.iter().map(|need| json!({ "fault": need.fault, "without": need.without }));
     let needs: Vec<Value> = needs.collect();
-    let last = json!({ "violation": proof.sentences, "roots": proof.roots, "needs": needs, "observations": observations });
+    let observations = &diagnosis.observations;
+    let mut last = json!({ "violation": proof.sentences, "roots": proof.roots, "needs": needs, "observations": observations });
+    if !diagnosis.code.0.is_empty() {
+        last["code"] = diagnosis.code.0.iter().map(stack).collect();
+    }
     shown.iter().map(of).chain([last.to_string()]).collect()
+}
+
+fn stack(Stack { records, callers }: &Stack) -> Value {
+    let frame = |Caller { function, source }: &Caller| {
+        let (file, line) = source.clone().unzip();
+        json!({ "function": function, "file": file, "line": line })
+    };
+    json!({ "records": records, "frames": Vec::from_iter(callers.iter().map(frame)) })
 }
 
 /// Every record in a line: its ordinal, its time, who, and what.

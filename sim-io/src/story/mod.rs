@@ -16,7 +16,8 @@
 //! | `traffic`, `search` | whole messages, requests with their answers, and the values in them |
 //! | `evidence` | the text of a failure: its sentences, and the nodes and values that it names |
 //! | [`proof`] | the records that show a violation: the events that an invariant compared |
-//! | `stall` | those of a stall: the last round of its messages |
+//! | `stall` | those of a stall: the request that waits, and the last round of its messages |
+//! | `code` | the functions of the program that have made those records |
 //! | [`causal_slice`] | the causal past of the violation, as far as it fits |
 //! | [`removable`], [`necessity`], `difference` | a run without each of the faults, and what matters first in it |
 //! | `diagnosis` | the entries that connect faults and failure in any program, and observations about them |
@@ -62,6 +63,7 @@ pub(crate) mod traffic;
 mod evidence;
 pub mod proof;
 mod stall;
+pub(crate) mod code;
 pub mod causal_slice;
 pub mod removable;
 mod difference;

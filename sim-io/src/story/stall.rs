@@ -1,4 +1,4 @@
-//! The proof of a stall: one round of the messages that its nodes have exchanged since their last progress.
+//! The proof of a stall: the request that waits, and one round of the messages that its nodes have exchanged since their last progress.
 
 use sim_runtime::NodeId;
 use sim_runtime::details::Stall;
@@ -7,7 +7,9 @@ use sim_runtime::words::counted;
 use super::cited::Mention;
 use super::devices::millis;
 use super::entries::{Passage, TimelineEntries};
+use super::operations::operation_spans;
 use super::proof::Proof;
+use super::spans::TimelineSpan;
 
 /// The exchanges of the first node with so many others are told, the last ones.
 const MOST_PEERS: usize = 2;
@@ -18,6 +20,19 @@ pub(super) fn last_round(stall: &Stall, entries: &TimelineEntries, noticed: u64)
     let Some((first, peers)) = stall.nodes.split_first() else { return proof };
     let since = millis(stall.since_ns);
 
+    let waiting = waiting_operation(stall, entries, noticed);
+    if let Some(TimelineSpan { node, name, begins, from_ns, .. }) = &waiting {
+        let client = entries.name(*node);
+        let began = millis(*from_ns);
+        proof
+            .sentences
+            .push(format!("  {client} has waited for {name} since {began} ({}).", Mention(*begins)));
+        proof.roots.push(*begins);
+    }
+
+    // The other messages of a client that waits are about something else.
+    let is_waiting = |peer: &NodeId| waiting.as_ref().is_some_and(|operation| operation.node == *peer);
+    let peers = Vec::from_iter(peers.iter().copied().filter(|peer| !is_waiting(peer)));
     for peer in &peers[peers.len().saturating_sub(MOST_PEERS)..] {
         for (from, to) in [(*first, *peer), (*peer, *first)] {
             let sent = sendings(entries, from, to, stall.since_ns, noticed);
@@ -36,6 +51,18 @@ pub(super) fn last_round(stall: &Stall, entries: &TimelineEntries, noticed: u64)
         }
     }
     proof
+}
+
+/// The oldest operation that has been open throughout the stall. That of a client which the stall names comes first.
+fn waiting_operation(stall: &Stall, entries: &TimelineEntries, noticed: u64) -> Option<TimelineSpan> {
+    let is_open = |operation: &TimelineSpan| {
+        // An operation also ends without a record: with the life of its client, or when that begins the next one.
+        let is_cut_off = operation.to_ns < entries[noticed - 1].time_ns;
+        operation.ends.is_none_or(|ends| ends >= noticed) && !is_cut_off
+    };
+    let mut operations = operation_spans(entries);
+    operations.retain(|it| it.begins < noticed && it.from_ns <= stall.since_ns && is_open(it));
+    operations.into_iter().min_by_key(|it| (!stall.nodes.contains(&it.node), it.begins))
 }
 
 fn sendings(entries: &TimelineEntries, from: NodeId, to: NodeId, since_ns: u64, noticed: u64) -> Vec<u64> {

@@ -473,12 +473,17 @@ impl Handle {
         Some(WaitMark { task, wait: recorder.log.tasks.get(task)?.waits.last()?.number })
     }
 
-    /// The future that has waited at `mark` was dropped. That counts only within a poll, and so not in a crash.
+    /// The future that has waited at `mark` was dropped. That counts only within a poll, and only while its node lives: a
+    /// fault that aims at a call takes nodes down in the middle of a poll.
     #[doc(hidden)]
     #[cold]
     pub fn note_dropped_io(&self, io: Io, WaitMark { task, wait }: WaitMark) {
         let Some(recorder) = self.recorder(false).filter(|_| polls::is_watched()) else { return };
         let recorder = &mut *recorder.borrow_mut();
+        if !recorder.log.tasks.get(task).is_some_and(|task| self.is_live(task.owner)) {
+            return;
+        }
+
         if recorder.log.dropped.len() == KEPT_DROPS {
             recorder.log.dropped.pop_front();
         }

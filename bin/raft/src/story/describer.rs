@@ -23,6 +23,7 @@ use sim_runtime::trace::Record;
 
 use super::beliefs::Beliefs;
 use super::history::{History, Receipt, records};
+use super::inputs;
 use super::restarts::Unsynced;
 use super::words::{self, Call};
 
@@ -53,6 +54,8 @@ pub(super) struct Describer {
     pub failed_at: Option<u64>,
     /// The state of each server at that moment, in words.
     pub states: OrderedMap<NodeId, String>,
+    /// The receipt of the oldest request that each server had not answered then.
+    pub unanswered: OrderedMap<NodeId, u64>,
     /// The time of each record so far.
     pub times_ns: Vec<u64>,
 }
@@ -121,6 +124,7 @@ impl Describer {
             unsynced: OrderedMap::new(),
             failed_at: None,
             states: OrderedMap::new(),
+            unanswered: OrderedMap::new(),
             times_ns: Vec::new(),
         }
     }
@@ -390,7 +394,7 @@ impl Program for Describer {
         if !seen.messages.is_empty() {
             return Some(self.messages(seen));
         }
-        self.describe(at, record).or_else(|| rare(record))
+        self.describe(at, record).or_else(|| rare(record)).or_else(|| inputs::describe(record))
     }
 
     fn amend(&mut self, seen: &Seen<'_>, told: &mut Description) {

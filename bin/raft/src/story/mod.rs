@@ -6,6 +6,7 @@
 //! | `history` | the records that changed the state of a node |
 //! | `beliefs` | configurations, leases and pre-votes as causes |
 //! | `describer`, `logs`, `snapshots`, `messages`, `reads`, `restarts` | text and causes of records and messages |
+//! | `inputs` | text of the records that only oracles read |
 //! | `evidence` | votes, losses and operations that explain a failure |
 //! | `states` | the servers at the end of a stall |
 //!
@@ -23,6 +24,7 @@ mod snapshots;
 mod messages;
 mod reads;
 mod restarts;
+mod inputs;
 mod evidence;
 mod states;
 
@@ -55,6 +57,7 @@ pub(super) fn read(recorded: &Recorded<Parameters>) -> Story {
         if let Some(stall) = report.findings.details(failure).stall {
             proof.sentences.splice(1..1, describer.states_of(&stall.nodes));
             proof.roots.extend(describer.election_among(&stall.nodes));
+            proof.roots.extend(describer.unanswered_among(&stall.nodes));
         }
         if failure.property == Property::Liveness.name() {
             proof.sentences.extend(describer.states_of(&run.processes()));

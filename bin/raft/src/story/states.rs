@@ -4,7 +4,7 @@ use sim_runtime::NodeId;
 
 use super::describer::{Describer, Leader};
 use super::history::History;
-use super::words;
+use super::words::{self, Call};
 
 /// Maximum number of unanswered requests that are named.
 const MOST_REQUESTS: usize = 3;
@@ -14,6 +14,9 @@ impl Describer {
     pub(super) fn note_states(&mut self, at: u64) {
         if self.failed_at == Some(at + 1) {
             self.states = (1..=self.servers).map(|node| (NodeId(node), self.state_of(node.into()))).collect();
+
+            let oldest = |node: u16| Some((NodeId(node), self.open_requests(node.into()).first()?.0));
+            self.unanswered = (1..=self.servers).filter_map(oldest).collect();
         }
     }
 
@@ -28,6 +31,20 @@ impl Describer {
             nodes.contains(&NodeId(leader.node as u16)) && Some(leader.at) < self.failed_at
         };
         self.leaders.iter().rfind(is_meant).map(|leader| leader.at)
+    }
+
+    /// The receipt of the oldest request that one of `nodes` had not answered at the failure.
+    pub(super) fn unanswered_among(&self, nodes: &[NodeId]) -> Option<u64> {
+        nodes.iter().filter_map(|node| self.unanswered.get(node)).min().copied()
+    }
+
+    /// The requests that a server has not answered, each with its receipt, the oldest first.
+    fn open_requests(&self, node: u64) -> Vec<(u64, Call)> {
+        let requests = self.nodes.get(&node).into_iter().flat_map(|history| history.life.requests.iter());
+        let open = requests.filter(|(_, request)| !request.is_answered);
+        let mut open = Vec::from_iter(open.map(|(call, request)| (request.receipt.received, *call)));
+        open.sort_unstable();
+        open
     }
 
     fn state_of(&self, node: u64) -> String {
@@ -47,9 +64,8 @@ impl Describer {
             server.applied,
         );
 
-        let requests = history.into_iter().flat_map(|history| history.life.requests.iter());
-        let open = requests.filter(|(_, request)| !request.is_answered).take(MOST_REQUESTS);
-        let open = Vec::from_iter(open.map(|(call, _)| self.operation(*call)));
+        let oldest = self.open_requests(node).into_iter().take(MOST_REQUESTS);
+        let open = Vec::from_iter(oldest.map(|(_, call)| self.operation(call)));
         if open.is_empty() { state } else { format!("{state}. It has not answered {}", open.join(", ")) }
     }
 }

@@ -122,7 +122,11 @@ impl App {
 
     fn parse(&self, args: &[OsString]) -> Result<(&Subject, ArgMatches), clap::Error> {
         let Choice { subject, saved } = choice::choose(&self.subjects, self.choice.as_ref(), args);
-        Ok((subject, execution::parse(self.definition_for(subject), args, &|| saved.clone())?))
+        let mut definition = self.definition_for(subject);
+        if args.iter().find(|word| *word == "-h" || *word == "--help").is_some_and(|word| word == "-h") {
+            definition = usage::without_long_lists(definition);
+        }
+        Ok((subject, execution::parse(definition, args, &|| saved.clone())?))
     }
 
     fn dispatch(&self, subject: &Subject, all: &ArgMatches) -> Result<ExitCode, clap::Error> {

@@ -29,6 +29,22 @@ pub(crate) fn answer(error: &clap::Error, commands: &clap::Command, args: &[OsSt
     }
 }
 
+/// For `-h`, which is a summary: an option with many values gives their number. clap can only hide them from both helps.
+pub(super) fn without_long_lists(command: clap::Command) -> clap::Command {
+    /// So many fit two lines.
+    const MOST_VALUES: usize = 10;
+
+    let shortened = |arg: clap::Arg| {
+        let count = arg.get_possible_values().iter().filter(|value| !value.is_hide_set()).count();
+        if count <= MOST_VALUES || arg.is_hide_possible_values_set() {
+            return arg;
+        }
+        let help = arg.get_help().map(ToString::to_string).unwrap_or_default();
+        arg.hide_possible_values(true).help(format!("{help} [`--help` lists {count} possible values]"))
+    };
+    command.mut_args(shortened).mut_subcommands(without_long_lists)
+}
+
 fn diagnose(error: &clap::Error, commands: &clap::Command) -> Diagnostic {
     if matches!(
         error.kind(),

@@ -37,6 +37,7 @@ use crate::files::{self, Kind};
 use crate::invocation::{command_line, reproduce_file};
 use crate::out::{Out, escaped, escaped_lines, print_error};
 use crate::progress::Progress;
+use crate::report::evidence::folded;
 use crate::report::failures::print_further;
 use crate::say;
 use crate::status::Error;
@@ -322,7 +323,11 @@ fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mu
     if causes.is_empty() && Circumstances::of(&start.overrides).start.is_some() {
         say!(out, "  cause: unknown");
     }
-    say!(out, "  {}", escaped_lines(evidence));
+    say!(out, "  {}", escaped_lines(&folded(evidence)));
+    for line in story.iter().flat_map(Story::code_lines) {
+        // A path that is broken cannot be opened.
+        out.verbatim(format!("  {}", escaped(&line)));
+    }
     print_further(also, out);
     say!(out, "  {}, {} of them for the explanation{cut_short}", counted(*runs, "run"), runs - shrunk.tried);
     let size = Size::of(&shrunk.timeline);

@@ -236,13 +236,22 @@ pub(crate) fn further_failures(findings: &Findings) -> Vec<String> {
             "{}: {}: {}",
             other.category,
             other.property,
-            other.evidence.lines().next().unwrap_or_default()
+            of_further_failure(other, findings).lines().next().unwrap_or_default()
         )
     };
     let is_race = |other: &&Failure| *other != first && findings.details(other).overlap_from_ns.is_some();
 
     let others = findings.failures.iter().filter(is_news).filter(|other| !is_race(other)).take(2);
     findings.failures.iter().filter(is_race).chain(others).map(line).collect()
+}
+
+/// The evidence of a failure that is not the verdict. A run that is stuck after another failure lists tasks that only have no work.
+pub(crate) fn of_further_failure(failure: &Failure, findings: &Findings) -> String {
+    let details = findings.details(failure);
+    if details.abridged.is_none() {
+        return failure.evidence.clone();
+    }
+    details.why_stuck.unwrap_or_else(|| "the run does not end".to_owned())
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@
 use sim_runner::known;
 use sim_runtime::verdict::Category;
 
+use super::evidence::folded;
 use super::kinds::{self, KindOfFailure};
 use crate::files::outcome::Outcome;
 use crate::numbers::{counted, grouped};
@@ -52,7 +53,7 @@ fn print_failure(kind: &KindOfFailure<'_>, out: &mut Out) {
     // The title is not printed twice.
     let sentence = sentence.strip_prefix(&format!("{}; ", kind.title)).unwrap_or(sentence);
     if !sentence.is_empty() {
-        say!(out, "  {}", escaped_lines(sentence));
+        say!(out, "  {}", escaped_lines(&folded(sentence)));
     }
     print_notes(&notes, out);
     // The evidence of nondeterminism quotes the failure of the first run.
@@ -77,7 +78,12 @@ fn print_briefly(kind: &KindOfFailure<'_>, out: &mut Out) {
         _ => "UNDECIDED",
     };
     let (sentence, notes) = kind.first.sentence_and_notes();
-    let text = format!("  {}: {}: {}", runs_in_words(kind), escaped(kind.property), escaped_lines(sentence));
+    let text = format!(
+        "  {}: {}: {}",
+        runs_in_words(kind),
+        escaped(kind.property),
+        escaped_lines(&folded(sentence))
+    );
     out.labelled(label, Colour::Yellow, &text);
     print_notes(&notes, out);
     kind.first
@@ -108,7 +114,7 @@ fn first_lines(note: &str) -> String {
 
 /// Prints the other failures of a run, below its first.
 pub(crate) fn print_further(others: &[String], out: &mut Out) {
-    others.iter().for_each(|other| say!(out, "  also: {}", escaped(other)));
+    others.iter().for_each(|other| say!(out, "  also: {}", escaped_lines(&folded(other))));
 }
 
 /// Precedes the verdict of a failure that has such a pattern.

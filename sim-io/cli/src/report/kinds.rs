@@ -7,6 +7,7 @@ use sim_io::story::Outline;
 use sim_runtime::verdict::{Category, NOTE};
 use sim_runtime::words::seconds;
 
+use super::evidence::folded;
 use crate::files::corpus::FailedFile;
 use crate::files::frozen;
 use crate::files::outcome::{Failed, Outcome, ShrunkRun};
@@ -101,7 +102,7 @@ impl Run<'_> {
 
     /// The evidence with the other failures.
     pub(super) fn all_evidence(&self) -> String {
-        self.also.iter().fold(self.evidence.clone(), |text, other| text + "\nalso: " + other)
+        self.also.iter().fold(folded(&self.evidence), |text, other| text + "\nalso: " + &folded(other))
     }
 
     /// A line for each event of its outline, and one for the cause.

@@ -3,6 +3,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `notes` | the remarks on runs that are no failure |
+//! | `evidence` | a long sentence of evidence in several lines |
 //! | `run` | the verdict and the story of one run |
 //! | `changes` | how the flags and files of a replay differ from those in its timeline file |
 //! | `comparison` | how a run differs from the result in its timeline file |
@@ -14,6 +15,7 @@
 //! | `pull_request`, `page`, `junit` | the same as Markdown, HTML and JUnit XML |
 
 pub(crate) mod notes;
+pub(crate) mod evidence;
 pub(crate) mod run;
 pub(crate) mod changes;
 pub(crate) mod comparison;

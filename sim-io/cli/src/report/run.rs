@@ -8,7 +8,9 @@ use sim_runtime::check::CheckTable;
 use sim_runtime::verdict::{Failure, Findings, RunReport};
 use sim_runtime::words::{counted, seconds};
 
+use super::evidence::folded;
 use super::{checks, notes};
+use crate::files::failed::of_further_failure;
 use crate::files::outcome::{not_checked, refused_calls};
 use crate::invocation::logs_of;
 use crate::out::{Out, escaped, escaped_lines};
@@ -21,7 +23,10 @@ pub(crate) fn print(what: &SeedOrFile, report: &RunReport, out: &mut Out) {
     let (shown, consequences) = without_consequences(&report.findings);
     for failure in shown {
         let property = escaped(&failure.property);
-        let evidence = escaped_lines(&failure.evidence);
+        let is_verdict = report.findings.first() == Some(failure);
+        let evidence =
+            if is_verdict { failure.evidence.clone() } else { of_further_failure(failure, &report.findings) };
+        let evidence = escaped_lines(&folded(&evidence));
         say!(out, "  {property} at {}, record {}: {evidence}", seconds(failure.time_ns), failure.record);
     }
     if !consequences.is_empty() {
@@ -45,7 +50,11 @@ pub(crate) fn print(what: &SeedOrFile, report: &RunReport, out: &mut Out) {
     let checks = checks::of_one_run(&report.findings.checks(), &report.coverage);
     let notes = notes::event_lines(&report.coverage, &BTreeMap::new());
     for line in notes::acknowledged(&report.coverage).into_iter().chain(notes).chain(checks) {
-        say!(out, "  {line}");
+        if line.contains('\n') {
+            say!(out, "  {line}");
+        } else {
+            say!(out, "  {}", folded(&line).replace('\n', "\n    "));
+        }
     }
     sim_runtime::switches::warning(&report.coverage).iter().for_each(|warning| say!(out, "  {warning}"));
     if let Some(warning) = report.coverage.refused_calls_warning() {

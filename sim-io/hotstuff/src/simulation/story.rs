@@ -14,7 +14,7 @@ use super::oracles::Property;
 use crate::block::{Block, BlockId, Command};
 use crate::certificate::{Justification, Timeout};
 use crate::message::{Message, Proposal};
-use crate::records::{Certified, Committed, Executed, Voted};
+use crate::records::{Certified, Committed, Executed, Proposed, Requested, TimedOut, Voted};
 
 pub fn read<P>(Recorded { run, tape, report, .. }: &Recorded<P>) -> Story {
     let adversary = Adversary::of(run);
@@ -167,6 +167,12 @@ impl Words {
             (Weight::Cause, format!("commits {block} v{view} at height {height}"))
         } else if let Some(Voted { view, block, .. }) = record.get() {
             (Weight::Detail, format!("votes for {block} v{view}"))
+        } else if let Some(Proposed { view }) = record.get() {
+            (Weight::Detail, format!("proposes a block in v{view}"))
+        } else if let Some(TimedOut { view }) = record.get() {
+            (Weight::Detail, format!("times out in v{view}"))
+        } else if record.get::<Requested>().is_some() {
+            (Weight::Detail, "submits a command".to_owned())
         } else {
             let Executed { client, number, .. } = record.get()?;
             (Weight::Detail, format!("executes command {number} of {client}"))

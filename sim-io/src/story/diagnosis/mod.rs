@@ -58,6 +58,7 @@ use sim_runtime::words::without_numbers;
 
 use super::causal_slice::{FEW_FAULTS, steps_back};
 use super::cited::{Cited, cited};
+use super::code::Code;
 use super::connections::{CLIENT, SERVER};
 use super::description::{Origin, Span, Weight};
 use super::devices::millis;
@@ -95,6 +96,7 @@ pub(crate) struct Diagnosis {
     /// Only the observations are told, since one program has failed without a fault other than holds.
     pub(super) is_about_threads: bool,
     pub(super) overlap: Option<SideBySide>,
+    pub(crate) code: Code,
     /// The run was too costly to repeat without each fault.
     pub(crate) has_untried_faults: bool,
 }

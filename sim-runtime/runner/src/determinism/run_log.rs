@@ -418,7 +418,7 @@ impl Recording {
                     Some(Entry { what: What::Event(text), .. }) => Some(format!("event {text}")),
                     _ => None,
                 };
-                event.unwrap_or_else(|| r.describe())
+                event.unwrap_or_else(|| format!("records {}", r.in_words()))
             }
             What::Event(text) => format!("event {text}"),
             What::HostCall(host_call) => format!("asks the process: {host_call}"),

@@ -13,6 +13,7 @@
 //! | `causes` | the cause, and its proof |
 //! | `text` | the words |
 //! | `dropped` | those for futures that were dropped in the middle of I/O |
+//! | `idle` | the tasks that show nothing of a stall |
 //!
 //! Invariant: a view changes no verdict, kind or digest.
 //! Not here: how a run records its waits (`waits` in crate `sim-runtime`).
@@ -22,6 +23,7 @@ mod tasks;
 mod causes;
 mod text;
 mod dropped;
+mod idle;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -165,8 +167,28 @@ impl Examiner<'_> {
         let failure = self.report.findings.first()?;
         let stall = self.report.findings.details(failure).stall?;
         let (mut tasks, is_same) = self.tasks(Until::Time(failure.time_ns))?;
-        tasks.all.retain(|_, task| stall.nodes.contains(&task.log.owner.node));
-        self.view((tasks, is_same), None)
+        tasks.all.retain(|_, task| task.is_shown() && stall.nodes.contains(&task.log.owner.node));
+        let all = tasks.all.len();
+        if all == 0 {
+            return None;
+        }
+
+        tasks.all.retain(|_, task| !task.is_idle(stall.since_ns, failure.time_ns));
+        let others = match all - tasks.all.len() {
+            0 => String::new(),
+            1 => "; 1 task is idle or still runs".to_owned(),
+            count => format!("; {count} tasks are idle or still run"),
+        };
+
+        // The lines name nodes only if they have several.
+        let nodes = OrderedSet::from_iter(tasks.all.values().map(|task| task.log.owner.node));
+        if nodes.is_empty() {
+            let headline = format!("no task is blocked{others}");
+            return Some(View { headline, lines: Vec::new(), ..View::unknown() });
+        }
+        let nodes = sim_runtime::words::listed(nodes.iter().map(|node| (self.node_name)(*node)), 5);
+        let view = self.view((tasks, is_same), None)?;
+        Some(View { headline: format!("on {nodes}, {}{others}", view.headline), ..view })
     }
 
     /// The futures that tasks of our executor have dropped in the middle of I/O before the failure, as sentences.

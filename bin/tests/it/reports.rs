@@ -1,0 +1,259 @@
+//! Reports, stories and pages are true and in words, and a broken rule names its code.
+#![cfg(feature = "mutants")]
+#![allow(clippy::disallowed_methods, reason = "pages and sources are real files")]
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::Value;
+
+use crate::common::{bin, command, folder, stderr, stdout};
+
+const WORKSPACE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
+
+/// The longest sentence that a report leaves whole, with its property and time before it.
+const LONGEST_LINE: usize = 420;
+
+/// The folders of the programs under test, and of the Raft's clients.
+const PROGRAMS: [&str; 4] = ["raft-async/src/", "bin/raft/src/", "sim-io/paxos/src/", "sim-io/hotstuff/src/"];
+
+/// Only the code of these defects drops a future in the middle of I/O.
+const DROPPING: [&str; 3] = ["cancelled_save", "half_read_frame", "log_write_timeout"];
+
+/// All that a user reads of the first failure of a defect.
+struct Texts {
+    mutant: String,
+    report: String,
+    story: String,
+    /// The failure, and the text of each record in a line.
+    page: String,
+}
+
+impl Texts {
+    /// `None` if no seed up to 200 fails.
+    fn of(test: &str, protocol: &str, mutant: &str) -> Option<Self> {
+        let folder = folder(&format!("{test}-{protocol}-{mutant}"));
+        let run = |line: &str| {
+            let line = format!("{line} --protocol {protocol} --mutant {mutant}");
+            let output = command(&Vec::from_iter(line.split(' '))).current_dir(&folder).output().unwrap();
+            assert!(matches!(output.status.code(), Some(0 | 1 | 3)), "{line}: {}", stderr(&output));
+            stdout(&output)
+        };
+
+        let report = run("campaign --fail-fast --seeds 200 --jobs 1 --quiet");
+        let (_, failure) = report.split_once("FAIL  seed ")?;
+        let seed = failure.split([':', ' ']).next()?;
+        let story = run(&format!("replay {seed} --trace --html run.html"));
+        let page = text_of_page(&fs::read_to_string(folder.join("run.html")).unwrap());
+        fs::remove_dir_all(&folder).unwrap();
+        Some(Self { mutant: mutant.to_owned(), report, story, page })
+    }
+
+    /// The statements that are false or raw.
+    fn flaws(&self) -> Vec<String> {
+        let mut flaws = Vec::new();
+        for (name, text) in [("report", &self.report), ("story", &self.story), ("page", &self.page)] {
+            let of_lines = text.lines().filter_map(|line| Some(format!("{}: {line:.200}", flaw_of(line)?)));
+            let flat = flat(text);
+            let mut found = Vec::from_iter(of_lines.take(3).chain(wrong_places(&flat)));
+            if flat.contains("dropped a future") && !DROPPING.contains(&self.mutant.as_str()) {
+                found.push("a dropped future that no code has dropped".to_owned());
+            }
+            flaws.extend(found.iter().map(|flaw| format!("{}, {name}: {flaw}", self.mutant)));
+        }
+        flaws
+    }
+}
+
+/// With single spaces in place of breaks and indentation.
+fn flat(text: &str) -> String {
+    Vec::from_iter(text.split_whitespace()).join(" ")
+}
+
+fn text_of_page(html: &str) -> String {
+    let between = |begin: &str, end: &str| html.split_once(begin).unwrap().1.split_once(end).unwrap().0;
+    let failure =
+        between(r#"<section id="failure">"#, "</section>").replace("</p>", "\n").replace("<br>", "\n");
+    let without_tags = failure.split('<').map(|piece| piece.split_once('>').map_or(piece, |(_, text)| text));
+
+    let run: Value = serde_json::from_str(between(r#"id="run">"#, "</script>")).unwrap();
+    let records = run["records"].as_array().unwrap().iter().map(|record| record[3].as_str().unwrap());
+    records.fold(without_tags.collect(), |text: String, record| text + "\n" + record)
+}
+
+fn flaw_of(line: &str) -> Option<&'static str> {
+    let words = Vec::from_iter(line.split(' '));
+    let is_struct = |words: &[&str]| words[1] == "{" && words[2].ends_with(':');
+    let is_address = |word: &&str| {
+        word.split_once("0x")
+            .is_some_and(|(_, rest)| rest.chars().take_while(char::is_ascii_hexdigit).count() > 4)
+    };
+
+    if words.windows(3).any(is_struct) {
+        Some("a struct")
+    } else if words.iter().any(is_address) {
+        Some("an address")
+    } else if line.chars().count() > LONGEST_LINE {
+        Some("a long line")
+    } else {
+        None
+    }
+}
+
+/// Checks each `FILE.rs:LINE`, and the function before it in `` `name` at FILE.rs:LINE ``.
+fn wrong_places(flat: &str) -> Vec<String> {
+    let words = Vec::from_iter(flat.split(' '));
+    let mut wrong = Vec::new();
+    for (at, word) in words.iter().enumerate() {
+        let Some((file, rest)) = word.trim_start_matches('(').split_once(".rs:") else { continue };
+        let line: usize = rest.split(|c: char| !c.is_ascii_digit()).next().unwrap().parse().unwrap();
+        let source = fs::read_to_string(Path::new(WORKSPACE).join(format!("{file}.rs"))).unwrap_or_default();
+        let function = match words[..at] {
+            [.., "in" | "from", function, "at"] => {
+                function.strip_prefix('`').and_then(|it| it.strip_suffix('`'))
+            }
+            _ => None,
+        };
+
+        let above = Vec::from_iter(source.lines().take(line));
+        let has_code = above.len() == line && above.last().is_some_and(|text| !text.trim().is_empty());
+        let declares = |name: &str| above.iter().any(|text| text.contains(&format!("fn {name}")));
+        if !PROGRAMS.iter().any(|folder| file.starts_with(folder)) {
+            wrong.push(format!("{word} is not in the program"));
+        } else if !has_code {
+            wrong.push(format!("{word} has no code"));
+        } else if function.is_some_and(|name| !declares(name)) {
+            wrong.push(format!("{word} is not in {}", words[at - 2]));
+        }
+    }
+    wrong
+}
+
+/// The texts of a defect that fails within 200 seeds. They have no flaw.
+#[track_caller]
+fn checked(protocol: &str, mutant: &str) -> Texts {
+    let texts = Texts::of("quick", protocol, mutant).expect("a seed fails");
+    assert_eq!(texts.flaws(), [""; 0]);
+    texts
+}
+
+#[track_caller]
+fn assert_has(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(flat(text).contains(part), "no `{part}` in:\n{text:.8000}");
+    }
+}
+
+#[test]
+fn each_kind_of_flaw_is_noticed() {
+    assert_eq!(flaw_of("n1 ReadConfirmed { index: 8 }"), Some("a struct"));
+    assert_eq!(flaw_of("a waker (0x7ffd12345678)"), Some("an address"));
+    assert_eq!(flaw_of(&"a task; ".repeat(60)), Some("a long line"));
+    for place in [
+        "at sim-runtime/src/lib.rs:1",
+        "at raft-async/src/lib.rs:99999",
+        "at raft-async/src/missing.rs:1",
+        "in `missing` at raft-async/src/lib.rs:1",
+    ] {
+        assert_eq!(wrong_places(place).len(), 1, "{place}");
+    }
+}
+
+#[test]
+fn a_broken_rule_names_its_functions_in_the_story_and_the_page() {
+    let Texts { story, page, .. } = checked("raft", "ack_before_fsync");
+    for text in [story, page] {
+        assert_has(
+            &text,
+            &["The code behind these records", "`receive_append` at raft-async/src/server/follower.rs:"],
+        );
+    }
+    assert_has(&checked("raft", "read_index_no_noop").story, &["confirms a read", "server/leader.rs:"]);
+}
+
+#[test]
+fn the_first_screen_of_shrink_names_the_code() {
+    let arguments = ["shrink", "1", "--mutant", "ack_before_fsync", "--time", "1ms"];
+    let printed = stdout(&command(&arguments).current_dir(folder("first-screen")).output().unwrap());
+    let screen = Vec::from_iter(printed.lines().take(24)).join("\n");
+    assert_has(&screen, &["`receive_append` at raft-async/src/server/follower.rs:"]);
+}
+
+#[test]
+fn the_records_that_are_compared_have_their_code_too() {
+    let line =
+        "replay 1 --profile reference --mutant vote_no_log_check --lenient-premises --trace --format json";
+    let printed = stdout(&bin(&Vec::from_iter(line.split(' '))));
+    let objects = Vec::from_iter(printed.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()));
+    let stacks = objects.last().unwrap()["code"].as_array().expect(&printed);
+
+    let node_of =
+        |stack: &Value| objects.iter().find(|it| it["record"] == stack["records"][0]).map(|it| &it["node"]);
+    assert!(stacks.iter().filter_map(node_of).any(|node| Some(node) != node_of(&stacks[0])), "{stacks:?}");
+    assert!(stacks.iter().all(|stack| stack["frames"][0]["line"].is_u64()), "{stacks:?}");
+}
+
+#[test]
+fn a_wrong_answer_names_the_server_and_not_the_client() {
+    let story = checked("raft", "local_read").story;
+    assert_has(&story, &["LINEARIZABILITY", "at raft-async/src/server/"]);
+    assert!(!story.contains("clients.rs"), "{story}");
+}
+
+/// The invariants of Paxos read `tracing` events, and name no records.
+#[test]
+fn other_protocols_get_their_code() {
+    assert_has(&checked("paxos", "half_is_enough").story, &["at sim-io/paxos/src/"]);
+    assert_has(&checked("hotstuff", "double_vote").story, &["at sim-io/hotstuff/src/replica.rs:"]);
+}
+
+/// These runs have kills that aim at a sync, and so strike within a poll.
+#[test]
+fn a_kill_is_no_dropped_future() {
+    checked("raft", "figure8");
+    checked("raft", "kv_no_dedup");
+}
+
+#[test]
+fn a_run_that_is_also_stuck_lists_no_tasks() {
+    assert_has(
+        &checked("raft", "entry_cache_stale_suffix").report,
+        &["also: stuck: time limit: not finished"],
+    );
+}
+
+#[test]
+fn the_short_help_lists_no_defects() {
+    for command in ["campaign", "replay", "shrink", "check-determinism", "mutants"] {
+        let help = stdout(&bin(&[command, "-h"]));
+        assert!(!help.contains("ack_before_fsync"), "{help}");
+        assert_has(&help, &["[`--help` lists "]);
+        assert_has(&stdout(&bin(&[command, "--help"])), &["ack_before_fsync"]);
+    }
+}
+
+#[test]
+#[ignore = "takes minutes"]
+fn no_defect_has_a_false_or_raw_statement() {
+    let mut flaws = Vec::new();
+    for protocol in ["raft", "paxos", "hotstuff"] {
+        let command = raft_sim::cli::app();
+        let line = ["raft-sim", "campaign", "--protocol", protocol, "--mutant", "?"].map(Into::into);
+        let refusal = command.check(&line).expect_err("no defect has that name");
+        let names = refusal.get(clap::error::ContextKind::ValidValue).expect("it lists them").to_string();
+
+        let defects =
+            Vec::from_iter(names.split(", ").filter(|name| *name != "none" && !name.starts_with("control_")));
+        let mut failing = 0;
+        for texts in defects.iter().filter_map(|mutant| Texts::of("all", protocol, mutant)) {
+            failing += 1;
+            for flaw in texts.flaws() {
+                println!("{flaw}");
+                flaws.push(flaw);
+            }
+        }
+        println!("{protocol}: {failing} of {} defects fail within 200 seeds", defects.len());
+        assert!(2 * failing > defects.len(), "too few defects of {protocol} were checked");
+    }
+    assert!(flaws.is_empty(), "{}", flaws.join("\n"));
+}

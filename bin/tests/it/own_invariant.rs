@@ -40,7 +40,7 @@ fn grant_again() {
 
 #[test]
 fn the_story_names_the_function_and_its_caller() {
-    let simulation = Simulation::new("locks").invariant(|_| TokensAreSmall).workloads(1, |_| async {
+    let simulation = Simulation::new("locks").invariant(|| TokensAreSmall).workloads(1, |_| async {
         grant(1);
         sleep(Duration::from_millis(1)).await;
         grant_again();

@@ -232,28 +232,42 @@ fn the_short_help_lists_no_defects() {
     }
 }
 
+/// Checks each defect of the protocol that fails within 200 seeds.
+fn check_all(protocol: &str) {
+    let line = ["raft-sim", "campaign", "--protocol", protocol, "--mutant", "?"].map(Into::into);
+    let refusal = raft_sim::cli::app().check(&line).expect_err("no defect has that name");
+    let names = refusal.get(clap::error::ContextKind::ValidValue).expect("it lists them").to_string();
+    let defects =
+        Vec::from_iter(names.split(", ").filter(|name| *name != "none" && !name.starts_with("control_")));
+
+    let mut flaws = Vec::new();
+    let mut failing = 0;
+    for texts in defects.iter().filter_map(|mutant| Texts::of("all", protocol, mutant)) {
+        failing += 1;
+        for flaw in texts.flaws() {
+            println!("{flaw}");
+            flaws.push(flaw);
+        }
+    }
+    println!("{protocol}: {failing} of {} defects fail within 200 seeds", defects.len());
+    assert!(2 * failing > defects.len(), "too few defects were checked");
+    assert!(flaws.is_empty(), "{}", flaws.join("\n"));
+}
+
 #[test]
 #[ignore = "takes minutes"]
-fn no_defect_has_a_false_or_raw_statement() {
-    let mut flaws = Vec::new();
-    for protocol in ["raft", "paxos", "hotstuff"] {
-        let command = raft_sim::cli::app();
-        let line = ["raft-sim", "campaign", "--protocol", protocol, "--mutant", "?"].map(Into::into);
-        let refusal = command.check(&line).expect_err("no defect has that name");
-        let names = refusal.get(clap::error::ContextKind::ValidValue).expect("it lists them").to_string();
+fn no_defect_has_a_false_or_raw_statement_in_raft() {
+    check_all("raft");
+}
 
-        let defects =
-            Vec::from_iter(names.split(", ").filter(|name| *name != "none" && !name.starts_with("control_")));
-        let mut failing = 0;
-        for texts in defects.iter().filter_map(|mutant| Texts::of("all", protocol, mutant)) {
-            failing += 1;
-            for flaw in texts.flaws() {
-                println!("{flaw}");
-                flaws.push(flaw);
-            }
-        }
-        println!("{protocol}: {failing} of {} defects fail within 200 seeds", defects.len());
-        assert!(2 * failing > defects.len(), "too few defects of {protocol} were checked");
-    }
-    assert!(flaws.is_empty(), "{}", flaws.join("\n"));
+#[test]
+#[ignore = "takes minutes"]
+fn no_defect_has_a_false_or_raw_statement_in_paxos() {
+    check_all("paxos");
+}
+
+#[test]
+#[ignore = "takes minutes"]
+fn no_defect_has_a_false_or_raw_statement_in_hotstuff() {
+    check_all("hotstuff");
 }

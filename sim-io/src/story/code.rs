@@ -53,7 +53,7 @@ impl Extent {
     /// The deciding function is seldom the innermost: that often only sends or stores.
     pub(super) const STORY: Self = Self { stacks: 4, first_frames: 7, other_frames: 5 };
     /// Beside the rest of a summary, this fits a screen of 24 lines.
-    pub(super) const SUMMARY: Self = Self { stacks: 3, first_frames: 6, other_frames: 3 };
+    pub(super) const SUMMARY: Self = Self { stacks: 3, first_frames: 6, other_frames: 4 };
 }
 
 /// Records that the same code has made.
@@ -85,6 +85,12 @@ impl Code {
 
         let named = |failure| found.compared(failure).map(|it| it.records.clone()).unwrap_or_default();
         let mut suspects = Vec::new();
+        if found.origin().is_none() {
+            // A rule whose breach fails no run is still the likeliest cause of the harm after it.
+            let earlier = found.premise_times().filter(|(_, at_ns)| *at_ns <= first.time_ns);
+            let breaches = earlier.filter_map(|(rule, _)| found.premise_records(rule).iter().max());
+            suspects.extend(breaches.filter(|record| **record < first.record).min());
+        }
         for failure in found.origin().into_iter().chain([first]) {
             let mut records = named(failure);
             if records.is_empty() && failure.category == Category::Invariant {

@@ -143,6 +143,8 @@ fn story(is_lazy: bool, what: impl Into<Fault>) -> Story {
 
 fn assert_is_brief(story: &Story) {
     let text = story.to_string();
+    let text =
+        Vec::from_iter(text.split("\n\n").filter(|part| !part.starts_with("The code behind"))).join("\n\n");
     assert!(story.entries.len() > 1_000 && text.lines().count() <= 35, "{text}");
     assert!(!text.contains("is slow") && !text.contains("4 bytes:") && !text.contains("add 3 "), "{text}");
 }

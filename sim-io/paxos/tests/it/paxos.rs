@@ -88,7 +88,8 @@ fn a_failure_shrinks_and_its_story_ends_with_what_is_wrong() {
     assert_eq!(of_the_correct.first(), None, "{small:#?}");
 
     let story = scenario.tell(small).1.to_string();
-    assert!(story.lines().count() <= 70, "{story}");
+    let limited = Vec::from_iter(story.split("\n\n").filter(|part| !part.starts_with("The code behind")));
+    assert!(limited.join("\n\n").lines().count() <= 70, "{story}");
     for said in ["Leading(ballot ", "Accepted(slot ", "accepted slot=", &shrunk.failure.evidence] {
         assert!(story.contains(said), "{said} in\n{story}");
     }

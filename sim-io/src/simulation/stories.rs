@@ -16,6 +16,7 @@ use sim_runner::scenario::{Scenario, run_in};
 use sim_runner::shrink;
 use sim_runtime::decision::DecisionKind;
 use sim_runtime::observer::RunContext;
+use sim_runtime::trace::{NodeDown, Payload};
 use sim_runtime::verdict::{Category, Failure, RunReport};
 use sim_runtime::{Handle, NodeId, World};
 
@@ -240,7 +241,7 @@ impl Core {
 
     /// Adds the tasks that wait to the story of a run that is stuck, stalls or has met a timeout, and the futures that were dropped in the
     /// middle of I/O to any story.
-    fn tell_waits(&self, timeline: &CoreTimeline, report: &RunReport, story: &mut Story) {
+    fn tell_waits(&self, timeline: &CoreTimeline, report: &RunReport, tape: &Tape, story: &mut Story) {
         let run = |context: &RunContext| run_in(self, timeline, context);
         let examiner = Examiner { run: &run, report, node_name: &|node| story.entries.name(node) };
         if let Some(view) =
@@ -248,7 +249,11 @@ impl Core {
         {
             story.proof.show_waits(&view, &report.findings, &story.entries);
         }
-        story.diagnosis.tell_dropped_io(examiner.dropped_io());
+
+        let goes_down = |node, time_ns| {
+            tape.records.iter().any(|it| (it.kind, it.node, it.time_ns) == (NodeDown::KIND, node, time_ns))
+        };
+        story.diagnosis.tell_dropped_io(examiner.dropped_io(&goes_down));
     }
 
     /// The tasks that wait after everything up to `time_ns`. `None` if the run has only programs whose tasks we do not know.
@@ -368,7 +373,7 @@ impl Told {
             let suspects = Code::suspects(&report.findings, &story.proof, &story.entries, &tape);
             let callers = callers_at(&|context| run_in(core, &timeline, context), &report, &suspects);
             story.diagnosis.code = Code::new(&suspects, &callers);
-            core.tell_waits(&timeline, &report, &mut story);
+            core.tell_waits(&timeline, &report, &tape, &mut story);
         }
         (timeline, report, story)
     }

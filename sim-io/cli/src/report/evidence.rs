@@ -2,6 +2,11 @@
 //!
 //! Invariant: only printed text changes. `known` patterns and `--json` have the evidence as the run gave it.
 
+use sim_runtime::marks;
+
+/// In the executor's list of a stuck run, this begins the task that waits for the end of the run. Its line is the simulator's.
+const TASK_OF_HARNESS: &str = "main of host (";
+
 /// A longer sentence is broken into lines. Shorter ones stay whole, so that they can be searched for.
 const LONGEST_SENTENCE: usize = 320;
 /// The lines of a broken sentence have at most this length.
@@ -17,8 +22,11 @@ pub(crate) fn folded(evidence: &str) -> String {
         return evidence.to_owned();
     }
 
+    let clauses = marks::clauses(sentence).filter(|clause| !clause.starts_with(TASK_OF_HARNESS));
+    let sentence = Vec::from_iter(clauses).join("; ");
+
     let mut lines = Vec::new();
-    let mut left = sentence;
+    let mut left = sentence.as_str();
     while let Some((full, _)) = left.char_indices().nth(WIDTH) {
         let fitting = &left[..full];
         let after_clause = fitting.rfind("; ").max(fitting.rfind(". ")).map(|at| at + 1);

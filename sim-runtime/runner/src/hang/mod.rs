@@ -192,7 +192,9 @@ impl Examiner<'_> {
     }
 
     /// The futures that tasks of our executor have dropped in the middle of I/O before the failure, as sentences.
-    pub fn dropped_io(&self) -> Vec<String> {
+    ///
+    /// `goes_down` says whether a node goes down at a time. A program that ends after an error drops what it was doing, which is no defect.
+    pub fn dropped_io(&self, goes_down: &dyn Fn(NodeId, u64) -> bool) -> Vec<String> {
         let hosts = &self.report.findings.hosts;
         let is_repeatable = |first: &&Failure| {
             !matches!(first.category, Category::Hung | Category::Livelock | Category::Nondeterministic)
@@ -205,7 +207,8 @@ impl Examiner<'_> {
                 self.log(Plan { until, ..Plan::default() }).filter(|(log, _)| !log.dropped.is_empty())?;
 
             let stacks = Some(census.dropped.iter().map(|dropped| dropped.wait).collect());
-            let (log, report) = self.log(Plan { until, stacks, ..Plan::default() })?;
+            let (mut log, report) = self.log(Plan { until, stacks, ..Plan::default() })?;
+            log.dropped.retain(|dropped| !goes_down(log.tasks[dropped.task].owner.node, dropped.at_ns));
             (report.digest() == self.report.digest()).then(|| dropped::sentences(&log, self.node_name))
         };
         sentences().unwrap_or_default()

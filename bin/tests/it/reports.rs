@@ -119,7 +119,9 @@ fn wrong_places(flat: &str) -> Vec<String> {
         let above = Vec::from_iter(source.lines().take(line));
         let has_code = above.len() == line && above.last().is_some_and(|text| !text.trim().is_empty());
         let declares = |name: &str| above.iter().any(|text| text.contains(&format!("fn {name}")));
-        if !PROGRAMS.iter().any(|folder| file.starts_with(folder)) {
+        // A failure can need an order of two faults, whose tasks the simulator has spawned.
+        let is_of_fault = matches!(words[..at], [.., task, "(spawned", "at"] if task.starts_with("`fault("));
+        if !is_of_fault && !PROGRAMS.iter().any(|folder| file.starts_with(folder)) {
             wrong.push(format!("{word} is not in the program"));
         } else if !has_code {
             wrong.push(format!("{word} has no code"));
@@ -227,6 +229,17 @@ fn a_run_that_is_also_stuck_lists_no_tasks() {
         &checked("raft", "entry_cache_stale_suffix").report,
         &["also: stuck: time limit: not finished"],
     );
+}
+
+#[test]
+fn a_stuck_run_names_no_task_of_the_simulator() {
+    assert_has(&checked("hotstuff", "stale_leader").report, &["stuck: time limit", "main of n2"]);
+    checked("raft", "remove_leader_early_exit");
+}
+
+#[test]
+fn the_harm_after_a_broken_rule_is_no_long_line() {
+    assert_has(&checked("raft", "lease_survives_transfer").report, &["then linearizability"]);
 }
 
 #[test]

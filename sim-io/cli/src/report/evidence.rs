@@ -4,8 +4,8 @@
 
 use sim_runtime::marks;
 
-/// In the executor's list of a stuck run, this begins the task that waits for the end of the run. Its line is the simulator's.
-const TASK_OF_HARNESS: &str = "main of host (";
+/// In the executor's list of a stuck run, this marks the tasks that drive and judge the run. Their lines are the simulator's.
+const TASK_OF_HARNESS: &str = " of host (incarnation ";
 
 /// A longer sentence is broken into lines. Shorter ones stay whole, so that they can be searched for.
 const LONGEST_SENTENCE: usize = 320;
@@ -18,11 +18,16 @@ const MOST_LINES: usize = 8;
 pub(crate) fn folded(evidence: &str) -> String {
     let end = evidence.find('\n').unwrap_or(evidence.len());
     let (sentence, rest) = evidence.split_at(end);
+    // After a broken rule, the harm has a sentence of its own.
+    let rest = match rest.strip_prefix('\n') {
+        Some(harm) if harm.trim_start().starts_with("then ") => format!("\n{}", folded(harm)),
+        _ => rest.to_owned(),
+    };
     if sentence.chars().count() <= LONGEST_SENTENCE {
-        return evidence.to_owned();
+        return format!("{sentence}{rest}");
     }
 
-    let clauses = marks::clauses(sentence).filter(|clause| !clause.starts_with(TASK_OF_HARNESS));
+    let clauses = marks::clauses(sentence).filter(|clause| !clause.contains(TASK_OF_HARNESS));
     let sentence = Vec::from_iter(clauses).join("; ");
 
     let mut lines = Vec::new();
@@ -40,7 +45,7 @@ pub(crate) fn folded(evidence: &str) -> String {
         let more = lines.split_off(MOST_LINES).len();
         lines.push(format!("({more} more lines, which `--json` has)"));
     }
-    lines.join("\n") + rest
+    lines.join("\n") + &rest
 }
 
 #[cfg(test)]

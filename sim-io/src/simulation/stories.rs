@@ -9,12 +9,14 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
+use sim_runner::callers::callers_at;
 use sim_runner::hang::{Examiner, View};
 use sim_runner::isolation::{as_repeat, isolated};
 use sim_runner::scenario::{Scenario, run_in};
 use sim_runner::shrink;
 use sim_runtime::decision::DecisionKind;
 use sim_runtime::observer::RunContext;
+use sim_runtime::trace::{NodeDown, Payload};
 use sim_runtime::verdict::{Category, Failure, RunReport};
 use sim_runtime::{Handle, NodeId, World};
 
@@ -26,6 +28,7 @@ use super::{
 };
 use crate::checks::KeptOperations;
 use crate::plan::{self, FaultKind};
+use crate::story::code::Code;
 use crate::story::diagnosis::{Case, Reruns, Subject, note_answers};
 use crate::story::necessity::explain_with;
 use crate::story::traffic::decode_sessions;
@@ -238,7 +241,7 @@ impl Core {
 
     /// Adds the tasks that wait to the story of a run that is stuck, stalls or has met a timeout, and the futures that were dropped in the
     /// middle of I/O to any story.
-    fn tell_waits(&self, timeline: &CoreTimeline, report: &RunReport, story: &mut Story) {
+    fn tell_waits(&self, timeline: &CoreTimeline, report: &RunReport, tape: &Tape, story: &mut Story) {
         let run = |context: &RunContext| run_in(self, timeline, context);
         let examiner = Examiner { run: &run, report, node_name: &|node| story.entries.name(node) };
         story.proof.sentences.extend(examiner.grown_waits().unwrap_or_default());
@@ -247,7 +250,11 @@ impl Core {
         {
             story.proof.show_waits(&view, &report.findings, &story.entries);
         }
-        story.diagnosis.tell_dropped_io(examiner.dropped_io());
+
+        let goes_down = |node, time_ns| {
+            tape.records.iter().any(|it| (it.kind, it.node, it.time_ns) == (NodeDown::KIND, node, time_ns))
+        };
+        story.diagnosis.tell_dropped_io(examiner.dropped_io(&goes_down));
     }
 
     /// The tasks that wait after everything up to `time_ns`. `None` if the run has only programs whose tasks we do not know.
@@ -363,7 +370,11 @@ impl Told {
             let blame = core.blame(&timeline, &report, &case, &|node| story.entries.name(node));
             story.diagnosis.tell_decisions(blame);
             story.proof.needs = needs;
-            core.tell_waits(&timeline, &report, &mut story);
+
+            let suspects = Code::suspects(&report.findings, &story.proof, &story.entries, &tape);
+            let callers = callers_at(&|context| run_in(core, &timeline, context), &report, &suspects);
+            story.diagnosis.code = Code::new(&suspects, &callers);
+            core.tell_waits(&timeline, &report, &tape, &mut story);
         }
         (timeline, report, story)
     }

@@ -17,6 +17,7 @@
 //! | `grown` | those for the waits that have grown in a slowdown |
 //! | `dropped` | those for futures that were dropped in the middle of I/O |
 //! | `busy` | the view of a test that never comes to rest |
+//! | `idle` | the tasks that show nothing of a stall |
 //!
 //! Invariants: a view changes no verdict, kind or digest; each of its runs has bounds.
 //! Not here: how a run records its waits (`waits` in crate `sim-runtime`).
@@ -30,6 +31,7 @@ mod text;
 mod grown;
 mod dropped;
 mod busy;
+mod idle;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::Ordering;
@@ -204,12 +206,34 @@ impl Examiner<'_> {
         let failure = self.report.findings.first()?;
         let stall = self.report.findings.details(failure).stall?;
         let (mut tasks, is_same) = self.tasks(Until::Time(failure.time_ns))?;
-        tasks.all.retain(|_, task| stall.nodes.contains(&task.log.owner.node));
-        self.view((tasks, is_same), None)
+        tasks.all.retain(|_, task| task.is_shown() && stall.nodes.contains(&task.log.owner.node));
+        let all = tasks.all.len();
+        if all == 0 {
+            return None;
+        }
+
+        tasks.all.retain(|_, task| !task.is_idle(stall.since_ns, failure.time_ns));
+        let others = match all - tasks.all.len() {
+            0 => String::new(),
+            1 => "; 1 task is idle or still runs".to_owned(),
+            count => format!("; {count} tasks are idle or still run"),
+        };
+
+        // The lines name nodes only if they have several.
+        let nodes = OrderedSet::from_iter(tasks.all.values().map(|task| task.log.owner.node));
+        if nodes.is_empty() {
+            let headline = format!("no task is blocked{others}");
+            return Some(View { headline, lines: Vec::new(), ..View::unknown() });
+        }
+        let nodes = sim_runtime::words::listed(nodes.iter().map(|node| (self.node_name)(*node)), 5);
+        let view = self.view((tasks, is_same), None)?;
+        Some(View { headline: format!("on {nodes}, {}{others}", view.headline), ..view })
     }
 
     /// The futures that tasks of our executor have dropped in the middle of I/O before the failure, as sentences.
-    pub fn dropped_io(&self) -> Vec<String> {
+    ///
+    /// `goes_down` says whether a node goes down at a time. A program that ends after an error drops what it was doing, which is no defect.
+    pub fn dropped_io(&self, goes_down: &dyn Fn(NodeId, u64) -> bool) -> Vec<String> {
         let hosts = &self.report.findings.hosts;
         let is_repeatable = |first: &&Failure| {
             !matches!(first.category, Category::Hung | Category::Livelock | Category::Nondeterministic)
@@ -222,7 +246,8 @@ impl Examiner<'_> {
                 self.log(Plan { until, ..Plan::default() }).filter(|(log, _)| !log.dropped.is_empty())?;
 
             let stacks = Some(census.dropped.iter().map(|dropped| dropped.wait).collect());
-            let (log, report) = self.log(Plan { until, stacks, ..Plan::default() })?;
+            let (mut log, report) = self.log(Plan { until, stacks, ..Plan::default() })?;
+            log.dropped.retain(|dropped| !goes_down(log.tasks[dropped.task].owner.node, dropped.at_ns));
             (report.digest() == self.report.digest()).then(|| dropped::sentences(&log, self.node_name))
         };
         sentences().unwrap_or_default()

@@ -1,0 +1,75 @@
+//! The evidence of a failure in lines that a person can read.
+//!
+//! Invariant: only printed text changes. `known` patterns and `--json` have the evidence as the run gave it.
+
+use sim_runtime::marks;
+
+/// In the executor's list of a stuck run, this marks the tasks that drive and judge the run. Their lines are the simulator's.
+const TASK_OF_HARNESS: &str = " of host (incarnation ";
+
+/// A longer sentence is broken into lines. Shorter ones stay whole, so that they can be searched for.
+const LONGEST_SENTENCE: usize = 320;
+/// The lines of a broken sentence have at most this length.
+const WIDTH: usize = 200;
+/// The executor lists up to forty tasks, the oldest first.
+const MOST_LINES: usize = 8;
+
+/// `evidence`, with its first line broken between clauses if it is long. The other lines are quotations, or have commands.
+pub(crate) fn folded(evidence: &str) -> String {
+    let end = evidence.find('\n').unwrap_or(evidence.len());
+    let (sentence, rest) = evidence.split_at(end);
+    // After a broken rule, the harm has a sentence of its own.
+    let rest = match rest.strip_prefix('\n') {
+        Some(harm) if harm.trim_start().starts_with("then ") => format!("\n{}", folded(harm)),
+        _ => rest.to_owned(),
+    };
+    if sentence.chars().count() <= LONGEST_SENTENCE {
+        return format!("{sentence}{rest}");
+    }
+
+    let clauses = marks::clauses(sentence).filter(|clause| !clause.contains(TASK_OF_HARNESS));
+    let sentence = Vec::from_iter(clauses).join("; ");
+
+    let mut lines = Vec::new();
+    let mut left = sentence.as_str();
+    while let Some((full, _)) = left.char_indices().nth(WIDTH) {
+        let fitting = &left[..full];
+        let after_clause = fitting.rfind("; ").max(fitting.rfind(". ")).map(|at| at + 1);
+        let at = after_clause.or_else(|| fitting.rfind(' ')).filter(|at| *at > 0).unwrap_or(full);
+        lines.push(left[..at].to_owned());
+        left = left[at..].trim_start();
+    }
+    lines.push(left.to_owned());
+
+    if lines.len() > MOST_LINES + 1 {
+        let more = lines.split_off(MOST_LINES).len();
+        lines.push(format!("({more} more lines, which `--json` has)"));
+    }
+    lines.join("\n") + &rest
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_long_first_line_is_broken() {
+        let clause = "a task of n1 waits for a datagram";
+        let short = [clause; 5].join("; ");
+        assert_eq!(folded(&short), short);
+
+        let long = [clause; 12].join("; ");
+        let text = folded(&format!("{long}\n{long}"));
+        let (sentence, quotation) = text.rsplit_once('\n').unwrap();
+        assert_eq!(quotation, long);
+        assert_eq!(sentence.replace('\n', " "), long);
+        assert!(sentence.lines().all(|line| line.starts_with("a task") && line.len() <= WIDTH), "{text}");
+    }
+
+    #[test]
+    fn an_endless_line_is_cut() {
+        let text = folded(&"é".repeat(20 * WIDTH));
+        assert_eq!(text.lines().count(), MOST_LINES + 1);
+        assert!(text.ends_with("(12 more lines, which `--json` has)"), "{text}");
+    }
+}

@@ -89,7 +89,7 @@ impl TokioUse {
         let order = match self.order {
             _ if !self.programs.values().any(|is_known| *is_known) => None,
             TaskOrder::Varied if !self.has_tasks => {
-                Some("no test has run a task of tokio, so there was no order to vary")
+                Some("no seed has run a task of tokio, so there was no order to vary")
             }
             TaskOrder::Varied => Some(
                 "tokio's tasks ran in other orders and with smaller budgets; only `#[sim_tokio::test]` also varies the budget of a main \

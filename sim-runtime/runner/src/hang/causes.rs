@@ -8,6 +8,8 @@
 //! | lost wake-up | further polls of a task let an awaited task end or reach another `.await` |
 //! | tasks wait for each other | to drop one ends the wait of the next, no task outside could end those waits, and the run needs them |
 //!
+//! If the run awaits several things at once, each of them must lead to the cause.
+//!
 //! Invariant: no rule concludes anything from an experiment that has failed, or from the poll in which a time limit has fallen.
 //! Not here: the words (`text.rs`).
 
@@ -47,7 +49,27 @@ impl Search<'_> {
             .or_else(|| self.endless_loop(&holders).map(Cause::Loop))
             .or_else(|| self.lost_wake().map(Cause::LostWake))
             .or_else(|| self.circle(&holders).map(Cause::Circle));
-        (cause, holders)
+        (cause.filter(|cause| self.explains_each_wait(cause, &holders)), holders)
+    }
+
+    /// A test may watch a task for its exit while it waits for something else. Whatever stops that task is then not why the test hangs.
+    fn explains_each_wait(&self, cause: &Cause, holders: &Holders) -> bool {
+        let blamed = match cause {
+            Cause::Circle(tasks) => &tasks[..],
+            Cause::Blocks(task) | Cause::Futurelock(task, _) | Cause::Loop(task) | Cause::LostWake(task) => {
+                std::slice::from_ref(task)
+            }
+        };
+        let leads_to_cause = |wait: &&Located| {
+            let reached = self.reached(holders.of(wait).to_vec(), holders, &|task| !task.log.is_awaited);
+            blamed.iter().any(|task| reached.contains(task))
+        };
+
+        self.tasks.awaited().filter(|task| !blamed.contains(&task.index)).all(|task| {
+            let waits = Vec::from_iter(self.waits_of(task).filter(|wait| wait.resource != Resource::Timer));
+            // If no wait has a known way there, an experiment has shown that the test needs the blamed task.
+            waits.iter().all(leads_to_cause) || !waits.iter().any(leads_to_cause)
+        })
     }
 
     /// Whether it matters that `blocked` keeps its thread. Otherwise it would wait as long on another one.

@@ -57,6 +57,27 @@ fn a_future_that_was_given_another_lock_is_no_futurelock() {
 }
 
 #[sim_tokio::test]
+fn a_circle_is_no_cause_if_the_test_also_waits_for_something_else() {
+    async fn lock_both(first: Arc<Mutex<()>>, second: Arc<Mutex<()>>) {
+        let _first = first.lock().await;
+        sleep(MS).await;
+        let _second = second.lock().await;
+    }
+    async fn program(is_only_watched: bool) {
+        let [one, other] = [(); 2].map(|()| Arc::new(Mutex::new(())));
+        let first = tokio::spawn(lock_both(one.clone(), other.clone()));
+        let second = tokio::spawn(lock_both(other, one));
+        tokio::select! {
+            _ = first => {}
+            _ = second, if !is_only_watched => {}
+            () = missed_signal(), if is_only_watched => {}
+        }
+    }
+    assert_headline(|| program(false).boxed(), "2 tasks wait for each other");
+    assert_headline(|| program(true).boxed(), "3 tasks wait\n");
+}
+
+#[sim_tokio::test]
 fn a_futurelock_of_a_bystander_is_no_cause() {
     async fn program(is_joined: bool) {
         let task = tokio::spawn(async {

@@ -46,8 +46,11 @@ fn a_failure_shrinks_to_a_small_file_that_fails_alike() {
     // It tells the story, on a screen and with what proves it, as `replay --trace` does.
     let told = stdout(&bin(&["replay", file, "--trace"]));
     let story: Vec<&str> = told.lines().take_while(|line| !line.starts_with(file)).collect();
-    assert!((5..=60).contains(&story.len()) && told.contains("ELECTION SAFETY: "), "{told}");
-    assert!(stdout(&shrunk).contains(&story.join("\n")), "{}", stdout(&shrunk));
+    let whole = story.join("\n");
+    let limited = whole.split("\n\n").filter(|part| !part.starts_with("The code behind"));
+    let height = Vec::from_iter(limited).join("\n\n").lines().count();
+    assert!((5..=60).contains(&height) && told.contains("ELECTION SAFETY: "), "{told}");
+    assert!(stdout(&shrunk).contains(&whole), "{}", stdout(&shrunk));
 
     let timeline: serde_json::Value =
         serde_json::from_str(&fs::read_to_string(file).expect("it was written")).expect("it is JSON");

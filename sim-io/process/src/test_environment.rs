@@ -2,9 +2,6 @@
 
 use std::path::PathBuf;
 
-#[cfg(supported)]
-pub use crate::native::confinement::{answer_confined, check_confinement, confine, has_confined_thread};
-
 /// The folders and the thread of a test.
 #[derive(Debug)]
 pub struct TestEnvironment {

@@ -37,7 +37,7 @@ impl AttemptReader {
             has_written: self.0.attempts.has_written.get(),
             lacks_server: self.0.attempts.lacks_server.get(),
             lacking_files: hidden.filter(|path| !is_optional(path)).collect(),
-            copied_files: self.0.files.missed.used(),
+            copied_files: self.0.files.missed.used.borrow().iter().cloned().collect(),
         }
     }
 }

@@ -23,9 +23,6 @@ use libc::{seccomp_data, sock_filter, sock_fprog};
 use sim_guard::unwatched;
 use syscalls::Sysno;
 
-use super::real_paths::named_by;
-use crate::syscalls::attempts::changes_metadata;
-
 /// The first version that covers truncation, that of Linux 6.2.
 const VERSION: ABI = ABI::V3;
 
@@ -52,6 +49,13 @@ pub fn confine(folder: &Path) -> Result<(), String> {
 /// Whether a thread of this process is confined.
 pub fn has_confined_thread() -> bool {
     FOLDER.get().is_some()
+}
+
+/// Whether a call changes the mode, the owner, the times or other attributes of a file.
+pub(crate) fn changes_metadata(call: Sysno) -> bool {
+    ["chmod", "chown", "utime", "setxattr", "removexattr", "file_setattr"]
+        .iter()
+        .any(|it| call.name().contains(it))
 }
 
 fn restrict(folder: &Path) -> Result<(), String> {
@@ -107,15 +111,19 @@ fn filter() -> Vec<sock_filter> {
 }
 
 /// Carries out a call of libc that changes a mode or a time within the folder, as `fs::copy` does. `None` for any other call. An error is
-/// its negated number.
+/// its negated number. `paths` returns those that the call names.
 ///
 /// # Safety
 /// As for the real call.
-pub unsafe fn answer_confined(number: c_long, arguments: [u64; 6]) -> Option<i64> {
+pub unsafe fn answer_confined(
+    number: c_long,
+    arguments: [u64; 6],
+    paths: &dyn Fn() -> Vec<PathBuf>,
+) -> Option<i64> {
     let folder = FOLDER.get()?;
     // The other calls of this kind may change a link, and not its target.
     Sysno::new(number as usize).filter(|call| call.name().contains("chmod") || *call == Sysno::utimensat)?;
-    let target = unwatched(|| named_by(number, arguments).pop()?.canonicalize().ok())?;
+    let target = unwatched(|| paths().pop()?.canonicalize().ok())?;
     if !target.starts_with(folder) {
         return None;
     }

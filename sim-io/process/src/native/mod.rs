@@ -40,7 +40,6 @@
 //! | `interpreter` | the interpreters that Linux loads for a program |
 //! | `landlock` | second barrier: Linux refuses changes of files, connections and signals |
 //! | `confinement` | keeps the body of a test, on the real machine, from writing outside one folder |
-//! | `real_paths` | the paths in a system call of this process |
 //! | `fiber` | the threads of a task node, which has no process |
 //!
 //! Invariant: no call of a node changes a real file, reads a hidden one, or reaches a real socket or a foreign process.
@@ -85,5 +84,4 @@ pub(crate) mod grants;
 pub(crate) mod interpreter;
 pub(crate) mod landlock;
 pub(crate) mod confinement;
-pub(crate) mod real_paths;
 pub(crate) mod fiber;

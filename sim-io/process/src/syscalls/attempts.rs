@@ -7,6 +7,7 @@ use ::syscalls::Sysno;
 use super::table::{self, Kind};
 use crate::abi::{Errno, Result};
 use crate::machine::attempts::AttemptLog;
+use crate::native::confinement::changes_metadata;
 use crate::native::seccomp::{Answer, SystemCall};
 
 pub(crate) fn note_attempt(log: &AttemptLog, call: &SystemCall, result: &Result<Answer>) {
@@ -32,11 +33,4 @@ pub(crate) fn changes_named_file(number: c_long, arguments: [u64; 6]) -> bool {
         return arguments[path_at + 1] as c_int & CHANGES != 0;
     }
     row.changes_files || changes_metadata(row.number)
-}
-
-/// Whether a call changes the mode, the owner, the times or other attributes of a file.
-pub(crate) fn changes_metadata(call: Sysno) -> bool {
-    ["chmod", "chown", "utime", "setxattr", "removexattr", "file_setattr"]
-        .iter()
-        .any(|it| call.name().contains(it))
 }

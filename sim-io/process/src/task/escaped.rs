@@ -35,8 +35,8 @@ use sim_runtime::external::without_watchdog;
 use super::node::TaskNodes;
 use crate::native::confinement::has_confined_thread;
 use crate::native::fiber::is_fiber;
-use crate::native::real_paths::{named_by, real_path};
 use crate::syscalls::attempts::changes_named_file;
+use crate::syscalls::real_paths::{named_by, real_path};
 use crate::syscalls::table;
 
 const REFUSED: i64 = -(libc::EPERM as i64);

@@ -41,8 +41,10 @@ pub use self::escaped::note_exit;
 pub use self::node::FIRST_DESCRIPTOR;
 use self::node::{TaskNode, TaskNodes};
 use self::thread::{TaskThread, Wait, with_current};
+pub use crate::native::confinement::{answer_confined, check_confinement, confine, has_confined_thread};
 use crate::native::fiber::Fiber;
 pub use crate::native::fiber::system_call;
+pub use crate::syscalls::real_paths::named_by;
 use crate::test_environment::TestEnvironment;
 
 /// Runs `main`, which must not panic, as a task node.

@@ -4,38 +4,22 @@
 //!
 //! Invariant: a path is copied at most once, so a file that the body has removed does not come back.
 
-use std::cell::{Cell, RefCell};
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use sim_guard::unwatched;
-use sim_ordered::OrderedSet;
 
 use super::{LastLink, Place, Source, Vfs};
 use crate::copy_rules::CopyRules;
 use crate::machine::hidden_files::is_optional;
 use crate::native::grants::normal;
-use crate::objects::fs::{Location, copied_from, is_for_debuggers, real_origin};
+use crate::objects::fs::{Location, MissedFiles, copied_from, is_for_debuggers, real_origin};
 
 /// The node has its own, and the real ones lead to other processes and to hardware.
 const GENERATED_FOLDERS: [&str; 3] = ["/dev", "/proc", "/sys"];
 
-/// The real files that a machine has got in this way.
-#[derive(Default)]
-pub(crate) struct MissedFiles {
-    /// Only the node of a body gets any.
-    pub(super) are_copied: Cell<bool>,
-    roots: RefCell<Vec<PathBuf>>,
-    /// The paths at or below the roots that lookups have led to.
-    used: RefCell<OrderedSet<PathBuf>>,
-}
-
 impl MissedFiles {
-    pub(crate) fn used(&self) -> Vec<PathBuf> {
-        self.used.borrow().iter().cloned().collect()
-    }
-
     /// A lookup has ended at `place`.
     pub(super) fn note_use(&self, request: &Request, place: &Place) {
         let Some(found) = place.entry.as_ref().or(request.may_create.then_some(&place.folder)) else {

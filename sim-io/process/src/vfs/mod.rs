@@ -34,7 +34,6 @@ use crate::abi::{Credentials, Pid, ROOT, Tid};
 use crate::machine::Machine;
 pub(crate) use initial::{FileSettings, Source, prepare};
 pub(crate) use lookup::{LastLink, Place};
-pub(crate) use missed::MissedFiles;
 pub(crate) use mounts::Mountable;
 pub(crate) use processes::location_of;
 pub(crate) use system::CGROUP;

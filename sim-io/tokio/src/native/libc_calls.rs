@@ -11,7 +11,7 @@ use libc::addrinfo;
 use sim_guard::{Real, c_name};
 use sim_io::net::ToSocketAddrs;
 use sim_process::task::{self, FIRST_DESCRIPTOR};
-use sim_process::test_environment::{answer_confined, has_confined_thread};
+use sim_process::task::{answer_confined, has_confined_thread};
 
 use super::note_use_of_runtime;
 
@@ -123,9 +123,11 @@ system_calls! {
 pub(super) unsafe fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> {
     // SAFETY: the caller keeps the contract of the call.
     match unsafe { task::system_call(number, arguments) } {
-        // SAFETY: as above.
         None => {
-            task::answer_outside(number, arguments).or_else(|| unsafe { answer_confined(number, arguments) })
+            let paths = || task::named_by(number, arguments);
+            // SAFETY: as above.
+            task::answer_outside(number, arguments)
+                .or_else(|| unsafe { answer_confined(number, arguments, &paths) })
         }
         result => result,
     }

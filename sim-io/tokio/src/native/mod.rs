@@ -54,8 +54,8 @@ use sim_io::runtime::tokio_order::{self, Obstacle};
 use sim_io::runtime::words::panic_message;
 use sim_process::fork_hooks::ForkHooks;
 use sim_process::task;
+pub(crate) use sim_process::task::{check_confinement, confine};
 use sim_process::test_environment::TestEnvironment;
-pub(crate) use sim_process::test_environment::{check_confinement, confine};
 use sim_tasks::freedoms::{self, Controls, Freedoms};
 use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 

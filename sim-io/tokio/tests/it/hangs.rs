@@ -538,6 +538,8 @@ fn reader_with_timeout(parts: &'static [&'static [u8]], syncs: bool) -> String {
         file.append(b"entry").await.unwrap();
         let sync = async { file.sync_all().await }; // the sync
         _ = timeout(if syncs { 1_000 * MS } else { Duration::from_nanos(1) }, sync).await;
+        // What a node drops at its end is no defect.
+        sleep(MS).await;
         Err::<(), _>("the end")
     };
     let simulation = Simulation::new("frames").duration(Duration::ZERO).workloads(1, move |_| program());

@@ -34,6 +34,7 @@ use std::path::PathBuf;
 use std::rc::Rc;
 
 use sim_io::fs::inodes::{Inode, Medium};
+use sim_ordered::OrderedSet;
 use sim_runtime::{Handle, NodeId};
 
 use crate::engine::BuiltIn;
@@ -62,7 +63,7 @@ pub(crate) struct Files {
     pub(crate) working_copies: RefCell<Vec<PathBuf>>,
     /// A folder within a working copy that is shown as a readable one, and not copied.
     pub(crate) uncopied: RefCell<Option<PathBuf>>,
-    pub(crate) missed: crate::vfs::MissedFiles,
+    pub(crate) missed: MissedFiles,
     pub(crate) cache: Rc<page_cache::PageCache>,
     pub(crate) mounts: mounts::Mounts,
     pub(crate) locks: locks::Locks,
@@ -73,6 +74,16 @@ pub(crate) struct Files {
     pub(crate) read_bytes: Cell<u64>,
     /// See [`crate::Process::built_in`].
     pub(crate) built_in: Cell<Option<(&'static str, BuiltIn)>>,
+}
+
+/// The real files that a machine has copied when the body of a test looked for them.
+#[derive(Default)]
+pub(crate) struct MissedFiles {
+    /// Only the node of a body gets any.
+    pub(crate) are_copied: Cell<bool>,
+    pub(crate) roots: RefCell<Vec<PathBuf>>,
+    /// The paths at or below the roots that lookups have led to.
+    pub(crate) used: RefCell<OrderedSet<PathBuf>>,
 }
 
 impl Default for Files {

@@ -3,11 +3,11 @@
 use std::ffi::{c_int, c_long};
 use std::path::{Path, PathBuf, absolute};
 
-use super::memory::Memory;
-use crate::syscalls::table::{self, Kind};
+use super::table::{self, Kind};
+use crate::native::memory::Memory;
 
 /// The absolute paths that a call names, in the order of its arguments. A call without a path names the file of its first argument.
-pub(crate) fn named_by(number: c_long, arguments: [u64; 6]) -> Vec<PathBuf> {
+pub fn named_by(number: c_long, arguments: [u64; 6]) -> Vec<PathBuf> {
     let kinds = table::row(number).map_or(&[][..], |row| row.arguments);
     let places = (0..kinds.len()).filter(|at| kinds[*at] == Kind::Path && arguments[*at] != 0);
     let paths = Vec::from_iter(places.map(|at| {

@@ -92,7 +92,7 @@ impl Examiner<'_> {
 
         // A wake that comes in any case would seem to be the result of an experiment.
         let Some(later) = self.longer_log() else { return false };
-        let mut resting = tasks.all.values().filter(|task| !is_busy(&task.log));
+        let mut resting = tasks.all.values().filter(|task| task.is_shown() && !is_busy(&task.log));
         resting.all(|task| later.tasks.get(task.index).is_some_and(|it| it.polls == task.log.polls))
     }
 }

@@ -211,8 +211,12 @@ fn each_offered_task_is_polled_once_under_any_choices() {
         while scheduler.has_sentinel() || !unoffered.is_empty() {
             if !scheduler.has_sentinel() || random.below(2) == 0 {
                 if let Some(task) = unoffered.next() {
-                    let offer = *random.pick(&[Offer, Offer, OfferEarly]);
-                    scheduler.on(offer(Step { task, ..A }, task));
+                    let step = Step { task, ..A };
+                    scheduler.on(if random.below(3) == 0 {
+                        OfferEarly(step, task)
+                    } else {
+                        Offer(step, task)
+                    });
                 }
             } else if let Ask(choice) = scheduler.on(Event::Turn) {
                 known.extend(choice.arrived);

@@ -18,6 +18,7 @@ impl TemporaryFolder {
 
     fn create() -> io::Result<Self> {
         let parent = env::temp_dir().canonicalize()?;
+        #[cfg_attr(not(unix), expect(unused_mut, reason = "only Unix has modes"))]
         let mut builder = fs::DirBuilder::new();
         #[cfg(unix)]
         std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);

@@ -6,7 +6,8 @@ use sim_runtime::marks::HELP;
 /// Other flags may only be repeated.
 pub fn combine(recorded: &[String], given: &[String]) -> Result<Vec<String>, String> {
     const CHANGEABLE: [&str; 3] = ["--path", "--set", "--upgrade"];
-    let (mut flags, given) = (pairs(recorded), pairs(given));
+    let mut flags = pairs(recorded);
+    let given = pairs(given);
     for (flag, value) in &given {
         if !CHANGEABLE.contains(flag) && values(&flags, flag) != values(&given, flag) {
             return Err(format!(

@@ -18,7 +18,8 @@ pub fn last_lines(world: &Handle, node: NodeId) -> Option<String> {
 pub fn refused_calls(world: &Handle) -> Vec<String> {
     let mut groups: Vec<(Vec<String>, Vec<String>)> = Vec::new();
     for node in (1..world.node_count()).map(NodeId) {
-        let (calls, name) = (world.calls_refused_to(node), world.node_summary(node).name);
+        let calls = world.calls_refused_to(node);
+        let name = world.node_summary(node).name;
         match groups.iter_mut().find(|(known, _)| *known == calls) {
             Some((_, names)) => names.push(name),
             None if calls.is_empty() => {}

@@ -35,7 +35,8 @@ const REORDERED: &str = "tokio tasks that overtook others";
 const NOT_FOUND: &str = "tokio runtimes whose tasks were not found";
 const FOREIGN: &str = "tokio runtimes of the program's own";
 const THREADS: &str = "tokio runtimes with threads";
-crate::declare_counters!(Nodes: REORDERED, NOT_FOUND, FOREIGN, THREADS);
+const PAUSED_LOCAL_SET: &str = "tokio local sets with a paused clock";
+crate::declare_counters!(Nodes: REORDERED, NOT_FOUND, FOREIGN, THREADS, PAUSED_LOCAL_SET);
 
 /// One poll of a task.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -68,6 +69,8 @@ pub enum Obstacle {
     Foreign,
     /// It has several threads, where a held task could wait behind one that blocks.
     Threads,
+    /// It is a `LocalSet`, and the clock is paused. See `scheduler` in crate `sim-tasks`.
+    PausedLocalSet,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -131,6 +134,7 @@ pub fn warning(coverage: &Coverage) -> Option<String> {
             THREADS,
             "in a runtime with several threads, the seed switches threads, and each takes its tasks in tokio's order",
         ),
+        (PAUSED_LOCAL_SET, "while the clock is paused, the tasks of a `LocalSet` keep tokio's order"),
     ];
     let (_, reason) = reasons.into_iter().find(|(counter, _)| coverage.get(counter) > 0)?;
     Some(format!("warning: not covered: all orders of tokio's tasks: {reason}"))
@@ -255,6 +259,7 @@ impl Handle {
             Request::Note(Obstacle::NotFound) => NOT_FOUND,
             Request::Note(Obstacle::Foreign) => FOREIGN,
             Request::Note(Obstacle::Threads) => THREADS,
+            Request::Note(Obstacle::PausedLocalSet) => PAUSED_LOCAL_SET,
         };
         self.count(counter, 1);
         self.count(REORDERED, 0);

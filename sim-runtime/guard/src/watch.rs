@@ -125,8 +125,7 @@ pub(crate) fn call_thread_hook() {
 }
 
 /// Answers a system call, given by its number and arguments, or returns `None`. An error is its negated number.
-#[doc(hidden)]
-pub type CallHook = unsafe fn(std::ffi::c_long, [u64; 6]) -> Option<i64>;
+pub(crate) type CallHook = unsafe fn(std::ffi::c_long, [u64; 6]) -> Option<i64>;
 
 static CALL_HOOK: OnceLock<CallHook> = OnceLock::new();
 

@@ -163,8 +163,7 @@ where
 }
 
 /// Makes the main future of a test, whose output is its error.
-#[doc(hidden)]
-pub type MakeMain = Box<dyn Fn() -> LocalBoxFuture<'static, Option<String>> + Send + Sync>;
+pub(crate) type MakeMain = Box<dyn Fn() -> LocalBoxFuture<'static, Option<String>> + Send + Sync>;
 
 /// Runs the seeds of such a test in this process. `place` is its line.
 #[doc(hidden)]

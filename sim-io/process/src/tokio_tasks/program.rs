@@ -290,11 +290,21 @@ impl Answer<'_> {
         if !runtime.takes_offer() {
             return self.pass(id, &task);
         }
-        if runtime.has_threads {
-            runtime.next_step(&task);
+        if runtime.has_threads || self.is_paused_local_set(id) {
+            self.process.runtime(id).next_step(&task);
             return self.poll_with_freedoms(id, &task);
         }
         self.hold(id, task)
+    }
+
+    /// Tells the run if it is.
+    fn is_paused_local_set(&mut self, id: SchedulerId) -> bool {
+        let is_paused =
+            self.process.runtime(id).is_local_set && self.process.stub.has_paused_clock(self.thread.pointer);
+        if is_paused && !std::mem::replace(&mut self.process.runtime(id).has_noted_pause, true) {
+            tokio_order::note_obstacle(Obstacle::PausedLocalSet);
+        }
+        is_paused
     }
 
     fn add_runtime(&mut self, id: SchedulerId, tests: &mut Tests) -> Result<()> {
@@ -304,7 +314,9 @@ impl Answer<'_> {
         }
 
         let queue = if self.process.varies_order { tests.open_queue(self.thread) } else { None };
-        self.process.runtimes.insert(id, Runtime::new(queue, self.thread.id, has_threads));
+        let mut runtime = Runtime::new(queue, self.thread.id, has_threads);
+        runtime.is_local_set = self.process.stub.is_local_set(id.address, self.thread.pointer);
+        self.process.runtimes.insert(id, runtime);
         self.process.forget_ended()
     }
 

@@ -36,6 +36,9 @@ pub(super) struct Runtime {
     pub(super) thread: Tid,
     /// Only the budget of its tasks varies then, since a held task could wait behind one that blocks its thread.
     pub(super) has_threads: bool,
+    pub(super) is_local_set: bool,
+    /// Whether the run has heard that its tasks keep their order while the clock is paused.
+    pub(super) has_noted_pause: bool,
     /// Invariant: it is there exactly while the scheduler has one.
     pub(super) sentinel: Option<Sentinel>,
     held_wake: Option<Call>,
@@ -60,6 +63,8 @@ impl Runtime {
             draws: queue.and_then(|_| Draws::of_remote_process()),
             thread,
             has_threads,
+            is_local_set: false,
+            has_noted_pause: false,
             sentinel: None,
             held_wake: None,
             main_ends: 0,

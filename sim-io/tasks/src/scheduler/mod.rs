@@ -13,6 +13,8 @@
 //!
 //! tokio looks at its events, and so wakes the tasks that have yielded, when its queue is empty or after 61 polls. The rounds of the
 //! sentinel count as polls, so that look can come *early*. With a paused clock, the steps that it wakes wait for the ready ones.
+//! A `LocalSet` also counts to 61, and then polls the future in its `run_until`, which ends a yield. No driver can hold that poll back.
+//! So while the clock is paused, they do not offer the tasks of a `LocalSet` here, but poll them at once.
 //!
 //! Invariants: while a task is held, the scheduler has a sentinel; the run hears of each ready step at most once.
 //! Not here: what a sentinel is made of, and how a task is polled (the drivers); the choice (`tokio_order` in crate `sim-runtime`).

@@ -14,14 +14,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, Wake, Waker};
 
-use sim_io::runtime::tokio_order::{self, Step, Turn};
+use sim_io::runtime::tokio_order::{self, Obstacle, Step, Turn};
 use sim_ordered::{OrderedMap, OrderedSet};
 use sim_tasks::freedoms::{Freedoms, StepOutcome};
 use sim_tasks::layout::header::SchedulerId;
 use sim_tasks::layout::{EVENT_INTERVAL, Header};
 use sim_tasks::scheduler::{Call, Choice, Event, ROUNDS_UNTIL_EVENTS, Scheduler};
 use sim_tasks::steps::Steps;
-use tokio::runtime::{Runtime, RuntimeMetrics};
+use tokio::runtime::{Handle, Runtime, RuntimeMetrics};
 
 use super::executable::address_of;
 use super::raw_task::RawTask;
@@ -75,11 +75,18 @@ struct Queue {
     chooser: Chooser,
     /// The address of the held task that is in tokio's queue. That queue has its reference meanwhile.
     sentinel: Cell<Option<usize>>,
+    /// Whether the run has heard that its tasks keep their order.
+    has_noted_pause: Cell<bool>,
 }
 
 impl Queue {
     fn new(chooser: Chooser) -> Self {
-        Self { scheduler: RefCell::default(), chooser, sentinel: Cell::new(None) }
+        Self {
+            scheduler: RefCell::default(),
+            chooser,
+            sentinel: Cell::new(None),
+            has_noted_pause: Cell::new(false),
+        }
     }
 
     fn on(&self, event: Event<Offered>) -> Call<Offered> {
@@ -237,6 +244,12 @@ fn key_of(task: &RawTask) -> Option<(usize, u64)> {
     Some((task.address(), task.header()?.0.id))
 }
 
+/// Only within a runtime.
+fn is_of_current_runtime(task: &RawTask) -> bool {
+    let scheduler = task.header().and_then(|(header, _)| header.scheduler);
+    scheduler.is_some_and(|scheduler| scheduler.address == address_of(&Handle::current()))
+}
+
 /// See [`crate::keep_task_order`].
 pub(super) fn keep() {
     if let Mode::Chosen(order) = MODE.get() {
@@ -276,8 +289,15 @@ impl Order<'_> {
         }
 
         let step = self.steps.borrow_mut().next(address as u64, offered.id, code);
-        let is_early = self.woken_early.borrow_mut().remove(&(address, offered.id));
-        if self.is_runtime(queue) && self.has_no_rival() {
+        let is_early = self.take_early_wake(address, offered.id);
+        if self.is_runtime(queue) {
+            if self.has_no_rival() {
+                return self.poll(queue, offered);
+            }
+        } else if paused_clock::is_paused() && !is_of_current_runtime(&offered.task) {
+            if !queue.has_noted_pause.replace(true) {
+                tokio_order::note_obstacle(Obstacle::PausedLocalSet);
+            }
             return self.poll(queue, offered);
         }
 
@@ -285,6 +305,12 @@ impl Order<'_> {
         if let Call::SendSentinel = queue.on(event) {
             queue.lend_sentinel().schedule();
         }
+    }
+
+    fn take_early_wake(&self, address: usize, id: u64) -> bool {
+        let mut woken_early = self.woken_early.borrow_mut();
+        // It is nearly always empty, and a search is dear in a build that is not optimised.
+        !woken_early.is_empty() && woken_early.remove(&(address, id))
     }
 
     /// Whether the steps that tokio's latest look has woken must wait. Others can be ready if it has looked because of the number of

@@ -26,9 +26,21 @@ pub(super) unsafe fn header_at(address: *const u64) -> Option<(Header, &'static 
 }
 
 fn table_at(address: u64) -> Option<&'static TaskTable> {
-    let tables = &EXECUTABLE.tables.tasks;
-    let place = tables.binary_search_by_key(&address.wrapping_sub(EXECUTABLE.base), |table| table.address);
-    Some(&tables[place.ok()?])
+    let executable = &*EXECUTABLE;
+    let tables = executable.tables.tasks.as_slice();
+    let wanted = address.wrapping_sub(executable.base);
+
+    // Each poll and wake comes here, in users' builds without optimisation. There the search of `std` takes several times as long.
+    let (mut start, mut end) = (0, tables.len());
+    while start < end {
+        let middle = (start + end) / 2;
+        let table = &tables[middle];
+        if table.address == wanted {
+            return Some(table);
+        }
+        if table.address < wanted { start = middle + 1 } else { end = middle }
+    }
+    None
 }
 
 impl RawTask {

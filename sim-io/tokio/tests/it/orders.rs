@@ -195,6 +195,23 @@ fn a_runtime_that_the_program_builds_is_reported_as_not_covered() {
     );
 }
 
+#[sim_tokio::test]
+fn a_local_set_is_reported_as_not_covered_only_with_a_paused_clock() {
+    let warning = |is_paused: bool| {
+        let body = move || async move {
+            if is_paused {
+                tokio::time::pause();
+            }
+            let task = async { spawn_local(async {}).await.unwrap() };
+            LocalSet::new().run_until(task).await;
+        };
+        let simulation = Simulation::new("local").workloads(1, move |_| on_tokio_task(body()));
+        tokio_order::warning(&simulation.run_seed(2).coverage)
+    };
+    assert!(warning(true).is_some_and(|text| text.contains("`LocalSet` keep tokio's order")));
+    assert_eq!(warning(false), None);
+}
+
 /// The order of the tasks is noticed two seconds later.
 async fn notices_order_late() {
     tokio::time::sleep(Duration::from_secs(1)).await;

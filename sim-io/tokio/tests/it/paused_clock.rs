@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use std::time::Duration;
 
 use sim_tokio::cancellable;
-use tokio::task::{unconstrained, yield_now};
+use tokio::task::{LocalSet, spawn_local, unconstrained, yield_now};
 use tokio::time::{Instant, advance, sleep, sleep_until};
 
 const MS: Duration = Duration::from_millis(1);
@@ -59,6 +59,31 @@ async fn a_task_yields_to_many_tasks() {
 #[sim_tokio::test(start_paused = true)]
 async fn a_task_yields_to_the_main_future() {
     yield_beside_main().await;
+}
+
+/// A `LocalSet` polls 61 tasks before it comes back to the future in its `run_until`.
+#[sim_tokio::test(start_paused = true)]
+async fn a_yield_in_run_until_lets_many_local_tasks_run() {
+    fn spawn_chain(count: Arc<AtomicU32>, length: u32) {
+        spawn_local(async move {
+            count.fetch_add(1, SeqCst);
+            if length > 1 {
+                spawn_chain(count, length - 1);
+            }
+        });
+    }
+
+    for (chains, length) in [(61, 1), (1, 61), (6, 10)] {
+        let count = Arc::new(AtomicU32::new(0));
+        let body = async {
+            for _ in 0..chains {
+                spawn_chain(count.clone(), length);
+            }
+            yield_now().await;
+            assert_eq!(count.load(SeqCst), chains * length);
+        };
+        LocalSet::new().run_until(body).await;
+    }
 }
 
 #[sim_tokio::test]

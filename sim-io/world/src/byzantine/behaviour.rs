@@ -81,8 +81,7 @@ behaviours! {
 }
 
 /// Name and range. The guide says what the values mean.
-#[doc(hidden)]
-pub type Parameter = (&'static str, RangeInclusive<u64>);
+pub(crate) type Parameter = (&'static str, RangeInclusive<u64>);
 
 const GROUP: Parameter = ("group", 0..=u16::MAX as u64);
 const SEPARATION: Parameter = ("separation", 0..=2);

@@ -54,7 +54,8 @@ mod edit;
 use sim_ordered::CompactSort;
 use sim_runtime::schedule::Schedule;
 
-pub use choices::{Candidates, Choices, Probing, SeedFilter};
+pub(crate) use choices::SeedFilter;
+pub use choices::{Candidates, Choices, Probing};
 pub use draws::Draws;
 pub use long_outage::Longest;
 pub use permitted::{Added, Enabled, Search};

@@ -18,10 +18,8 @@ use std::ops::Range;
 
 use crate::plan::{FaultKind, FullPlan, Incident, Table};
 
-#[doc(hidden)]
-pub const FIRST_SHARED: u32 = 1;
-#[doc(hidden)]
-pub const FIRST_AT_RARE_MOMENTS: u32 = 1_900_000_000;
+pub(crate) const FIRST_SHARED: u32 = 1;
+pub(crate) const FIRST_AT_RARE_MOMENTS: u32 = 1_900_000_000;
 #[doc(hidden)]
 pub const FIRST_OF_SWEEPS: u32 = 2_000_000_000;
 #[doc(hidden)]
@@ -43,13 +41,11 @@ pub fn of_kind(kind: FaultKind) -> Range<u32> {
     block_from(BLOCK_SIZE * kind as u32 + 1)
 }
 
-#[doc(hidden)]
-pub fn of_custom_kind(nth: usize) -> Range<u32> {
+pub(crate) fn of_custom_kind(nth: usize) -> Range<u32> {
     block_from(BLOCK_SIZE * (FIRST_CUSTOM_BLOCK + nth as u32) + 1)
 }
 
-#[doc(hidden)]
-pub fn of_incident(incident: Incident) -> Range<u32> {
+pub(crate) fn of_incident(incident: Incident) -> Range<u32> {
     block_from(BLOCK_SIZE * (FIRST_INCIDENT_BLOCK + incident as u32))
 }
 

@@ -34,8 +34,7 @@ impl Quiet {
         self.is_suspended.get()
     }
 
-    #[doc(hidden)]
-    pub fn set_suspended(&self, is_suspended: bool) {
+    pub(crate) fn set_suspended(&self, is_suspended: bool) {
         if self.is_suspended.replace(is_suspended) && !is_suspended {
             self.resumed.notify_waiters();
         }

@@ -178,15 +178,13 @@ impl Net {
     }
 
     /// Whether that link is cut or held, or a fault slows it, or loses or duplicates its messages.
-    #[doc(hidden)]
-    pub fn is_impaired(&self, from: NodeId, to: NodeId) -> bool {
+    pub(crate) fn is_impaired(&self, from: NodeId, to: NodeId) -> bool {
         let NetworkState { links, held, .. } = &self.network.borrow().net;
         links.is_cut(from, to) || links.has_fault(from, to) || held.has((from, to))
     }
 
     /// Whether `node` drops new connections for a reason that its program cannot remove. That can long outlast a partition.
-    #[doc(hidden)]
-    pub fn is_full_of_handshakes(&self, node: NodeId) -> bool {
+    pub(crate) fn is_full_of_handshakes(&self, node: NodeId) -> bool {
         let network = self.network.borrow();
         network.streams.is_full_of_handshakes(node, network.net.config.tcp.backlog)
     }

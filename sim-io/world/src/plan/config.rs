@@ -137,8 +137,7 @@ impl PlanConfig {
 
     /// The numbers of the nodes among which faults choose their targets, and of the clients after them. Without servers, the clients
     /// are the program under test.
-    #[doc(hidden)]
-    pub fn targets_and_clients(&self) -> (u16, u16) {
+    pub(crate) fn targets_and_clients(&self) -> (u16, u16) {
         if self.servers == 0 { (self.clients, 0) } else { (self.servers, self.clients) }
     }
 

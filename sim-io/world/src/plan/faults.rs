@@ -126,8 +126,6 @@ impl Drift {
     /// The largest drift, fast or slow, of a fault that a seed or a search draws. While the fault lasts, its drift replaces
     /// that of the node's clock: drifts never add up.
     pub const MAX_DRAWN_PPM: u32 = Self::MIN_DRAWN_PPM << (Self::DOUBLINGS + 1);
-    #[doc(hidden)]
-    pub const MIN_DRAWN_PPM: u32 = 50;
-    #[doc(hidden)]
-    pub const DOUBLINGS: u32 = 10;
+    pub(crate) const MIN_DRAWN_PPM: u32 = 50;
+    pub(crate) const DOUBLINGS: u32 = 10;
 }

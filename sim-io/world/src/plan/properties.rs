@@ -183,15 +183,13 @@ impl FaultKind {
     }
 
     /// Whether it strikes links, and not nodes.
-    #[doc(hidden)]
-    pub fn is_of_links(self) -> bool {
+    pub(crate) fn is_of_links(self) -> bool {
         let Properties { impact, condition, .. } = self.properties();
         impact == Impact::CutOff || condition.is_some() || self == Self::ResetConnections
     }
 
     /// Whether it makes this condition worse.
-    #[doc(hidden)]
-    pub fn worsens(self, condition: Condition) -> bool {
+    pub(crate) fn worsens(self, condition: Condition) -> bool {
         self.properties().condition.is_some_and(|worsened| worsened.name() == condition.name())
     }
 }

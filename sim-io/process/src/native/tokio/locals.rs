@@ -114,6 +114,11 @@ impl Stub {
         })
     }
 
+    /// Whether the scheduler at `address`, of which the thread polls a task, is a `LocalSet`. A runtime is named by the thread's context.
+    pub(crate) fn is_local_set(&self, address: u64, thread_pointer: u64) -> bool {
+        !self.words_of_contexts(thread_pointer).any(|word| word == address)
+    }
+
     fn words_of_contexts(&self, thread_pointer: u64) -> impl Iterator<Item = u64> {
         self.program.locals.contexts.iter().flat_map(move |(distance, len)| {
             self.memory

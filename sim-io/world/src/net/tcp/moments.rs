@@ -52,8 +52,7 @@ impl Connection {
 
 impl Tcp {
     /// Resets the connection with this number, if it is open. Both ends learn it at once.
-    #[doc(hidden)]
-    pub fn reset_connection(&self, world: &Handle, id: u64) {
+    pub(crate) fn reset_connection(&self, world: &Handle, id: u64) {
         self.for_each(world, |connection, out| {
             if connection.id == id && connection.is_open() {
                 for side in [CLIENT, SERVER] {

@@ -100,9 +100,10 @@ fn slow_correct_tests_pass_and_repeat() {
 #[ignore = "slow"]
 fn slow_with_a_paused_clock_a_yield_lets_the_ready_tasks_run() {
     let project = project("paused", include_str!("paused.rs.txt"));
-    let (_, tests) = failed_tests(&project, "--seeds 32 -- cargo test --offline");
+    let (output, tests) = failed_tests(&project, "--seeds 32 -- cargo test --offline");
     let names = Vec::from_iter(tests.iter().map(|test| test["name"].as_str().unwrap()));
     assert_eq!(names, ["z_a_running_clock_has_no_such_rule"], "{tests:#?}");
+    assert_has(&output.stdout, &["the tasks of a `LocalSet` keep tokio's order"]);
 }
 
 #[test]

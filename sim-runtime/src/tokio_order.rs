@@ -241,6 +241,10 @@ impl Queue {
         self.by_rank.remove(&(Reverse(rank), arrival));
         self.turns += 1;
 
+        // Only a pinned order has any.
+        if self.waiting.is_empty() {
+            return Some((arrival, step));
+        }
         for freed in self.waiting.remove(&self.key(step)).unwrap_or_default() {
             let Some(ready) = self.ready.get_mut(&freed) else { continue };
             ready.rank = FREE;
@@ -342,7 +346,10 @@ impl Handle {
             log.borrow_mut().tokio_order.note_run(place, arrival);
         }
         let overtakes = queue.ready.first_key_value().is_some_and(|(oldest, _)| *oldest < arrival);
-        self.count(REORDERED, overtakes.into());
+        // A count of 0 tells the report that tasks could have overtaken others. Once is enough for that.
+        if overtakes || queue.turns == 1 {
+            self.count(REORDERED, overtakes.into());
+        }
         self.core.draws.note_choice(step.task);
         Some(step.task)
     }

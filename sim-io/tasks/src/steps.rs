@@ -39,6 +39,9 @@ impl Steps {
 
     /// `None` if that task was never offered.
     pub fn latest(&mut self, address: u64, id: u64) -> Option<&mut Latest> {
-        self.latest.get_mut(&address).filter(|latest| latest.id == id)
+        match self.latest.get_mut(&address) {
+            Some(latest) if latest.id == id => Some(latest),
+            _ => None,
+        }
     }
 }

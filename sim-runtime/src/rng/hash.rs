@@ -5,7 +5,7 @@
 /// Mixes two words into one. The mixer behind every field, identity and digest.
 ///
 /// The finaliser of splitmix64 (Steele, Lea, Flood 2014) over `a * odd + b`.
-#[inline]
+#[inline(always)]
 pub const fn mix(a: u64, b: u64) -> u64 {
     let mut z = a.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(b).wrapping_add(0x9E37_79B9_7F4A_7C15);
     z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);

@@ -102,6 +102,18 @@ pub fn is_killed() -> bool {
     with_current(|thread| thread.node.is_over.get()) == Some(true)
 }
 
+/// Lets `duration_ns` pass if the caller is a task node. Returns `false` instead if that node [was killed](is_killed).
+pub fn take_time_if_alive(duration_ns: u64) -> bool {
+    let is_killed = with_current(|thread| {
+        let is_over = thread.node.is_over.get();
+        if !is_over {
+            thread.node.world.take_time(duration_ns);
+        }
+        is_over
+    });
+    !matches!(is_killed, Some(true))
+}
+
 /// The caller has set up its event loop, on the first descriptor that it opened. A kill wakes `waker`.
 pub fn begin_event_loop(waker: &Waker) {
     with_current(|thread| thread.node.begin_event_loop(waker));

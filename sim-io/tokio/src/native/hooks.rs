@@ -59,12 +59,11 @@ pub(crate) fn let_polls_take_time() {
 
 /// Returns whether the poll may take place, which it may not in a node that was killed.
 pub(super) fn begin_poll() -> bool {
-    let is_alive = !task::is_killed();
-    if is_alive && POLLS_TAKE_TIME.load(Ordering::Relaxed) && task::is_inside() {
-        // `Handle::current` would count as a call of `sim-io` by the body, within whose poll a `LocalSet` runs.
-        sim_io::runtime::Handle::try_current().inspect(|world| world.take_time(POLL_TAKES_NS));
+    if POLLS_TAKE_TIME.load(Ordering::Relaxed) {
+        task::take_time_if_alive(POLL_TAKES_NS)
+    } else {
+        !task::is_killed()
     }
-    is_alive
 }
 
 fn poll(task: RawTask) {

@@ -10,7 +10,7 @@ use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::external::without_watchdog;
 use sim_runtime::rng::hash_name;
 
-use super::packages::Package;
+use super::packages::{Package, without_hash};
 use super::shared::{self, SharedSite};
 use super::sites::{Site, sites_in};
 
@@ -109,9 +109,8 @@ fn of_symbols(table: &SymbolTable) -> impl Iterator<Item = Entry> {
 
 /// Leaves out what a compiler adds to a symbol: Rust's hashes of the build, and suffixes such as `.constprop.0`.
 fn lasting_hash(symbol: &str) -> u64 {
-    let is_rust = symbol.starts_with("_ZN") && symbol.contains("17h");
-    let name = match symbol.rsplit_once("17h").filter(|_| is_rust) {
-        Some((path, _)) => path,
+    let name = match without_hash(symbol) {
+        Some(path) => path,
         None => symbol.split('.').next().unwrap_or(symbol),
     };
     hash_name(name)

@@ -18,7 +18,7 @@ mod breakpoints;
 
 use std::fs::File;
 use std::os::unix::fs::MetadataExt;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use sim_ordered::OrderedMap;
 use sim_runtime::external::without_watchdog;
@@ -36,7 +36,7 @@ pub(crate) const IS_DECODED: bool = cfg!(target_arch = "x86_64");
 type Version = (u64, u64, u64, i64, i64);
 
 /// A result for each file. That of a file with a name is computed once in the life of this process.
-pub(super) struct ByFile<T>(Mutex<OrderedMap<Version, T>>);
+pub(super) struct ByFile<T>(Mutex<OrderedMap<Version, Arc<OnceLock<T>>>>);
 
 impl<T: Clone + Default> ByFile<T> {
     pub(super) const fn new() -> Self {
@@ -47,16 +47,16 @@ impl<T: Clone + Default> ByFile<T> {
         sim_guard::unwatched(|| {
             let Ok(status) = file.metadata() else { return T::default() };
             let version = (status.dev(), status.ino(), status.size(), status.ctime(), status.ctime_nsec());
-            let known = || self.0.lock().expect("nothing panics under this lock");
-            if let Some(result) = known().get(&version) {
+            let slot = if status.nlink() > 0 {
+                self.0.lock().expect("nothing panics under this lock").entry(version).or_default().clone()
+            } else {
+                Arc::default()
+            };
+            if let Some(result) = slot.get() {
                 return result.clone();
             }
-            // In a debug build that can take seconds, which are not the program's.
-            let result = without_watchdog(compute);
-            if status.nlink() > 0 {
-                known().insert(version, result.clone());
-            }
-            result
+            // In a debug build that can take seconds, which are not the program's. Other runs wait here for the first.
+            without_watchdog(|| slot.get_or_init(compute).clone())
         })
     }
 }

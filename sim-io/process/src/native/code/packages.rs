@@ -46,6 +46,13 @@ impl Package {
     }
 
     pub(super) fn of_symbol(name: &str) -> Self {
+        // Most names of an unoptimised program are these, and they need no parsing.
+        if ["_ZN4core", "_ZN5alloc", "_ZN3std"].iter().any(|start| name.starts_with(start))
+            && without_hash(name).is_some()
+        {
+            return Self::Standard;
+        }
+
         // How much of the simulator's own code runs in a node depends on what is logged.
         let is_ours = |name: &str| name.starts_with("sim_") || name.starts_with("tracing");
         match crate_of(name) {
@@ -58,11 +65,27 @@ impl Package {
     }
 }
 
+/// The part before the hash of the build, if this is a name in Rust's older scheme.
+pub(super) fn without_hash(name: &str) -> Option<&str> {
+    /// `17h`, sixteen digits and `E`.
+    const HASH_LEN: usize = 20;
+
+    if !name.starts_with("_ZN") {
+        return None;
+    }
+    // A test has some 200,000 names, and a search in each is slow without optimisation. Nearly all end with the hash.
+    let start = name.len().saturating_sub(HASH_LEN);
+    if let [b'1', b'7', b'h', .., b'E'] = name.as_bytes()[start..] {
+        return Some(&name[..start]);
+    }
+    Some(name.rsplit_once("17h")?.0)
+}
+
 /// The first crate in a mangled name of Rust, in either scheme.
 fn crate_of(name: &str) -> Option<&str> {
     let counted = match name.strip_prefix("_R") {
         Some(path) => path.split_once("Cs")?.1.split_once('_')?.1,
-        None => name.strip_prefix("_ZN").filter(|path| path.contains("17h"))?,
+        None => without_hash(name)?.strip_prefix("_ZN")?,
     };
     let (len, rest) = counted.split_at(counted.find(|letter: char| !letter.is_ascii_digit())?);
     // The implementation of a trait begins as `_$LT$alloc..string..String`.

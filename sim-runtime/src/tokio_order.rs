@@ -132,7 +132,7 @@ pub fn warning(coverage: &Coverage) -> Option<String> {
         (FOREIGN, "in a runtime of the program's own, only the order of threads varies"),
         (
             THREADS,
-            "in a runtime with several threads, the seed switches threads, and each takes its tasks in tokio's order",
+            "in a runtime with several threads or within a blocking job, each thread takes its tasks in tokio's order",
         ),
         (PAUSED_LOCAL_SET, "while the clock is paused, the tasks of a `LocalSet` keep tokio's order"),
     ];

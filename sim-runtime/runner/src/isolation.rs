@@ -81,8 +81,11 @@ pub(crate) fn isolated_under<R: Send>(
     let hung_after = hung_after();
     let limit = Limit::of(1);
     let progress = Arc::new(RunMonitor::with_limit(hung_after));
-    on_new_thread(&progress, run, &mut |end| {
-        end_process_if_hung(&progress, hung_after, limit.as_ref(), oversight, end)
+    // The caller may be a run that repeats itself to judge a failure. Its own watchdog must not count that time.
+    awaiting_other_runs(|| {
+        on_new_thread(&progress, run, &mut |end| {
+            end_process_if_hung(&progress, hung_after, limit.as_ref(), oversight, end)
+        })
     })
 }
 

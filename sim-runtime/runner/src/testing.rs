@@ -460,10 +460,10 @@ fn warn_of_excused(test: &Test, review: &Review) {
     for Kind { seed, failure, .. } in review.excused() {
         let evidence = failure.evidence.lines().next().unwrap_or_default();
         refused::print_uncaptured(&format!(
-            "{}: warning: seed {seed} fails, but {}: {}: {evidence}; reproduce: {}\n",
+            "{}: warning: seed {seed} fails, but {}\n  {evidence}\n  {}\n  reproduce: {}\n",
             test.path(),
             Occurrence::NotOnTokio,
-            failure.category,
+            Occurrence::HELP_FOR_WARNING,
             test.reproduce(seed),
         ));
     }

@@ -33,6 +33,12 @@ impl Freedom {
     }
 }
 
+impl Occurrence {
+    /// [`Self::NotOnTokio`] is about the test as it is written, and does not clear the code that it tests.
+    pub const HELP_FOR_WARNING: &str = "help: the test passes. If this is the fault of the tested code, it can still occur \
+        in a task that has just done 128 operations, or with `flavor = \"multi_thread\"`";
+}
+
 /// The words after "can happen:".
 impl fmt::Display for Occurrence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -92,8 +92,8 @@ impl TokioUse {
                 Some("no seed has run a task of tokio, so there was no order to vary")
             }
             TaskOrder::Varied => Some(
-                "tokio's tasks ran in other orders and with smaller budgets; only `#[sim_tokio::test]` also varies the budget of a main \
-                 future, replaces wakers and cancels marked futures",
+                "tokio's tasks ran in other orders and with smaller budgets; only `#[sim_tokio::test]` also replaces wakers and \
+                 cancels marked futures",
             ),
             _ => Some("tokio's tasks ran only in their usual order"),
         };

@@ -23,8 +23,7 @@ use sim_runtime::query::StackFrame;
 
 pub use self::polls::{Controls, Freedoms, note_use_of_waker, renounce};
 
-/// Their numbers in timelines are their places here.
-const OF_POLLS: [Freedom; 3] = [Freedom::Gather, Freedom::Budget, Freedom::NewWaker];
+const OF_POLLS: &[Freedom] = &[Freedom::Gather, Freedom::Budget, Freedom::NewWaker];
 
 /// What the driver must know after a step.
 #[derive(Copy, Clone, Default)]
@@ -48,14 +47,14 @@ pub struct PollPlan {
 
 /// The keys of the decisions whose explanations name the `.await` at which a poll ends, by the place of their freedom.
 #[derive(Copy, Clone, Default)]
-pub struct WantedStacks([Option<u64>; OF_POLLS.len()]);
+pub struct WantedStacks([Option<u64>; Freedom::ALL.len()]);
 
 impl WantedStacks {
-    const NONE: Self = Self([None; OF_POLLS.len()]);
+    const NONE: Self = Self([None; Freedom::ALL.len()]);
 
     #[inline]
     fn is_empty(&self) -> bool {
-        matches!(self.0, [None, None, None])
+        matches!(self.0, [None, None, None, None, None])
     }
 
     /// The waker of the polled task is being cloned. `stack` reads the frames of that poll, if it is in another process.
@@ -70,13 +69,13 @@ impl WantedStacks {
 pub struct Draws {
     offer: Offer,
     /// By the place of a freedom. Its rate falls with this number.
-    taken: [Cell<u64>; OF_POLLS.len()],
+    taken: [Cell<u64>; Freedom::ALL.len()],
 }
 
 impl Draws {
     /// `None` if the polls of the calling node have no freedom in this run.
     pub fn of_run() -> Option<Self> {
-        Self::of(Offer::of_run()?, &OF_POLLS)
+        Self::of(Offer::of_run()?, OF_POLLS)
     }
 
     /// The same for a process that has none of our code. Its wakers cannot be replaced.

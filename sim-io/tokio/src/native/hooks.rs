@@ -2,12 +2,13 @@
 //!
 //! Invariant: outside nodes they only call the original ones, so a `#[tokio::test]` beside a simulation runs as always.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::mem::ManuallyDrop;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use sim_io::runtime::export::is_exporting;
-use sim_io::runtime::{freedom, tokio_order};
+use sim_io::runtime::tokio_order::{self, Obstacle};
+use sim_io::runtime::{Handle, freedom};
 use sim_ordered::CompactSort;
 use sim_process::task;
 use tokio::runtime::{Runtime, RuntimeMetrics};
@@ -80,13 +81,31 @@ fn poll(task: RawTask) {
     }
 
     let Err(task) = order::offer(task) else { return };
-    if is_job || !is_exporting() {
+    if is_job {
+        return task.poll();
+    }
+    if !is_exporting() {
+        note_runtime_in_job();
         return task.poll();
     }
     if !NEEDS_NO_WARNING.swap(true, Ordering::Relaxed) {
         tokio_order::note_obstacle(workers::obstacle());
     }
     workers::poll(task);
+}
+
+/// The caller polls a task of a runtime that is none of ours. In a task node, only a blocking job can have built one.
+fn note_runtime_in_job() {
+    thread_local! {
+        static IS_NOTED: Cell<bool> = const { Cell::new(false) };
+    }
+
+    if task::is_inside()
+        && !IS_NOTED.replace(true)
+        && Handle::try_current().is_some_and(|world| !world.has_renounced_freedoms())
+    {
+        tokio_order::note_obstacle(Obstacle::Foreign);
+    }
 }
 
 fn schedule(task: RawTask) {

@@ -31,6 +31,7 @@ fn a_failure_that_needs_an_empty_budget_is_one_warning() {
     for test in ["first_operation", "first_operation_and_order", "blocks_on_a_free_lock", "after_advance"] {
         let text = output(test, &[], true);
         assert!(text.matches("warning: seed").count() == 1 && text.contains(NOT_ON_TOKIO), "{test}: {text}");
+        assert_has(&text, &["help: the test passes"]);
     }
 }
 

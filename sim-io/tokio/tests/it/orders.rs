@@ -189,6 +189,10 @@ fn a_runtime_that_the_program_builds_is_reported_as_not_covered() {
 
     let of_own = warning(Simulation::new("own").workloads(1, move |_| process(own)));
     assert!(of_own.is_some_and(|text| text.contains("not covered")));
+    let job = move |_| on_tokio_task(async move { tokio::task::spawn_blocking(own).await.unwrap() });
+    assert!(
+        warning(Simulation::new("job").workloads(1, job)).is_some_and(|text| text.contains("not covered"))
+    );
     assert_eq!(
         warning(Simulation::new("ours").workloads(1, |_| on_tokio(three_tasks(Log::default())))),
         None

@@ -151,6 +151,20 @@ fn a_later_hang_erases_no_failure() {
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "the watchdog counts real time")]
+fn a_run_does_not_hang_while_it_waits_for_its_repeats() {
+    let run = |seed, context: &RunContext| {
+        let scenario = Sleeper::default();
+        let report = sim_runner::scenario::run_in(&scenario, &scenario.timeline(seed), context);
+        sim_runner::isolation::isolated(|_| std::thread::sleep(Duration::from_millis(2_500)));
+        report
+    };
+    let settings = Settings { jobs: 1, hung_after: Duration::from_secs(1), ..Settings::default() };
+    let summary = campaign::run_observed(run, 1..2, &settings, &mut |_| {}).summary;
+    assert_eq!((summary.runs, summary.count(Category::Hung)), (1, 0));
+}
+
+#[test]
 fn a_campaign_that_is_stopped_says_so() {
     let settings = Settings { jobs: 1, ..Settings::default() };
     let stop = settings.stop.clone();

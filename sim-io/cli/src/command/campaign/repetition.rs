@@ -268,6 +268,7 @@ fn report_excused(campaign: &Campaign<'_>, outcome: &mut Outcome, out: &mut Out)
     for empty_budget::Kind { seed, failure, .. } in campaign.review.excused() {
         say!(out, "warning: seed {seed}: {}", escaped_lines(&failure.evidence));
         say!(out, "  can happen: {can_happen}");
+        say!(out, "  {}", Occurrence::HELP_FOR_WARNING);
         say!(out);
         outcome.warnings.push(ExcusedTest {
             name: failure.shape,

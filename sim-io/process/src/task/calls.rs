@@ -193,8 +193,8 @@ impl TaskThread {
 
         note_attempt(&node.context.machine.attempts, &call, &result);
         // The files of a test's body are copies of the real ones, and no value leaves its node.
-        if result.is_ok() && node.test.is_none() {
-            escaped::note_success(number, arguments);
+        if node.test.is_none() {
+            escaped::note_call(number, arguments, result.is_ok());
         }
         Ok(self.value_of(result, &call))
     }

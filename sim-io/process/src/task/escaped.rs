@@ -7,13 +7,15 @@
 //! |---|---|---|---|---|
 //! | a task of `sim-io` on a node that has run a task node, or a value of `Run::shared` at its drop | has no effect | fails | fails | fails |
 //! | a panic hook; or other code in the run of a test's body, such as its subscriber | has no effect | has no effect | fails | is real |
+//! | a destructor anywhere else, for a path of a node | has no effect | has no effect | is real | is real |
 //! | a script or an invariant | has no effect on a namesake | is real | is real | is real |
 //! | code outside all runs | has no effect on a namesake | fails for a namesake | is real | is real |
-//! | an exit handler after a body | has no effect | has no effect, but to create or write one, as code coverage does | is real | is real |
+//! | an exit handler after a body | has no effect | has no effect, but to create or write one outside a destructor, as code coverage does | is real | is real |
 //!
-//! A namesake is a real file whose path a task node has created on its own disk.
+//! A namesake is a real file whose path a task node has created on its own disk. The paths of a node are all that it has created, written or
+//! asked for as folders.
 //!
-//! Not here: raw system calls, which only a task node traps; and the exit handlers of a task node, which `sim-tokio` does not register.
+//! Not here: raw system calls, which only a task node traps; and the handlers of a task node for an exit or a fork, which `sim-tokio` does not register.
 
 use std::backtrace::Backtrace;
 use std::cell::Cell;
@@ -28,9 +30,11 @@ use std::thread;
 use sim_guard::unwatched;
 use sim_guard::watch::if_watched;
 use sim_io::simulation::is_dropping_shared_values;
+use sim_ordered::OrderedSet;
 use sim_runtime::Handle;
 use sim_runtime::export::is_exporting;
 use sim_runtime::external::without_watchdog;
+use sim_runtime::rng::hash_name;
 
 use super::node::TaskNodes;
 use crate::native::confinement::has_confined_thread;
@@ -51,6 +55,9 @@ static EXITS_AFTER_BODY: AtomicBool = AtomicBool::new(false);
 /// temporary files do not add up.
 static NAMESAKES: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
 
+/// The paths of nodes. They are kept as hashes, since each seed may add random names.
+static PATHS_OF_NODES: Mutex<OrderedSet<u64>> = Mutex::new(OrderedSet::new());
+
 thread_local! {
     /// No two runs share a thread.
     static RUN_HAS_TASK_NODES: Cell<bool> = const { Cell::new(false) };
@@ -58,6 +65,14 @@ thread_local! {
 
 fn namesakes() -> MutexGuard<'static, Vec<PathBuf>> {
     NAMESAKES.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn paths_of_nodes() -> MutexGuard<'static, OrderedSet<u64>> {
+    PATHS_OF_NODES.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn hash_of(path: &Path) -> u64 {
+    hash_name(path.to_string_lossy().trim_end_matches('/'))
 }
 
 /// On the thread of a run.
@@ -73,11 +88,16 @@ pub fn note_exit() {
     EXITS_AFTER_BODY.store(has_body, Ordering::Relaxed);
 }
 
-/// A call of a task node has succeeded.
-pub(super) fn note_success(number: c_long, arguments: [u64; 6]) {
+/// A call of a task node has returned.
+pub(super) fn note_call(number: c_long, arguments: [u64; 6], has_succeeded: bool) {
+    // `create_dir_all` is content with a folder that exists.
+    if !has_succeeded && !is_mkdir(number) {
+        return;
+    }
+
     let [first, second, third, fourth, ..] = arguments;
     let (folder, path) = match number {
-        libc::SYS_openat if third as c_int & libc::O_CREAT != 0 => (first, second),
+        libc::SYS_openat if changes_named_file(number, arguments) => (first, second),
         #[cfg(target_arch = "x86_64")]
         libc::SYS_mkdir => (HERE, first),
         libc::SYS_mkdirat => (first, second),
@@ -90,7 +110,11 @@ pub(super) fn note_success(number: c_long, arguments: [u64; 6]) {
 
     // Another folder would be one of the node.
     let path = (folder as c_int == libc::AT_FDCWD).then(|| real_path(folder, path)).flatten();
-    if let Some(path) = path.filter(|path| path.symlink_metadata().is_ok()) {
+    let Some(path) = path else { return };
+    paths_of_nodes().insert(hash_of(&path));
+
+    let is_created = has_succeeded && (number != libc::SYS_openat || third as c_int & libc::O_CREAT != 0);
+    if is_created && path.symlink_metadata().is_ok() {
         let mut namesakes = namesakes();
         if !namesakes.contains(&path) {
             namesakes.push(path);
@@ -120,7 +144,7 @@ pub(super) fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> {
     }
 
     if exits_after_body && changes_file {
-        return if may_create(number) { None } else { Some(0) };
+        return answer_at_exit(number, arguments);
     }
     if is_beside_task_node() {
         if is_removal(number) {
@@ -144,12 +168,45 @@ pub(super) fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> {
         return Some(without_effect(number));
     }
 
+    // A guard that a node has made is meant for the node's disk, wherever it is dropped.
+    if changes_file && paths.iter().any(|path| is_of_node(path, number)) && is_in_destructor() {
+        return Some(without_effect(number));
+    }
+
     let is_namesake = |path: &PathBuf| namesakes().iter().any(|namesake| path.starts_with(namesake));
     match changes_file && paths.iter().any(is_namesake) {
         true if is_removal(number) => Some(0),
         true if !is_in_run => Some(REFUSED),
         _ => None,
     }
+}
+
+/// For a change of a file by an exit handler after a body.
+fn answer_at_exit(number: c_long, arguments: [u64; 6]) -> Option<i64> {
+    if !may_create(number) {
+        return Some(0);
+    }
+
+    // A look at the stack takes seconds, which each test would pay in a build for coverage. That also makes the folders of its files.
+    let is_harmless = |path: &PathBuf| {
+        let is_profile = path.extension().is_some_and(|it| it == "profraw" || it == "gcda");
+        is_profile || path == Path::new(NULL_DEVICE) || is_mkdir(number) && path.exists()
+    };
+    if unwatched(|| named_by(number, arguments).iter().all(is_harmless)) || !is_in_destructor() {
+        return None;
+    }
+    Some(without_effect(number))
+}
+
+/// Whether a call with this `number` is about a path of a node, or takes something out of one of its folders.
+fn is_of_node(path: &Path, number: c_long) -> bool {
+    // Such a folder also has the files of the test, which must still write there and remove its temporary ones.
+    let temporary = unwatched(std::env::temp_dir);
+    let folders =
+        path.ancestors().skip(1).filter(|folder| !may_create(number) && !temporary.starts_with(folder));
+
+    let known = paths_of_nodes();
+    folders.chain([path]).any(|path| known.contains(&hash_of(path)))
 }
 
 fn is_removal(number: c_long) -> bool {
@@ -161,17 +218,29 @@ fn is_removal(number: c_long) -> bool {
 }
 
 fn may_create(number: c_long) -> bool {
+    number == libc::SYS_openat || is_mkdir(number)
+}
+
+fn is_mkdir(number: c_long) -> bool {
     #[cfg(target_arch = "x86_64")]
     if number == libc::SYS_mkdir {
         return true;
     }
-    matches!(number, libc::SYS_openat | libc::SYS_mkdirat)
+    number == libc::SYS_mkdirat
 }
 
 /// Only the stack tells a hook from the destructors that run after it, which may be those of the test.
 fn is_in_panic_hook() -> bool {
-    let stack = || without_watchdog(|| unwatched(|| Backtrace::force_capture().to_string()));
     thread::panicking() && stack().contains("panic_with_hook")
+}
+
+fn is_in_destructor() -> bool {
+    let stack = stack();
+    ["drop_in_place", "drop_glue", "Drop>::drop"].iter().any(|name| stack.contains(name))
+}
+
+fn stack() -> String {
+    without_watchdog(|| unwatched(|| Backtrace::force_capture().to_string()))
 }
 
 /// At an error, a hook or a subscriber may panic, and so fail a correct test or abort its process.

@@ -56,7 +56,7 @@ macro_rules! call_of_glibc {
 /// returns `None`.
 macro_rules! system_calls {
     ($($name:ident($($argument:ident),*) = $($number:ident[$($register:expr),*])|+ $(after $first:expr,)? $(or $outside:expr)?;)*) => {
-        real_functions!($($name)* socketpair getaddrinfo exit __cxa_atexit on_exit posix_spawnp posix_spawn_file_actions_init);
+        real_functions!($($name)* socketpair getaddrinfo exit __cxa_atexit on_exit __register_atfork posix_spawnp posix_spawn_file_actions_init);
         $(
             #[unsafe(no_mangle)]
             unsafe extern "C" fn $name($($argument: u64),*) -> c_long {
@@ -198,16 +198,16 @@ unsafe extern "C" fn exit(status: c_int) -> ! {
     unsafe { real::exit.get::<unsafe extern "C" fn(c_int) -> !>()(status) }
 }
 
-/// An exit handler would run on the thread of the test, where all calls are real. So the handlers of a task node or a confined body never
-/// run, like those of a killed process. Code coverage has registered its own before.
-fn drops_exit_handlers() -> bool {
+/// A handler for an exit or a fork would run on a thread of the test, where all calls are real. So the handlers of a task node or a confined
+/// body never run, like those of a killed process. Code coverage has registered its own before.
+fn drops_handlers() -> bool {
     task::is_inside() || has_confined_thread()
 }
 
 /// `atexit` and the statics of C++ call this.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn __cxa_atexit(handler: u64, argument: u64, library: u64) -> c_int {
-    if drops_exit_handlers() {
+    if drops_handlers() {
         return 0;
     }
     // SAFETY: the arguments are registers, and the caller keeps the contract of the function.
@@ -218,11 +218,22 @@ unsafe extern "C" fn __cxa_atexit(handler: u64, argument: u64, library: u64) -> 
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn on_exit(handler: u64, argument: u64) -> c_int {
-    if drops_exit_handlers() {
+    if drops_handlers() {
         return 0;
     }
     // SAFETY: the arguments are registers, and the caller keeps the contract of the function.
     unsafe { real::on_exit.get::<unsafe extern "C" fn(u64, u64) -> c_int>()(handler, argument) }
+}
+
+/// `pthread_atfork` calls this. The simulator forks for each node process.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn __register_atfork(prepare: u64, parent: u64, child: u64, library: u64) -> c_int {
+    type Function = unsafe extern "C" fn(u64, u64, u64, u64) -> c_int;
+    if drops_handlers() {
+        return 0;
+    }
+    // SAFETY: the arguments are registers, and the caller keeps the contract of the function.
+    unsafe { real::__register_atfork.get::<Function>()(prepare, parent, child, library) }
 }
 
 /// glibc's own keeps the files that it has read in statics. Here it only gets addresses, for which it reads nothing.

@@ -182,7 +182,14 @@ fn remove_call(number: libc::c_long) {
 
 #[test]
 fn a_guard_that_leaves_a_task_node_changes_nothing_real() {
-    for test in ["returned", "shared", "sent_to_a_script", "kept_beside_the_simulation", "captured"] {
+    for test in [
+        "returned",
+        "shared",
+        "sent_to_a_script",
+        "dropped_by_a_script",
+        "kept_beside_the_simulation",
+        "captured",
+    ] {
         run(test, true).assert_no_effect();
     }
     assert_has(&run("returned", true).text, &["socket on the real machine, beside a task node"]);
@@ -196,6 +203,7 @@ fn code_that_a_node_leaves_behind_changes_nothing_real() {
         assert_has(&outcome.assert_no_effect().text, &["/proc/modules"]);
     }
     run("node_leaves_code", true).assert_no_effect();
+    run("node_leaves_handlers_for_a_fork", true).assert_no_effect();
     run("hook_in_a_script", false).assert_no_effect();
     run("hook_in_the_test", false).assert_no_effect();
 }
@@ -203,6 +211,7 @@ fn code_that_a_node_leaves_behind_changes_nothing_real() {
 #[test]
 fn scripts_invariants_and_code_coverage_write_real_files() {
     assert!(run("script_writes", true).has_changed_files);
+    assert!(run("guard_of_a_script_writes", true).has_changed_files);
     assert!(run("invariant_writes", true).has_changed_files);
 
     for test in ["leaves_code", "node_leaves_code"] {
@@ -520,6 +529,8 @@ mod user {
 
     impl Drop for Sweeper {
         fn drop(&mut self) {
+            let _ = fs::write("settings", "swept");
+            let _ = fs::create_dir("archive");
             let _ = fs::rename("keep", "kept");
             let _ = fs::remove_dir_all("folder");
         }
@@ -590,6 +601,24 @@ mod user {
     #[ignore = "its caller runs it"]
     fn node_leaves_code() -> Simulation {
         Simulation::new("late").workloads(1, |_| on_tokio_task(async { leave_code() }))
+    }
+
+    #[sim_tokio::test(seeds = 2)]
+    #[ignore = "its caller runs it"]
+    fn node_leaves_handlers_for_a_fork() -> Simulation {
+        extern "C" fn at_fork() {
+            let _ = fs::write("new", "");
+        }
+        // SAFETY: the handler is a function of this executable.
+        let register = || assert_eq!(unsafe { libc::pthread_atfork(Some(at_fork), Some(at_fork), None) }, 0);
+        Simulation::new("fork")
+            .workloads(1, move |_| async move {
+                on_tokio_task(async move { register() }).await;
+            })
+            .workloads(1, |_| async {
+                sim_tokio::time::sleep(100 * MS).await;
+                sim_tokio::process(|| ()).await
+            })
     }
 
     #[sim_tokio::test(seeds = 1)]
@@ -680,6 +709,50 @@ mod user {
         Simulation::new("guard").workloads(1, move |me| on_tokio_task(node(me))).script(|run| async move {
             sim_tokio::time::sleep(100 * MS).await;
             drop(run.shared::<Slot>().take().unwrap());
+        })
+    }
+
+    /// Has a folder that may exist, and a new file.
+    struct Workspace;
+
+    impl Workspace {
+        fn create() -> Self {
+            for _ in 0..2 {
+                fs::create_dir_all("folder").unwrap();
+            }
+            fs::write("state", "open").unwrap();
+            Self
+        }
+    }
+
+    impl Drop for Workspace {
+        fn drop(&mut self) {
+            let _ = fs::write("state", "closed");
+            let _ = fs::rename("folder/inner", "moved");
+            let _ = fs::remove_dir_all("folder");
+        }
+    }
+
+    #[sim_tokio::test(seeds = 2)]
+    #[ignore = "its caller runs it"]
+    fn dropped_by_a_script() -> Simulation {
+        type Slot = RefCell<Option<(Journal, Workspace)>>;
+        let node = |me: Node| async move {
+            me.shared::<Slot>().replace(Some((Journal::create(), Workspace::create())));
+        };
+        Simulation::new("guard").workloads(1, move |me| on_tokio_task(node(me))).script(|run| async move {
+            sim_tokio::time::sleep(100 * MS).await;
+            drop(run.shared::<Slot>().take().unwrap());
+        })
+    }
+
+    #[sim_tokio::test(seeds = 2)]
+    #[ignore = "its caller runs it"]
+    fn guard_of_a_script_writes() -> Simulation {
+        let node = |_| on_tokio_task(async { fs::create_dir_all("folder").unwrap() });
+        Simulation::new("script").workloads(1, node).script(|_| async {
+            sim_tokio::time::sleep(100 * MS).await;
+            drop(Journal);
         })
     }
 

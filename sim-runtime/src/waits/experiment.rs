@@ -13,6 +13,8 @@ const MOST_POLLS: usize = 4_000;
 pub enum Intervention {
     /// Polls each once more, after all that the one before has woken. Begins again as long as that wakes or ends a task.
     Poll,
+    /// Polls each once more, and skips the polls of all other tasks but the watched ones.
+    PollAlone,
     /// Drops the task, and those that this wakes.
     DropChain,
     /// Drops the task, and lets the others run.
@@ -91,7 +93,7 @@ impl Course {
 
     /// Whether the end of a poll in `process` may be followed by a forced one.
     pub(super) fn polls_in(&self, process: u32) -> bool {
-        self.experiment.intervention == Intervention::Poll
+        matches!(self.experiment.intervention, Intervention::Poll | Intervention::PollAlone)
             && self.rounds.get(process as usize).is_some_and(Option::is_some)
     }
 
@@ -101,6 +103,9 @@ impl Course {
         let follows_drop =
             intervention == Intervention::DropChain && task.is_woken && self.was_woken_by_trial(index);
 
+        // From outside a process, the rest of a main future's poll looks like another one.
+        let goes_on = !task.is_woken && self.trials.last().is_some_and(|it| it.task == index && it.is_forced);
+
         let Some(Some(round)) = self.rounds.get_mut(task.process as usize) else { return Step::Poll };
         round.outstanding = round.outstanding.saturating_sub(task.is_woken.into());
         let is_due = round.due.take_if(|due| *due == index).is_some();
@@ -108,14 +113,20 @@ impl Course {
 
         let is_forced = match intervention {
             // A task that was woken would have been polled anyway.
-            Intervention::Poll => is_due && !task.is_woken,
+            Intervention::Poll => is_due && !task.is_woken || goes_on,
+            Intervention::PollAlone => is_due || goes_on,
             Intervention::DropChain | Intervention::Drop => is_due || follows_drop,
         };
-        if is_forced || self.experiment.watched.contains(&index) {
+        let is_noted = is_forced || self.experiment.watched.contains(&index);
+        if is_noted {
             self.running.push(self.trials.len());
             self.trials.push(Trial { task: index, is_forced, ..Trial::default() });
         }
-        if is_forced && intervention != Intervention::Poll { Step::Drop } else { Step::Poll }
+        match intervention {
+            Intervention::PollAlone if !is_noted => Step::Skip,
+            Intervention::DropChain | Intervention::Drop if is_forced => Step::Drop,
+            _ => Step::Poll,
+        }
     }
 
     fn was_woken_by_trial(&self, index: usize) -> bool {
@@ -160,7 +171,8 @@ impl Course {
         let Experiment { intervention, tasks: all, .. } = &self.experiment;
         let round = self.rounds.get_mut(process)?.as_mut()?;
         round.has_effect |= has_effect;
-        if round.outstanding > 0 || round.due.is_some() {
+        let waits_for_woken = round.outstanding > 0 && *intervention != Intervention::PollAlone;
+        if waits_for_woken || round.due.is_some() {
             return None;
         }
 
@@ -175,6 +187,11 @@ impl Course {
             round.left.extend(all.iter().rev().copied().filter(lives_here));
         }
         round.due = round.left.pop();
+
+        // That a main future in a process has returned may show only later.
+        let may_go_on = process > 0 && matches!(tasks[index].kind, TaskKind::Tokio(TokioTask::Main { .. }));
+        let has_had_polls = round.due.is_none() && all.contains(&index);
+        self.is_decided |= *intervention == Intervention::PollAlone && has_had_polls && !may_go_on;
         round.due
     }
 

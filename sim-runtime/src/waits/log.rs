@@ -11,6 +11,7 @@ use std::sync::atomic::AtomicBool;
 use sim_ordered::{OrderedMap, OrderedSet};
 
 use super::experiment::{Experiment, Trial};
+use super::memory::QueueEntry;
 use super::polls::TokioTask;
 use super::times::WaitTime;
 use super::transfers::Io;
@@ -230,8 +231,10 @@ pub struct WaitLog {
     pub times: OrderedMap<(usize, u64), WaitTime>,
     /// The steps of the experiment.
     pub trials: Vec<Trial>,
-    /// By the number of a wait: addresses in the head of the queue in which it has stood. They differ between runs.
-    pub queues: OrderedMap<u64, OrderedSet<u64>>,
+    /// By the number of a wait: its entry, by addresses in the head of the queue in which it has stood. Those differ between runs.
+    pub queues: OrderedMap<u64, OrderedMap<u64, QueueEntry>>,
+    /// The processes whose tasks are listed even if they have not begun.
+    pub searched_processes: Vec<u32>,
     /// The number of the poll before which its [`Bounds`] have ended the run.
     pub cut_off_at: Option<u64>,
 }

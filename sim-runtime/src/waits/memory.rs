@@ -5,11 +5,11 @@
 //! ```
 //!
 //! Two waits are for one lock if the same word has pointed to the entry of each. That needs no layout, but a list of waiters such as
-//! tokio's. A lock of another kind has no known queue.
+//! tokio's. A lock of another kind has no known queue. The smallest number in an entry is that of the permits which its waiter still lacks.
 
 use std::rc::Rc;
 
-use sim_ordered::OrderedSet;
+use sim_ordered::{OrderedMap, OrderedSet};
 
 use super::polls::TokioTask;
 
@@ -27,8 +27,25 @@ pub trait MemoryReader {
     /// `None` unless all of them are mapped.
     fn words(&self, address: u64, count: usize) -> Option<Vec<u64>>;
 
-    /// The tasks and jobs that were spawned and never polled. Those with the ids `begun` have been.
-    fn new_tasks(&self, begun: &OrderedSet<u64>) -> Vec<TokioTask>;
+    /// The tasks and jobs that were spawned and never polled. Those with the ids `begun` have been. `None` if they cannot be found.
+    fn new_tasks(&self, begun: &OrderedSet<u64>) -> Option<Vec<TokioTask>>;
+}
+
+/// The entry of a wait in the queue of a lock.
+#[derive(Copy, Clone, Debug)]
+pub struct QueueEntry {
+    /// The permits that it has lacked when it was stored.
+    pub lacked_at_first: u64,
+    /// Those that it lacks at its wake, or else at the moment of the log. This means nothing once its future is dropped.
+    pub lacks: Option<u64>,
+    /// The address of that number.
+    counter: u64,
+}
+
+impl QueueEntry {
+    pub(super) fn read_again(&mut self, memory: &dyn MemoryReader) {
+        self.lacks = memory.words(self.counter, 1).map(|words| words[0]);
+    }
 }
 
 /// A waker that is about to be stored.
@@ -49,24 +66,36 @@ impl StoredWaker {
         Self { memory, words, pointers }
     }
 
-    /// Once it is stored: the addresses of the words that point to its entry.
-    pub(super) fn queue(&self) -> OrderedSet<u64> {
-        let mut queue = OrderedSet::new();
+    /// Once it is stored: its entry, by the address of each word that points to it.
+    pub(super) fn queue(&self) -> OrderedMap<u64, QueueEntry> {
+        let mut queue = OrderedMap::new();
         for lock in self.pointers.iter() {
             let words = self.memory.words(*lock, LOCK_WORDS).unwrap_or_default();
             let addresses = (*lock..).step_by(WORD_BYTES as usize);
             queue.extend(
-                addresses.zip(words).filter(|(_, word)| self.is_entry(*word)).map(|(address, _)| address),
+                addresses.zip(words).filter_map(|(address, word)| Some((address, self.entry_at(word)?))),
             );
         }
         queue
     }
 
-    fn is_entry(&self, address: u64) -> bool {
-        let [one, other] = self.words;
+    fn entry_at(&self, address: u64) -> Option<QueueEntry> {
+        if !is_pointer(address) {
+            return None;
+        }
+        let words = self.memory.words(address, ENTRY_WORDS)?;
+
         // The compiler chooses the order of the two words.
-        let has_waker = |words: Vec<u64>| words.windows(2).any(|it| it == [one, other] || it == [other, one]);
-        is_pointer(address) && self.memory.words(address, ENTRY_WORDS).is_some_and(has_waker)
+        let [one, other] = self.words;
+        let waker = words.windows(2).position(|it| it == [one, other] || it == [other, one])?;
+
+        let others = (0..ENTRY_WORDS).filter(|at| !(waker..waker + 2).contains(at));
+        let at = others.min_by_key(|at| (words[*at] == 0, words[*at]))?;
+        Some(QueueEntry {
+            lacked_at_first: words[at],
+            lacks: None,
+            counter: address + at as u64 * WORD_BYTES,
+        })
     }
 }
 

@@ -37,7 +37,7 @@ pub use self::log::{
     Bounds, DroppedIo, Examination, Hosts, POLLS_PER_SAMPLE, Plan, SAMPLES, TaskKind, TaskLog, Until, Wait,
     WaitEnd, WaitLog,
 };
-pub use self::memory::MemoryReader;
+pub use self::memory::{MemoryReader, QueueEntry};
 pub use self::polls::{
     POLL_FRAME, Step, TokioTask, forget_task, is_examined, lend, note_block, note_runtime, note_self_wake,
     poll_tokio_task, track,

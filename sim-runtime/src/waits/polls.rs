@@ -92,6 +92,8 @@ pub enum Step {
     Poll,
     /// An experiment wants its future dropped.
     Drop,
+    /// An experiment wants none of its code to run. The run ends before the task would be needed.
+    Skip,
 }
 
 /// The calling node runs tasks of tokio.
@@ -367,6 +369,7 @@ impl Handle {
                 match step {
                     Step::Poll => _ = runnable.run(),
                     Step::Drop => self.drop_task(runnable),
+                    Step::Skip => runnable.schedule(),
                 }
                 LENT.set(std::ptr::null());
                 Poll::Pending

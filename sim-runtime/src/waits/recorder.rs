@@ -116,6 +116,8 @@ pub(crate) struct Recorder {
     memories: OrderedMap<u32, Rc<dyn MemoryReader>>,
     /// By the index of a running task: its latest wait, whose queue is not known yet.
     stored: OrderedMap<usize, (u64, StoredWaker)>,
+    /// By the number of a wait whose entry in a queue is still to be read again: its process.
+    queued_in: OrderedMap<u64, u32>,
     polls: u64,
     waits: u64,
     course: Option<Course>,
@@ -137,6 +139,7 @@ impl Recorder {
             rounds: OrderedMap::new(),
             memories: OrderedMap::new(),
             stored: OrderedMap::new(),
+            queued_in: OrderedMap::new(),
             polls: 0,
             waits: 0,
             course: examination.plan.experiment.clone().map(Course::new),
@@ -176,6 +179,15 @@ impl Recorder {
     fn find_queue(&mut self, index: usize) {
         if let Some((wait, stored)) = self.stored.remove(&index) {
             self.log.queues.insert(wait, stored.queue());
+            self.queued_in.insert(wait, self.log.tasks[index].process);
+        }
+    }
+
+    /// Notes the permits that `wait` lacks now, unless that was done before.
+    fn read_entry_again(&mut self, wait: u64) {
+        let Some(process) = self.queued_in.remove(&wait) else { return };
+        for entry in self.log.queues.get_mut(&wait).into_iter().flat_map(|queue| queue.values_mut()) {
+            entry.read_again(&*self.memories[&process]);
         }
     }
 
@@ -314,6 +326,7 @@ impl Recorder {
 
         self.end_wait(id, true, now_ns);
         self.log.tasks.get(id.task).filter(|task| id.run == self.run && !task.has_ended)?;
+        self.read_entry_again(id.number);
         if let Some(course) = &mut self.course {
             course.note_wake(by, id.task, &self.log.tasks, id.number);
         }
@@ -403,7 +416,9 @@ fn add_new_tasks(log: &mut WaitLog, process: u32, memory: &dyn MemoryReader) {
         TaskKind::Tokio(TokioTask::Spawned { id, .. } | TokioTask::Job { id, .. }) => Some(id),
         _ => None,
     };
-    let new_tasks = memory.new_tasks(&OrderedSet::from_iter(of_process().filter_map(id_of)));
+    let begun = OrderedSet::from_iter(of_process().filter_map(id_of));
+    let Some(new_tasks) = memory.new_tasks(&begun) else { return };
+    log.searched_processes.push(process);
     log.tasks.extend(new_tasks.into_iter().map(|kind| TaskLog::new(owner, process, TaskKind::Tokio(kind))));
 }
 
@@ -520,6 +535,9 @@ impl Handle {
 
         let (examination, mut log, mut stacks, threads) = {
             let recorder = &mut *recorder.borrow_mut();
+            for wait in Vec::from_iter(recorder.queued_in.keys().copied()) {
+                recorder.read_entry_again(wait);
+            }
             let mut log = std::mem::take(&mut recorder.log);
             if let Some(course) = recorder.course.take() {
                 log.trials = course.trials;

@@ -47,15 +47,16 @@ pub use crate::native::fiber::system_call;
 pub use crate::syscalls::real_paths::named_by;
 use crate::test_environment::TestEnvironment;
 
-/// Runs `main`, which must not panic, as a task node.
+/// Runs `main`, which must not panic, as a task node. `next_task_id` is tokio's.
 ///
 /// # Cancel safety
 /// Not cancel safe: dropping the future kills the node.
-pub async fn run(test: Option<Arc<TestEnvironment>>, main: Box<dyn FnOnce()>) {
+pub async fn run(test: Option<Arc<TestEnvironment>>, next_task_id: Option<u64>, main: Box<dyn FnOnce()>) {
     refuse_in_task("starts another task node");
     LazyLock::force(&watcher::REPLACED);
     escaped::note_task_node(test.is_some());
-    crate::tokio_tasks::memory::offer_task_node();
+    // Only the body of a test is alone in its process, so that all later ids are those of its tasks.
+    crate::tokio_tasks::memory::offer_task_node(test.as_ref().and(next_task_id));
 
     match Fiber::spawn(test.as_ref().map(|test| test.thread_name.as_str()), main) {
         Ok(fiber) => TaskThread::first(TaskNode::new(test), fiber).await,

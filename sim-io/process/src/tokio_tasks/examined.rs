@@ -84,7 +84,7 @@ impl ExaminedThread {
     pub(super) fn begin_main(&mut self, shares_thread: bool) {
         if self.remote.running().is_none() {
             self.has_main = true;
-            // An experiment cannot drop it, so that ends without an effect.
+            // An experiment cannot drop it, so that ends without an effect. Nor can it skip a poll.
             let is_in_background = self.is_in_background;
             let kind =
                 TokioTask::Main { shares_thread: shares_thread && !is_in_background, is_in_background };
@@ -233,6 +233,7 @@ impl Examination {
         match thread.remote.begin_poll(task.address, kind) {
             Step::Poll => task.poll,
             Step::Drop => task.shutdown,
+            Step::Skip => place.stub.waker_of_task(task.address).drop,
         }
     }
 

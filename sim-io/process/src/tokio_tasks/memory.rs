@@ -26,17 +26,21 @@ const MOST_GUARD_BYTES: u64 = 64 << 10;
 const FLAG_BITS: u32 = 6;
 /// Those of a new task belong to its handles, its queue and its scheduler. The word of a freed one is a large address.
 const MOST_REFERENCES: u64 = 8;
+/// That of the first task of a process.
+const FIRST_ID: u64 = 1;
 
 enum Reader {
-    /// Other runs have their tasks in the same heap.
-    TaskNode,
+    /// Earlier runs have left tasks with lower ids in the same heap. Without an id, other nodes or runs may spawn meanwhile.
+    TaskNode {
+        first_id: Option<u64>,
+    },
     Fork(Memory),
     Executable(Stub),
 }
 
 /// For a task node that is about to begin.
-pub(crate) fn offer_task_node() {
-    waits::offer_memory(false, &|| Rc::new(Reader::TaskNode));
+pub(crate) fn offer_task_node(first_id: Option<u64>) {
+    waits::offer_memory(false, &|| Rc::new(Reader::TaskNode { first_id }));
 }
 
 /// For a node process that has just asked its run a question.
@@ -53,8 +57,7 @@ impl MemoryReader for Reader {
     fn words(&self, address: u64, count: usize) -> Option<Vec<u64>> {
         unwatched(|| {
             let memory = match self {
-                // Unlike `Memory::OWN`, this lets the kernel check the address.
-                Self::TaskNode => Memory(std::process::id() as i32),
+                Self::TaskNode { .. } => own_memory(),
                 Self::Fork(memory) => *memory,
                 Self::Executable(stub) => stub.memory,
             };
@@ -62,22 +65,29 @@ impl MemoryReader for Reader {
         })
     }
 
-    fn new_tasks(&self, begun: &OrderedSet<u64>) -> Vec<TokioTask> {
+    fn new_tasks(&self, begun: &OrderedSet<u64>) -> Option<Vec<TokioTask>> {
+        let of_own_executable = |memory, first_id| {
+            let program = Program::of(&File::open("/proc/self/exe").ok()?)?;
+            let base = program.base_in_own_process();
+            Heap { memory, program, base, code_of: &|poll| base + poll }.new_tasks(first_id, begun)
+        };
         let search = || match self {
-            Self::TaskNode => None,
-            Self::Fork(memory) => {
-                let program = Program::of(&File::open("/proc/self/exe").ok()?)?;
-                let base = program.base_in_own_process();
-                Heap { memory: *memory, program, base, code_of: &|poll| base + poll }.new_tasks(begun)
-            }
+            Self::TaskNode { first_id } => of_own_executable(own_memory(), (*first_id)?),
+            Self::Fork(memory) => of_own_executable(*memory, FIRST_ID),
             Self::Executable(stub) => {
                 let program = stub.program.clone();
                 let code_of = |poll| stub.program.code_of(poll);
-                Heap { memory: stub.memory, program, base: stub.base, code_of: &code_of }.new_tasks(begun)
+                Heap { memory: stub.memory, program, base: stub.base, code_of: &code_of }
+                    .new_tasks(FIRST_ID, begun)
             }
         };
-        without_watchdog(|| unwatched(search)).unwrap_or_default()
+        without_watchdog(|| unwatched(search))
     }
+}
+
+/// Unlike `Memory::OWN`, this lets the kernel check each address.
+fn own_memory() -> Memory {
+    Memory(std::process::id() as i32)
 }
 
 struct Heap<'a> {
@@ -89,11 +99,11 @@ struct Heap<'a> {
 }
 
 impl Heap<'_> {
-    fn new_tasks(&self, begun: &OrderedSet<u64>) -> Option<Vec<TokioTask>> {
+    fn new_tasks(&self, first_id: u64, begun: &OrderedSet<u64>) -> Option<Vec<TokioTask>> {
         let counters = self.program.next_task_id.iter();
         let next_id =
             counters.filter_map(|address| self.memory.get::<u64>(self.base + address).ok()).max()?;
-        let mut missing = OrderedSet::from_iter((1..next_id).filter(|id| !begun.contains(id)));
+        let mut missing = OrderedSet::from_iter((first_id..next_id).filter(|id| !begun.contains(id)));
 
         let maps = fs::read_to_string(format!("/proc/{}/maps", self.memory.0)).ok()?;
         let mut tasks = Vec::new();

@@ -163,6 +163,9 @@ impl Inquiry<'_> {
     }
 }
 
+const NO_WAITS: &str =
+    "no task of tokio is known to wait: a main future is seen only once it has cloned its waker";
+
 /// A run in which a test fails again, with as little beside it as possible.
 #[doc(hidden)]
 pub struct TestRun {
@@ -232,7 +235,11 @@ impl TestRun {
         let run = |context: &_| run_in(&self.core, &self.timeline, context);
         let examiner = Examiner { run: &run, report: &self.report, node_name: &|_| "the test".to_owned() };
         let of_timeout = || examiner.of_timeout().map(|view| view.text_of_timeout());
-        examiner.of_stuck_run().or_else(|| examiner.of_busy_run()).map(|view| view.text()).or_else(of_timeout)
+        let view = examiner.of_stuck_run().or_else(|| examiner.of_busy_run());
+        if view.is_none() && is_stuck(self.failure()) {
+            return Some(NO_WAITS.to_owned());
+        }
+        view.map(|view| view.text()).or_else(of_timeout)
     }
 
     /// The decisions about tasks that the failure needs, as sentences.

@@ -47,6 +47,7 @@ pub(super) fn poll(task: RawTask) {
         match step {
             Step::Poll => task.poll_unreported(),
             Step::Drop => task.shut_down_unreported(),
+            Step::Skip => {}
         }
         waker.has_ended()
     });
@@ -80,6 +81,7 @@ pub(super) fn main_future(main: LocalBoxFuture<'_, ()>) -> LocalBoxFuture<'_, ()
                     (Step::Poll, Some(future)) => {
                         result = waits::lend(cx.waker(), &mut |cx| future.as_mut().poll(cx))
                     }
+                    (Step::Skip, _) => {}
                     _ => main.0 = None,
                 }
                 result.is_ready() || main.0.is_none()

@@ -140,7 +140,7 @@ pub(crate) async fn run_in_task(
     let has_returned = Rc::new(Cell::new(false));
     let flag = has_returned.clone();
     let program = move || flag.set(report_panic(|| host_runtime(builder, main)) == Some(true));
-    task::run(test, Box::new(program)).await;
+    task::run(test, PREPARED.statics.next_task_id(), Box::new(program)).await;
     if !has_returned.get() {
         pending().await
     }

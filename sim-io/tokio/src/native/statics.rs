@@ -68,6 +68,10 @@ impl Statics {
         self.seed_counter.is_some()
     }
 
+    pub(super) fn next_task_id(&self) -> Option<u64> {
+        self.next_task_id.map(|id| id.load(Ordering::Relaxed))
+    }
+
     /// Calls `draw`, in which tokio draws a seed. That then depends only on the keys of hash maps, which come from the run.
     pub(super) fn seeded<T>(&self, draw: impl FnOnce() -> T) -> T {
         static DRAWING: Mutex<()> = Mutex::new(());

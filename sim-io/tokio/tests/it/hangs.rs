@@ -1,5 +1,6 @@
 //! The report of a hang names the lines at which tasks wait, and states a cause only where it has evidence.
 
+mod controls;
 mod evidence;
 
 use std::future::{pending, poll_fn};

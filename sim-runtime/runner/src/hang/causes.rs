@@ -5,26 +5,24 @@
 //! | a call blocks the runtime | a poll on the thread of the test has not returned for a long time, and keeps other work from running |
 //! | a loop that never waits | a task that the run awaits has yielded in all sampled polls, and no other task waits for something else |
 //! | futurelock | a future that its task has left was given a lock, and a task that the run needs stands in the queue of that lock |
-//! | lost wake-up | further polls of a task let an awaited task end or reach another `.await` |
+//! | lost wake-up | further polls of a task let an awaited task end or reach another `.await`, and do not do so when its wait has just begun |
 //! | tasks wait for each other | to drop one ends the wait of the next, no task outside could end those waits, and the run needs them |
 //!
-//! If the run awaits several things at once, each of them must lead to the cause.
+//! If the run, or a task on the way to the cause, awaits several things at once, each of them must lead to the cause.
 //!
 //! Invariant: no rule concludes anything from an experiment that has failed, or from the poll in which a time limit has fallen.
 //! Not here: the words (`text.rs`).
 
 use sim_ordered::{CompactSort, OrderedSet};
-use sim_runtime::waits::{Intervention, POLLS_PER_SAMPLE, SAMPLES, TaskKind, TokioTask, Trial};
+use sim_runtime::waits::{POLLS_PER_SAMPLE, SAMPLES, TaskKind, TokioTask};
 
-use super::search::{Deadline, Holders, Search};
+use super::lost_wake::Doubt;
+use super::search::{Deadline, Holders, MOST_SUSPECTS, Search};
 use super::site::Resource;
 use super::tasks::{Located, Task};
 
 /// A task that yields is taken for a loop only after so many polls.
 const POLLS_OF_LOOP: u64 = 10_000;
-
-/// Each rule tests so many suspects, since each of them costs a run or two.
-const MOST_SUSPECTS: usize = 4;
 
 /// Tasks are named by their indices.
 pub(super) enum Cause {
@@ -37,19 +35,36 @@ pub(super) enum Cause {
     Circle(Vec<usize>),
 }
 
+/// The result of a search.
+#[derive(Default)]
+pub(super) struct Diagnosis {
+    pub(super) cause: Option<Cause>,
+    pub(super) holders: Holders,
+    /// Only without a cause.
+    pub(super) doubt: Option<Doubt>,
+}
+
 impl Search<'_> {
-    pub(super) fn cause(&self) -> (Option<Cause>, Holders) {
+    pub(super) fn diagnosis(&self) -> Diagnosis {
         if let Some(task) = self.tasks.all.values().find(|task| blocks_thread_of_test(task)) {
             // No experiment can run beside it.
-            return (self.stops_other_work(task).then_some(Cause::Blocks(task.index)), Holders::default());
+            let cause = self.stops_other_work(task).then_some(Cause::Blocks(task.index));
+            return Diagnosis { cause, ..Diagnosis::default() };
         }
 
         let holders = self.holders();
+        let mut doubt = None;
         let cause = (self.futurelock(&holders))
             .or_else(|| self.endless_loop(&holders).map(Cause::Loop))
-            .or_else(|| self.lost_wake().map(Cause::LostWake))
+            .or_else(|| self.lost_wake(&holders)?.map_err(|it| doubt = Some(it)).ok().map(Cause::LostWake))
             .or_else(|| self.circle(&holders).map(Cause::Circle));
-        (cause.filter(|cause| self.explains_each_wait(cause, &holders)), holders)
+
+        match cause {
+            Some(cause) if self.explains_each_wait(&cause, &holders) => {
+                Diagnosis { cause: Some(cause), holders, doubt: None }
+            }
+            _ => Diagnosis { cause: None, holders, doubt },
+        }
     }
 
     /// A test may watch a task for its exit while it waits for something else. Whatever stops that task is then not why the test hangs.
@@ -65,10 +80,22 @@ impl Search<'_> {
             blamed.iter().any(|task| reached.contains(task))
         };
 
-        self.tasks.awaited().filter(|task| !blamed.contains(&task.index)).all(|task| {
-            let waits = Vec::from_iter(self.waits_of(task).filter(|wait| wait.resource != Resource::Timer));
-            // If no wait has a known way there, an experiment has shown that the test needs the blamed task.
-            waits.iter().all(leads_to_cause) || !waits.iter().any(leads_to_cause)
+        let is_held_by_test =
+            |wait: &Located| holders.of(wait).iter().any(|index| self.tasks.all[index].log.is_awaited);
+
+        let between = self.reached(self.awaited(), holders, &|task| !blamed.contains(&task.index));
+        between.iter().filter(|index| !blamed.contains(index)).all(|index| {
+            let task = &self.tasks.all[index];
+            // The inbox of a server stays empty because the test hangs.
+            let counts = |wait: &&Located| {
+                !self.is_harmless_timer(wait) && (task.log.is_awaited || !is_held_by_test(wait))
+            };
+            let waits = Vec::from_iter(self.waits_of(task).filter(counts));
+            if waits.iter().any(leads_to_cause) {
+                return waits.iter().all(leads_to_cause);
+            }
+            // An experiment has then shown that the test needs the blamed task, but not for which of its waits.
+            !task.log.is_awaited || waits.len() <= 1
         })
     }
 
@@ -87,15 +114,18 @@ impl Search<'_> {
         let others = || self.tasks.all.values().filter(is_beside);
         let is_starved = |task: &Task| {
             let needs_driver = task.waits.iter().any(|wait| wait.resource.is_of_driver());
-            !task.is_job() && (!task.has_begun() || task.log.is_woken || needs_driver)
+            // A task that has not begun holds no lock.
+            let is_queued = !task.has_begun() && !site.is_lock();
+            !task.is_job() && (is_queued || task.log.is_woken || needs_driver)
         };
         if others().any(is_starved) || site.has_other_futures() {
             return true;
         }
 
-        // A spawned task stops the main future. The tasks of a task node are not seen before they begin.
-        let may_stop_task = !blocked.log.is_awaited || blocked.log.process == 0;
-        may_stop_task && !site.is_lock_or_join() && !others().any(Task::is_job)
+        // A spawned task stops the main future. In a `Simulation`, the tasks of a task node are not seen before they begin.
+        let may_have_unseen = blocked.log.process == 0 && !self.tasks.searched_processes.contains(&0);
+        let may_stop_task = !blocked.log.is_awaited || may_have_unseen;
+        may_stop_task && !site.is_lock() && !site.is_join() && !others().any(Task::is_job)
     }
 
     fn futurelock(&self, holders: &Holders) -> Option<Cause> {
@@ -112,44 +142,19 @@ impl Search<'_> {
         let needed = self.reached(self.awaited(), holders, &|_| true);
         let looping = self.tasks.all.values().find(|task| is_loop(task) && needed.contains(&task.index))?;
 
-        // The loop may only look for the result of such a task, which hangs for a reason of its own.
-        let waits_for_other = |task: &Task| {
-            let has_timer = self.waits_of(task).any(|wait| wait.resource == Resource::Timer);
-            let awaits_loop = self.reached(vec![task.index], holders, &|_| true).contains(&looping.index);
-            task.is_shown() && (self.rests(task) || task.blocked_at.is_some()) && !has_timer && !awaits_loop
+        // The loop may only look for the result of another future or task, which hangs or sleeps for a reason of its own.
+        let is_of_loop = |wait: &Located| {
+            matches!(wait.resource, Resource::Turn | Resource::Set) || self.is_harmless_timer(wait)
         };
-        (!self.tasks.all.values().any(waits_for_other)).then_some(looping.index)
+        let will_go_on = |task: &&Task| self.waits_of(task).any(|wait| self.is_harmless_timer(wait));
+        let is_alone = self.waits_of(looping).all(is_of_loop)
+            && self.independent_of(looping.index, holders).iter().all(will_go_on);
+        is_alone.then_some(looping.index)
     }
 
-    fn lost_wake(&self) -> Option<usize> {
-        if !self.tasks.awaited().all(|task| self.rests(task)) || self.tasks.all.values().any(is_loop) {
-            return None;
-        }
-
-        // The awaited tasks come last, since another one may wake them.
-        let mut resting =
-            Vec::from_iter(self.tasks.all.values().filter(|task| self.rests(task) && task.is_shown()));
-        resting.compact_sort_by_key(|task| (task.log.is_awaited, task.index));
-        let resting = Vec::from_iter(resting.iter().map(|task| task.index));
-
-        let awaited = self.awaited();
-        let poll = |tasks| self.carry_out(self.experiment(Intervention::Poll, tasks, awaited.clone()));
-        let log = poll(resting.clone()).filter(|log| self.goes_on(&awaited, log))?;
-
-        // A bystander can go on too. The task to blame is enough by itself, or is one of several that are all needed.
-        let is_to_blame = |suspect: &usize| {
-            let others = Vec::from_iter(resting.iter().copied().filter(|index| index != suspect));
-            others.is_empty()
-                || poll(vec![*suspect]).is_some_and(|log| self.goes_on(&awaited, &log))
-                || poll(others).is_some_and(|log| !self.goes_on(&awaited, &log))
-        };
-        let has_effect = |trial: &&Trial| {
-            trial.is_forced && (trial.has_ended || !trial.woken.is_empty() || self.has_moved(trial, &log))
-        };
-
-        let mut seen = OrderedSet::new();
-        let suspects = log.trials.iter().rev().filter(has_effect).map(|trial| trial.task);
-        suspects.filter(|index| seen.insert(*index)).take(MOST_SUSPECTS).find(is_to_blame)
+    /// Before a deadline, a timer that is too long can be the reason of a wait, unless it only limits that.
+    fn is_harmless_timer(&self, wait: &Located) -> bool {
+        wait.resource == Resource::Timer && (!self.has_deadline() || wait.site.is_of_timeout())
     }
 
     /// Whether `task` rests, and each of its waits has a holder.
@@ -165,6 +170,10 @@ impl Search<'_> {
         let is_open = |wait: &Located| match wait.resource {
             // Any one of several holders would do, and a task can add a permit after a timer.
             Resource::Permit | Resource::AnyTask => !holders.is_complete || all().any(has_timer),
+            // It may have missed an earlier one.
+            Resource::Notification => true,
+            // It may have subscribed too late for its only message.
+            _ if wait.site.is_subscription() => task.wakes_at(wait) == 0,
             resource => resource.is_signal() && !all().all(|task| self.is_held_up(task, holders)),
         };
 
@@ -219,14 +228,23 @@ impl Search<'_> {
         // Each circle is found once from each of its tasks.
         let mut seen = OrderedSet::new();
         let distinct = circles.into_iter().filter(|circle| seen.insert(circle.iter().min().copied()));
-        distinct.take(MOST_SUSPECTS).find(|circle| is_needed(circle) && self.are_wakes_releases(circle))
+        distinct
+            .take(MOST_SUSPECTS)
+            .find(|circle| is_needed(circle) && self.are_wakes_releases(circle, holders))
     }
 
-    /// Whether the tasks of `circle` that wait for a mere signal go on after the drop of the next task, and are not only woken.
-    fn are_wakes_releases(&self, circle: &[usize]) -> bool {
+    /// Whether each task of `circle` gets what it waits for at the drop of the next one, and is not only woken.
+    fn are_wakes_releases(&self, circle: &[usize], holders: &Holders) -> bool {
         circle.iter().zip(circle.iter().cycle().skip(1)).all(|(waiter, holder)| {
-            let has_signal = self.waits_of(&self.tasks.all[waiter]).any(|wait| wait.resource.is_signal());
-            !has_signal || self.is_released_by(vec![*waiter], &self.tasks.all[holder])
+            let waits = || self.waits_of(&self.tasks.all[waiter]);
+            let mut for_permits =
+                waits().filter(|wait| wait.resource == Resource::Permit && holders.of(wait).contains(holder));
+            if for_permits.any(|wait| self.is_turned_away_by(wait, *holder)) {
+                return false;
+            }
+
+            let may_wait_again = waits().any(|wait| wait.resource.is_signal() || wait.resource.is_inbox());
+            !may_wait_again || self.is_released_by(vec![*waiter], &self.tasks.all[holder])
         })
     }
 }

@@ -2,9 +2,10 @@
 //!
 //! No experiment shows this if the task waits for that lock itself: its drop removes the later waiter first. So the two waits must be
 //! seen in one queue. A future that has got its lock without a wait leaves no such trace, and is never named as a cause.
+//! Nor is one whose permits would not be enough for the later waiter.
 
-use sim_ordered::OrderedSet;
-use sim_runtime::waits::{Plan, WaitEnd, WaitLog};
+use sim_ordered::OrderedMap;
+use sim_runtime::waits::{Plan, QueueEntry, WaitEnd, WaitLog};
 
 use super::search::{Holders, Search};
 use super::site::Resource;
@@ -12,6 +13,9 @@ use super::tasks::{Located, Task, current_waits};
 
 /// To find the queue of a wait takes about a thousand system calls.
 const MOST_CANDIDATES: usize = 32;
+
+/// A writer needs so many permits of tokio's `RwLock`. If it still lacks them all, another writer has them.
+const PERMITS_OF_WRITER: u64 = (u32::MAX >> 3) as u64;
 
 /// A future that was given a lock, and a wait that may be for the same one.
 pub(super) struct Futurelock<'a> {
@@ -21,30 +25,55 @@ pub(super) struct Futurelock<'a> {
     wait: &'a Located,
 }
 
+impl Futurelock<'_> {
+    /// Whether the woken future keeps all that the wait lacks. `None` unless both are for the same lock.
+    fn has_enough(&self, log: &WaitLog) -> Option<bool> {
+        let queue = queue_of(self.task, self.woken, log);
+        let of_victim = queue_of(self.victim, self.wait, log);
+        let (given, wanted) =
+            of_victim.iter().find_map(|(address, wanted)| Some((queue.get(address)?, wanted)))?;
+
+        let is_covered = wanted.lacks.is_some_and(|lacks| lacks <= given.lacked_at_first);
+        Some(match self.wait.resource {
+            Resource::Permit => is_covered,
+            Resource::RwLock => is_covered || wanted.lacks == Some(PERMITS_OF_WRITER),
+            _ => true,
+        })
+    }
+}
+
 impl<'a> Search<'a> {
-    /// Those whose two waits are for the same lock.
+    /// Those whose two waits are for the same lock, and whose woken future keeps all that the other one lacks.
     pub(super) fn futurelocks(&self, holders: &Holders) -> Vec<Futurelock<'a>> {
-        let mut candidates = self.candidates(holders);
+        let candidates = self.candidates(holders);
         if candidates.is_empty() {
             return candidates;
         }
 
         let waits =
             candidates.iter().flat_map(|it| [clones_of(it.task, it.woken), clones_of(it.victim, it.wait)]);
-        let Some(log) = (self.run)(Plan { queues: waits.flatten().collect(), ..Plan::default() }) else {
-            return Vec::new();
+        let plan = Plan { until: self.tasks.until, queues: waits.flatten().collect(), ..Plan::default() };
+        let Some(log) = (self.run)(plan) else { return Vec::new() };
+
+        let (enough, too_few): (Vec<_>, Vec<_>) = (candidates.into_iter())
+            .filter_map(|it| Some((it.has_enough(&log)?, it)))
+            .partition(|(has_enough, _)| *has_enough);
+
+        // The queue is fair, so the permits would go to an earlier waiter.
+        let is_first = |it: &Futurelock<'_>| {
+            too_few.iter().all(|(_, other)| {
+                other.woken.wait.number != it.woken.wait.number
+                    || other.wait.wait.number > it.wait.wait.number
+            })
         };
-        candidates.retain(|it| {
-            let queue = queue_of(it.task, it.woken, &log);
-            queue_of(it.victim, it.wait, &log).iter().any(|address| queue.contains(address))
-        });
-        candidates
+        enough.into_iter().map(|(_, it)| it).filter(is_first).collect()
     }
 
     fn candidates(&self, holders: &Holders) -> Vec<Futurelock<'a>> {
         let resting = Vec::from_iter(self.tasks.all.values().filter(|task| self.rests(task)));
         // To drop a receiver wakes all senders. One that waits for a message has left them room.
-        let is_idle = |index: &usize| self.tasks.all[index].waits.iter().any(|it| it.resource.is_inbox());
+        let is_idle =
+            |index: &usize| self.tasks.all[index].waits.iter().any(|it| it.resource == Resource::Message);
 
         let mut candidates = Vec::new();
         for &task in &resting {
@@ -54,7 +83,9 @@ impl<'a> Search<'a> {
                     *holder == task.index || woken.resource == Resource::Room && is_idle(holder)
                 };
                 let may_be_stopped = |wait: &Located| {
-                    wait.resource == woken.resource && holders.of(wait).iter().all(is_blameless)
+                    // A channel that nobody drains is full in any case.
+                    let is_served = wait.resource != Resource::Room || holders.of(wait).iter().any(is_idle);
+                    wait.resource == woken.resource && is_served && holders.of(wait).iter().all(is_blameless)
                 };
 
                 let waits =
@@ -83,11 +114,11 @@ fn clones_of(task: &Task, wait: &Located) -> Vec<u64> {
     replaced.chain([wait]).map(|it| it.wait.number).collect()
 }
 
-fn queue_of(task: &Task, wait: &Located, log: &WaitLog) -> OrderedSet<u64> {
+fn queue_of(task: &Task, wait: &Located, log: &WaitLog) -> OrderedMap<u64, QueueEntry> {
     clones_of(task, wait)
         .iter()
         .filter_map(|number| log.queues.get(number))
-        .flat_map(|queue| queue.iter().copied())
+        .flat_map(|queue| queue.iter().map(|(address, entry)| (*address, *entry)))
         .collect()
 }
 

@@ -12,6 +12,7 @@
 //! | `tasks` | the waits at which each task stands |
 //! | `search` | the experiments, and the holders that they find |
 //! | `futurelock` | futures that were woken and are no longer polled |
+//! | `lost_wake` | tasks that can go on, and that nothing has woken |
 //! | `causes` | the cause, and its evidence |
 //! | `text` | the words |
 //! | `grown` | those for the waits that have grown in a slowdown |
@@ -26,6 +27,7 @@ mod site;
 mod tasks;
 mod search;
 mod futurelock;
+mod lost_wake;
 mod causes;
 mod text;
 mod grown;
@@ -44,7 +46,8 @@ use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, ENDLESS_COMMAND, ENDLESS_TEST, FAILED_TEST, Failure, RunReport};
 use sim_runtime::waits::{Bounds, Examination, Plan, TaskLog, Until, WaitLog};
 
-use self::search::{Deadline, Holders, Limit, Search};
+use self::causes::Diagnosis;
+use self::search::{Deadline, Limit, Search};
 use self::site::{Place, Resource};
 use self::tasks::{Located, Task, Tasks};
 use self::text::Writer;
@@ -263,9 +266,11 @@ impl Examiner<'_> {
         };
         let limit = limit.filter(|_| tasks.spinning.is_none() && !tasks.is_cut_off);
         let search = limit.map(|limit| Search { tasks: &tasks, run: &run, limit });
-        let (cause, holders) = search.map_or((None, Holders::default()), |search| search.cause());
+        let Diagnosis { cause, holders, doubt } = search.map(|search| search.diagnosis()).unwrap_or_default();
 
-        let mut view = Writer { tasks: &tasks, cause, holders, node_name: self.node_name }.view()?;
+        let writer = Writer { tasks: &tasks, cause, holders, node_name: self.node_name };
+        let mut view = writer.view()?;
+        view.lines.extend(doubt.map(|doubt| writer.note_of(doubt)));
         let hosts = &self.report.findings.hosts;
         let unseen = hosts.programs.iter().filter(|node| !hosts.runtimes.contains(node));
         let unseen = sim_runtime::words::listed(unseen.map(|node| (self.node_name)(*node)), 5);
@@ -288,12 +293,12 @@ impl Examiner<'_> {
         let (log, report) = self.log(Plan { until, stacks, bounds, ..Plan::default() })?;
         if log.spinning.is_some() || log.cut_off_at.is_some() {
             // That run has no end to compare.
-            return Some((Tasks::of(log), true));
+            return Some((Tasks::of(log, until), true));
         }
 
         let category = |report: &RunReport| report.findings.category();
         let is_same = report.digest() == self.report.digest();
-        (category(&report) == category(self.report)).then(|| (Tasks::of(log), is_same))
+        (category(&report) == category(self.report)).then(|| (Tasks::of(log, until), is_same))
     }
 
     fn log(&self, mut plan: Plan) -> Option<(WaitLog, RunReport)> {

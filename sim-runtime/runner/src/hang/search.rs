@@ -14,6 +14,9 @@ const POLLS_OF_EXPERIMENTS: u64 = 200_000;
 const FEWEST_DROPS: u64 = 4;
 const MOST_DROPS: u64 = 16;
 
+/// Each rule tests so many suspects, since each of them costs a few runs.
+pub(super) const MOST_SUSPECTS: usize = 4;
+
 /// The tasks whose drops end waits.
 #[derive(Default)]
 pub(super) struct Holders {
@@ -158,6 +161,17 @@ impl Search<'_> {
         self.carry_out(experiment).is_some_and(|log| self.goes_on(&watched, &log))
     }
 
+    /// Whether the drop of `holder` ends a `wait` for a permit without giving it one, as the closing of a semaphore does.
+    pub(super) fn is_turned_away_by(&self, wait: &Located, holder: usize) -> bool {
+        let number = wait.wait.number;
+        let experiment = Some(self.experiment(Intervention::DropChain, vec![holder], Vec::new()));
+        let plan = Plan { experiment, queues: OrderedSet::from_iter([number]), ..Plan::default() };
+        let Some(log) = (self.run)(plan) else { return true };
+
+        let queue = log.queues.get(&number).filter(|queue| !queue.is_empty());
+        queue.is_some_and(|queue| queue.values().all(|entry| entry.lacks != Some(0)))
+    }
+
     /// Drops one task in each run, and notes the waits that this ends.
     pub(super) fn holders(&self) -> Holders {
         let mut holders = Holders::default();
@@ -242,6 +256,14 @@ impl Search<'_> {
             }
         }
         waits
+    }
+
+    /// The tasks that rest or block, and that do not wait for the one at `index`, directly or through others.
+    pub(super) fn independent_of(&self, index: usize, holders: &Holders) -> Vec<&Task> {
+        let stands = |task: &&Task| task.is_shown() && (self.rests(task) || task.blocked_at.is_some());
+        let is_independent =
+            |task: &&Task| !self.reached(vec![task.index], holders, &|_| true).contains(&index);
+        self.tasks.all.values().filter(stands).filter(is_independent).collect()
     }
 
     /// The tasks `from`, those for which they wait, and so on. Only the waits of tasks that `is_followed` count.

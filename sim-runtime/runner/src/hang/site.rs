@@ -249,6 +249,11 @@ impl Site {
         self.matches.iter().any(|(row, _)| *row == part)
     }
 
+    /// Whether it waits in a channel whose receivers do not get what was sent before they subscribed.
+    pub(super) fn is_subscription(&self) -> bool {
+        self.has("sync/watch") || self.has("sync/broadcast")
+    }
+
     /// Whether the future that waits here is within a `timeout`.
     pub(super) fn is_within_timeout(&self) -> bool {
         self.calls.iter().any(|call| path_of(call).contains("time/timeout"))
@@ -259,10 +264,18 @@ impl Site {
         self.library_calls().any(|call| path_of(call).contains("time/timeout"))
     }
 
-    /// For a thread that blocks: whether it waits for a lock or for the end of a thread.
-    pub(super) fn is_lock_or_join(&self) -> bool {
-        const PARTS: [&str; 5] = ["Mutex", "RwLock", "Once", "JoinHandle", "thread::scope"];
-        self.blocking_call().is_some_and(|call| PARTS.iter().any(|part| call.contains(part)))
+    /// For a thread that blocks: whether it waits for a lock.
+    pub(super) fn is_lock(&self) -> bool {
+        self.blocks_in(&["Mutex", "RwLock", "Once"])
+    }
+
+    /// For a thread that blocks: whether it waits for the end of a thread.
+    pub(super) fn is_join(&self) -> bool {
+        self.blocks_in(&["JoinHandle", "thread::scope"])
+    }
+
+    fn blocks_in(&self, parts: &[&str]) -> bool {
+        self.blocking_call().is_some_and(|call| parts.iter().any(|part| call.contains(part)))
     }
 
     /// For a thread that blocks: whether its task has other futures, which that stops. They are beside the call, or within it.
@@ -281,10 +294,12 @@ impl Site {
     /// future. Below a `join!` or a set, two stacks may be of two calls of one function, and nothing follows from them.
     pub(super) fn is_left_for(&self, later: &Self) -> bool {
         let mut is_in_poll_fn = false;
+        let mut is_awaited = false;
         for (one, other) in self.calls.iter().rev().zip(later.calls.iter().rev()) {
             let (Some((owner, file, line)), Some((_, other_file, other_line))) = (&one.source, &other.source)
             else {
                 if one.function == other.function && place_of(one).is_none() {
+                    is_awaited = false;
                     continue;
                 } else {
                     return false;
@@ -292,7 +307,9 @@ impl Site {
             };
             let is_await = one.is_await && !is_in_poll_fn;
             if (&one.function, file, line) != (&other.function, other_file, other_line) {
-                return is_await && (&one.function, file) == (&other.function, other_file);
+                // Two `.await`s of one line, as in a short `select!`, differ in the futures that they poll.
+                let is_same_function = (&one.function, file) == (&other.function, other_file);
+                return if is_same_function { is_await } else { is_awaited };
             }
 
             let has_one_future = is_await
@@ -301,6 +318,7 @@ impl Site {
             if !has_one_future {
                 return false;
             }
+            is_awaited = is_await;
             is_in_poll_fn = file.ends_with("poll_fn.rs");
         }
         false

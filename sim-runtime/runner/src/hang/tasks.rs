@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use sim_ordered::{CompactSort, OrderedMap};
-use sim_runtime::waits::{TaskKind, TaskLog, TokioTask, Wait, WaitLog};
+use sim_runtime::waits::{TaskKind, TaskLog, TokioTask, Until, Wait, WaitLog};
 
 use super::site::{Place, Resource, Site};
 
@@ -54,6 +54,12 @@ impl Task {
         ends.filter(|end| end.is_wake && end.polls == self.log.polls).map(|end| end.at_ns).min()
     }
 
+    /// How often it was woken at the line of `wait` in its latest polls.
+    pub(super) fn wakes_at(&self, wait: &Located) -> usize {
+        let is_woken = |it: &&Located| it.key() == wait.key() && it.wait.end.is_some_and(|end| end.is_wake);
+        self.history.iter().filter(is_woken).count()
+    }
+
     fn is_main_in_background(&self) -> bool {
         matches!(self.log.kind, TaskKind::Tokio(TokioTask::Main { is_in_background: true, .. }))
     }
@@ -68,6 +74,10 @@ pub(super) struct Tasks {
     pub(super) spinning: Option<usize>,
     /// See [`WaitLog::cut_off_at`].
     pub(super) is_cut_off: bool,
+    /// See [`WaitLog::searched_processes`].
+    pub(super) searched_processes: Vec<u32>,
+    /// The moment that they show.
+    pub(super) until: Until,
 }
 
 pub(super) fn sites_of(log: &WaitLog) -> OrderedMap<u64, Rc<Site>> {
@@ -75,7 +85,7 @@ pub(super) fn sites_of(log: &WaitLog) -> OrderedMap<u64, Rc<Site>> {
 }
 
 impl Tasks {
-    pub(super) fn of(log: WaitLog) -> Self {
+    pub(super) fn of(log: WaitLog, until: Until) -> Self {
         let sites = sites_of(&log);
         let numbers = numbers_of(&log.tasks);
         let locate = |wait: &Wait| {
@@ -122,6 +132,8 @@ impl Tasks {
             now_ns: log.now_ns,
             spinning: log.spinning,
             is_cut_off,
+            searched_processes: log.searched_processes,
+            until,
         }
     }
 

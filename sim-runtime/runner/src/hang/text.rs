@@ -9,6 +9,7 @@ use sim_runtime::words::{counted, grouped, millis};
 use super::View;
 use super::causes::{Cause, is_loop};
 use super::futurelock::{abandoned, left_when_woken};
+use super::lost_wake::Doubt;
 use super::search::Holders;
 use super::site::{Place, Resource};
 use super::tasks::{Located, Task, Tasks};
@@ -99,10 +100,9 @@ impl Writer<'_> {
                 "note: these are the waits at {now_ms} ms, since the run that looks for them takes too long or goes another way"
             ));
         }
-        // The queued jobs of a task node cannot be told from those of other runs.
-        if self.tasks.all.values().filter(|task| task.is_job() && task.log.process == 0).count()
-            >= THREADS_OF_POOL
-        {
+        // In a `Simulation`, the queued jobs of a task node cannot be told from those of other runs.
+        let jobs = self.tasks.all.values().filter(|task| task.is_job() && task.log.process == 0);
+        if jobs.count() >= THREADS_OF_POOL {
             lines.push(format!(
                 "note: tokio's pool has {THREADS_OF_POOL} threads, so any further job is queued"
             ));
@@ -159,6 +159,18 @@ impl Writer<'_> {
             }
             Cause::Blocks(_) | Cause::Loop(_) | Cause::Circle(_) => None,
         }
+    }
+
+    /// What is known of a task that goes on after one more poll, and may have missed no wake.
+    pub(super) fn note_of(&self, doubt: Doubt) -> String {
+        let name = |index: usize| self.short_name(self.task(index));
+        let (task, but) = match doubt {
+            Doubt::AnyPoll(task) => (task, "its future may end at any such poll".to_owned()),
+            Doubt::WakeToCome { task, by } => {
+                (task, format!("{} may not have come to its wake yet", name(by)))
+            }
+        };
+        format!("note: one more poll of {} ends its wait, but {but}", name(task))
     }
 
     fn culprits(&self) -> &[usize] {

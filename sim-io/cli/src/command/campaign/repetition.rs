@@ -49,7 +49,7 @@ const OPTIONS: [&str; 8] = ["seeds", "jobs", "time", "fail_fast", "hung_after_s"
 /// Without `--seeds`, it gives up after so many runs in which nothing has passed.
 const HOPELESS_RUNS: u64 = 10;
 
-/// Further kinds get one line and no timeline, which costs a run.
+/// Further kinds get no timeline, which costs a run. They have one line, and a hang of tokio also its waits.
 const SAVED_KINDS: usize = 10;
 
 /// So many runs of each kind are candidates for its timeline.
@@ -403,7 +403,9 @@ impl Tallied {
 
     fn print(&self, runs: u64, is_whole: bool, file: Option<&Path>, out: &mut Out) {
         let Failure { category, evidence, .. } = &self.failure;
-        let evidence = if is_whole { evidence } else { evidence.lines().next().unwrap_or_default() };
+        let has_waits = self.has_tokio && TestRun::is_of_waiting(&self.failure);
+        let evidence =
+            if is_whole || has_waits { evidence } else { evidence.lines().next().unwrap_or_default() };
         let verdict = match category {
             Category::Invariant | Category::Crash | Category::Stuck => String::new(),
             other => format!("{other}: {}: ", escaped(&self.failure.property)),

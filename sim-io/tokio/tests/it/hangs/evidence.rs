@@ -7,20 +7,20 @@ use super::*;
 
 /// In both kinds of node.
 #[track_caller]
-fn assert_headline(program: Program, headline: &str) {
+pub(super) fn assert_headline(program: Program, headline: &str) {
     for simulation in [in_task(program), in_process(program)] {
         assert_begins(&simulation, headline);
     }
 }
 
 #[track_caller]
-fn assert_begins(simulation: &Simulation, headline: &str) -> String {
+pub(super) fn assert_begins(simulation: &Simulation, headline: &str) -> String {
     let text = report(simulation, 1);
     assert!(text.starts_with(headline), "{text}");
     text
 }
 
-fn briefly(program: Program) -> Simulation {
+pub(super) fn briefly(program: Program) -> Simulation {
     in_task(program).duration(Duration::ZERO).grace(1_000 * MS)
 }
 
@@ -29,12 +29,12 @@ fn output_of(body: &str) -> String {
     output_in(Path::new("."), &format!("hangs::evidence::bodies::{body}"), &[], false)
 }
 
-async fn missed_signal() {
+pub(super) async fn missed_signal() {
     Notify::new().notified().await;
 }
 
 /// Returns a future that will be given `lock` after its caller has left it.
-async fn left_in_queue(lock: &Arc<Mutex<()>>) -> BoxFuture<'static, ()> {
+pub(super) async fn left_in_queue(lock: &Arc<Mutex<()>>) -> BoxFuture<'static, ()> {
     let guard = lock.clone().lock_owned().await;
     tokio::spawn(sleep(50 * MS).map(|()| drop(guard)));
 
@@ -178,12 +178,18 @@ fn a_lost_wake_is_a_cause_only_if_the_test_goes_on() {
     async fn program(is_last_item_awaited: bool) {
         let (items, mut inbox) = mpsc::unbounded_channel();
         let _kept = if is_last_item_awaited { None } else { Some(items.clone()) };
+        let is_open = Arc::new(AtomicBool::new(false));
+        let of_opener = is_open.clone();
         let mut left = 5;
         tokio::spawn(poll_fn(move |_| {
+            if !is_open.load(Ordering::Relaxed) {
+                return Poll::Pending;
+            }
             items.send(()).unwrap();
             left -= 1;
             if left == 0 { Poll::Ready(()) } else { Poll::Pending }
         }));
+        tokio::spawn(async move { of_opener.store(true, Ordering::Relaxed) });
         // Its wake is lost too, and nothing waits for it.
         tokio::spawn(async { _ = wait_for_flag(true, false).await });
         while inbox.recv().await.is_some() {}

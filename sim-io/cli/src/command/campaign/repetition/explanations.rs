@@ -34,19 +34,18 @@ pub(super) fn explain(
     let has_time = |since: Instant| since.elapsed() < allowed && !is_overdue();
 
     // A hang says nothing without its waits, and the search for them has bounds of its own.
-    let needs_waits =
-        |failure: &Failure, is_shown: bool| is_shown && TestRun::is_of_waiting(failure) && !is_overdue();
+    let needs_waits = |failure: &Failure| TestRun::is_of_waiting(failure) && !is_overdue();
 
     let began = Instant::now();
     let mut cases = Vec::new();
     for (place, kind) in kinds.iter_mut().enumerate() {
         let is_shown = place < SAVED_KINDS;
-        if !has_time(began) && !needs_waits(&kind.failure, is_shown) {
+        if !has_time(began) && !needs_waits(&kind.failure) {
             continue;
         }
 
         let wants_class = classes::may_have_class(kind, outcome);
-        let wants_waits = is_shown && (wants_class || TestRun::is_of_waiting(&kind.failure));
+        let wants_waits = is_shown && wants_class || TestRun::is_of_waiting(&kind.failure);
         let repeats = !kind.example.is_unfinished && kind.failure.category != Category::Hung;
         if !(kind.has_tokio && repeats && (wants_class || wants_waits)) {
             continue;
@@ -73,7 +72,7 @@ pub(super) fn explain(
     let began = Instant::now();
     for case in &mut cases {
         let is_in_time = has_time(began);
-        let is_wanted = is_in_time || needs_waits(&case.kind.failure, case.is_shown);
+        let is_wanted = is_in_time || needs_waits(&case.kind.failure);
         if is_wanted && case.add_details(is_in_time)?.is_none() {
             return Ok(());
         }
@@ -85,7 +84,7 @@ pub(super) fn explain(
 struct Case<'a> {
     kind: &'a mut Tallied,
     run: Arc<TestRun>,
-    /// Whether the report has its whole evidence.
+    /// Whether it is among the kinds that get a timeline.
     is_shown: bool,
     wants_class: bool,
     wants_waits: bool,

@@ -257,6 +257,7 @@ fn slow_a_hang_has_its_waits_first_and_a_cause_only_with_evidence() {
             &[
                 ("with_a_futurelock", "futurelock: the main future"),
                 ("with_a_lost_wake_for_each_item", "lost wake-up: task 1"),
+                ("with_a_wake_that_is_lost_at_once", "lost wake-up: the main future"),
                 ("with_a_task_behind_a_blocking_call", "the main future blocks the only thread"),
             ][..],
         ),
@@ -267,6 +268,9 @@ fn slow_a_hang_has_its_waits_first_and_a_cause_only_with_evidence() {
                     "plain_lock_twice",
                     "1 task waits\n    the main future waits for a Mutex at tests/causes.rs",
                 ),
+                ("plain_parker", "but its future may end at any such poll"),
+                ("plain_main_as_parker", "but its future may end at any such poll"),
+                ("plain_without_a_waker", "no task of tokio is known to wait"),
                 ("plain_queued_job", "a job of `spawn_blocking` (`causes::plain_queued_job`) is queued"),
                 ("plain_wait_beside_a_blocked_runtime", "2 tasks wait\n"),
             ],
@@ -279,6 +283,10 @@ fn slow_a_hang_has_its_waits_first_and_a_cause_only_with_evidence() {
             assert!(before_stacks.contains(part), "{name} lacks `{part}`: {evidence}");
         }
     }
+
+    // Only ten kinds of failure get a timeline.
+    let (ended, _) = failed_tests(&project, "--seeds 1 -- cargo test --offline many_");
+    assert_eq!(ended.stdout.matches("waits for a notification").count(), 11, "{}", ended.stdout);
 }
 
 #[test]

@@ -256,6 +256,7 @@ mod user {
     use std::os::unix::fs::{MetadataExt, PermissionsExt, chown, symlink};
     use std::path::{Path, PathBuf};
     use std::process::{Command, Stdio};
+    use std::sync::atomic::{AtomicBool, Ordering};
     use std::sync::{Arc, Mutex};
     use std::time::{Duration, SystemTime};
     use std::{env, fs, io, panic, thread};
@@ -606,19 +607,20 @@ mod user {
     #[sim_tokio::test(seeds = 2)]
     #[ignore = "its caller runs it"]
     fn node_leaves_handlers_for_a_fork() -> Simulation {
+        static IS_REGISTERED: AtomicBool = AtomicBool::new(false);
         extern "C" fn at_fork() {
-            let _ = fs::write("new", "");
+            fs::write("new", "").unwrap();
         }
-        // SAFETY: the handler is a function of this executable.
-        let register = || assert_eq!(unsafe { libc::pthread_atfork(Some(at_fork), Some(at_fork), None) }, 0);
-        Simulation::new("fork")
-            .workloads(1, move |_| async move {
-                on_tokio_task(async move { register() }).await;
-            })
-            .workloads(1, |_| async {
-                sim_tokio::time::sleep(100 * MS).await;
-                sim_tokio::process(|| ()).await
-            })
+        async fn register() {
+            // SAFETY: the handler is a function of this executable.
+            assert_eq!(unsafe { libc::pthread_atfork(Some(at_fork), Some(at_fork), None) }, 0);
+            IS_REGISTERED.store(true, Ordering::Relaxed);
+            std::future::pending().await
+        }
+        Simulation::new("fork").processes(1, |_| on_tokio_task(register())).workloads(1, |_| async {
+            sim_tokio::time::sleep(100 * MS).await;
+            sim_tokio::process(|| assert!(IS_REGISTERED.load(Ordering::Relaxed))).await
+        })
     }
 
     #[sim_tokio::test(seeds = 1)]

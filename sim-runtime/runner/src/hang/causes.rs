@@ -16,6 +16,7 @@
 use sim_ordered::{CompactSort, OrderedSet};
 use sim_runtime::waits::{POLLS_PER_SAMPLE, SAMPLES, TaskKind, TokioTask};
 
+use super::futurelock::Futurelock;
 use super::lost_wake::Doubt;
 use super::search::{Deadline, Holders, MOST_SUSPECTS, Search};
 use super::site::Resource;
@@ -131,6 +132,14 @@ impl Search<'_> {
     fn futurelock(&self, holders: &Holders) -> Option<Cause> {
         let futurelocks = self.futurelocks(holders);
         let needed = self.reached(self.awaited(), holders, &|_| true);
+
+        // The lock may be for a side job of a task that waits for something else too.
+        let needs_lock = |it: &Futurelock<'_>| {
+            it.task.index == it.victim.index
+                || self.waits_of(it.victim).filter(|wait| !self.is_harmless_timer(wait)).count() == 1
+                || self.is_released_by([self.awaited(), vec![it.victim.index]].concat(), it.task)
+        };
+        let futurelocks = Vec::from_iter(futurelocks.into_iter().filter(needs_lock));
 
         let found = futurelocks.iter().find(|it| needed.contains(&it.victim.index)).or_else(|| {
             futurelocks.iter().take(MOST_SUSPECTS).find(|it| self.is_released_by(self.awaited(), it.victim))

@@ -93,7 +93,9 @@ impl Search<'_> {
                 || log.tasks.get(other.index).is_some_and(|it| it.has_ended)
         };
         let may_owe_wake = |other: &&Task| {
-            other.log.latest_poll > task.log.latest_poll
+            // One that never gets its lock may be the one that was meant to do the work.
+            let is_locked_out = other.waits.iter().any(|wait| wait.resource.is_lock());
+            (other.log.latest_poll > task.log.latest_poll || is_locked_out)
                 && !other.log.is_awaited
                 && self.is_within_work(other)
                 && !is_released(other)

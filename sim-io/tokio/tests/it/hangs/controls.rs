@@ -262,6 +262,54 @@ fn a_loop_beside_a_stuck_future_of_its_task_is_no_cause() {
 }
 
 /// The tests below run these.
+#[sim_tokio::test]
+fn a_futurelock_of_a_side_job_is_no_cause() {
+    async fn program(is_side_job: bool) {
+        let lock = Arc::new(Mutex::new(()));
+        let of_holder = lock.clone();
+        tokio::spawn(async move {
+            let _left = left_in_queue(&of_holder).await;
+            missed_signal().await;
+        });
+        sleep(100 * MS).await;
+
+        let (_never_sent, mut answer) = oneshot::channel::<()>();
+        let worker = tokio::spawn(async move {
+            let mut has_locked = false;
+            while is_side_job || !has_locked {
+                tokio::select! {
+                    _ = &mut answer => break,
+                    _ = lock.lock(), if !has_locked => has_locked = true,
+                }
+            }
+        });
+        worker.await.unwrap();
+    }
+    assert_headline(|| program(false).boxed(), "futurelock: task 1");
+    assert_headline(|| program(true).boxed(), "3 tasks wait\n");
+}
+
+#[sim_tokio::test]
+fn a_wake_is_not_called_lost_while_another_task_never_gets_its_lock() {
+    async fn program(has_locked_out_task: bool) {
+        if has_locked_out_task {
+            tokio::spawn(async {
+                let lock = Mutex::new(());
+                let _guards = (lock.lock().await, lock.lock().await);
+            });
+            sleep(MS).await;
+        }
+        let flag = Arc::<Flag>::default();
+        let of_waiter = flag.clone();
+        let waiter = tokio::spawn(async move { of_waiter.wait().await });
+        sleep(MS).await;
+        flag.0.lock().unwrap().0 = true;
+        waiter.await.unwrap();
+    }
+    assert_headline(|| program(false).boxed(), "lost wake-up: task 1");
+    assert_headline(|| program(true).boxed(), "3 tasks wait\n");
+}
+
 mod bodies {
     use super::*;
 

@@ -43,6 +43,8 @@ pub(crate) enum Topic<'a> {
     UsedRuntime,
     /// See [`crate::work::add`].
     Work(u64),
+    /// See [`crate::work::note_last_wait`].
+    LastWait,
 }
 
 /// Its answer.
@@ -50,7 +52,7 @@ pub(crate) enum Topic<'a> {
 pub struct Reply {
     /// For [`Topic::Future`].
     pub(crate) fate: cancel::Reply,
-    /// For [`Topic::TokioOrder`].
+    /// For [`Topic::TokioOrder`], and for [`Topic::Work`] if the last waits are wanted.
     pub(crate) number: Option<u64>,
     /// For [`Topic::Freedom`].
     pub(crate) freedom: freedom::Reply,
@@ -106,7 +108,9 @@ impl Handle {
                 self.add_work(request.cost());
                 reply.wait = self.hear_of_wait(request, thread);
             }
-            Topic::Work(cost) => self.add_work(cost),
+            Topic::Work(cost) => reply.number = self.add_work(cost).then_some(0),
+            Topic::LastWait if self.wants_last_waits() => self.keep_last_wait(crate::work::WORK_LIMIT, stack),
+            Topic::LastWait => {}
             Topic::FatalPanic(message) => {
                 self.note_failure_of_body();
                 self.end_with_imported_panic(&message);

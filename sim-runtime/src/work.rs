@@ -7,11 +7,15 @@
 //! Not here: the costs (crates `sim-tokio` and `sim-process`), and the report (`hang` in crate `sim-runner`).
 
 use std::cell::Cell;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
+use crate::cancel::Stack;
 use crate::context;
 use crate::details::Details;
+use crate::frames::Frames;
 use crate::handle::Handle;
-use crate::query::{self, Topic};
+use crate::query::{self, StackFrame, StackReader, Topic};
 use crate::verdict::{Category, Failure};
 use crate::words::grouped;
 
@@ -25,7 +29,27 @@ pub const VARIABLE: &str = "SIM_WORK_LIMIT";
 const COST_OF_UNIT: u64 = 1_000;
 
 /// A node process reports its work in such portions, since each report is a system call.
-const PORTION: u64 = 20_000;
+const PORTION: u64 = 2_000;
+
+/// So many stacks are taken of a test that is about to use up its work. A loop with more waits in one round shows only some.
+pub const LAST_WAITS: usize = 48;
+/// They are taken within this last work. The steps of the executor between two portions can cost twenty times as much as one of those.
+const LAST_WORK: u64 = 100 * PORTION;
+
+/// A stack at which a test has cloned a waker, just before it has used up its work.
+#[derive(Clone, Debug)]
+pub struct LastWait {
+    /// The shape of the failure of that test.
+    pub shape: String,
+    stack: Arc<Stack>,
+}
+
+impl LastWait {
+    /// It may read debug information.
+    pub fn frames(&self) -> Frames {
+        self.stack.frames()
+    }
+}
 
 /// The work that a test may do.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -69,21 +93,60 @@ pub(crate) struct WorkMeter {
     done: Cell<u64>,
     /// The executor has to compare the two.
     pub(crate) is_due: Cell<bool>,
+    /// The limit without the steps up to that comparison.
+    allowed: Cell<u64>,
+    /// With more than this, the test [`is_ending`].
+    allowed_before_end: Cell<u64>,
 }
 
-/// The calling task node or node process has done work of this `cost`.
-pub fn add(cost: u64) {
+/// The calling task node or node process has done work of this `cost`. Returns whether its run wants to hear of its last waits.
+pub fn add(cost: u64) -> bool {
     thread_local! {
         static UNREPORTED: Cell<u64> = const { Cell::new(0) };
     }
+    /// The latest answer to a node process.
+    static WANTS_WAITS: AtomicBool = AtomicBool::new(false);
 
-    if context::with(|world| world.add_work(cost)).is_some() {
-        return;
+    if let Some(wants_waits) = context::with(|world| world.add_work(cost)) {
+        return wants_waits;
     }
     UNREPORTED.set(UNREPORTED.get() + cost);
     if UNREPORTED.get() >= PORTION {
-        query::ask(|| Topic::Work(UNREPORTED.take()));
+        let reply = query::ask(|| Topic::Work(UNREPORTED.take()));
+        WANTS_WAITS.store(reply.is_some_and(|reply| reply.number.is_some()), Ordering::Relaxed);
     }
+    WANTS_WAITS.load(Ordering::Relaxed)
+}
+
+/// Whether the test of the current run has used up its work. Only the executor can end the run, so a node process must then wait.
+pub fn must_wait() -> bool {
+    let is_used_up = |world: &Handle| {
+        let meter = &world.core.work;
+        meter.limit.get().is_some()
+            && meter.done.get() >= meter.allowed.get()
+            && !world.core.has_passed_test.get()
+    };
+    context::with(is_used_up).unwrap_or(false)
+}
+
+/// Whether the last waits are to be taken of a test that has so much `left` of its `whole` work.
+pub fn is_ending(left: u64, whole: u64) -> bool {
+    left <= last_work(whole)
+}
+
+fn last_work(whole: u64) -> u64 {
+    LAST_WORK.min(whole / 4)
+}
+
+/// The calling task node or node process clones a waker, and [`add`] has returned true.
+#[cold]
+pub fn note_last_wait() {
+    query::ask_anywhere(Topic::LastWait);
+}
+
+/// The same for the test `name` of a process that has none of our code.
+pub fn note_last_wait_of(name: &str, stack: &StackReader) {
+    context::with(|world| world.keep_last_wait(name, Some(&**stack)));
 }
 
 impl Handle {
@@ -91,15 +154,38 @@ impl Handle {
     #[doc(hidden)]
     pub fn limit_work(&self, limit: WorkLimit, step_cost: u64) {
         self.core.work.limit.set(Some((limit, step_cost)));
+        self.allow_work(limit, 0);
     }
 
-    pub(crate) fn add_work(&self, cost: u64) {
+    fn allow_work(&self, limit: WorkLimit, of_steps: u64) {
+        let meter = &self.core.work;
+        let whole = limit.cost_in(self);
+        meter.allowed.set(whole.saturating_sub(of_steps));
+        meter.allowed_before_end.set(meter.allowed.get().saturating_sub(last_work(whole)));
+    }
+
+    /// See [`add`].
+    pub(crate) fn add_work(&self, cost: u64) -> bool {
         let meter = &self.core.work;
         if meter.limit.get().is_some() {
             meter.done.set(meter.done.get() + cost);
             meter.is_due.set(true);
             self.core.attention.set(true);
         }
+        self.wants_last_waits()
+    }
+
+    pub(crate) fn wants_last_waits(&self) -> bool {
+        let meter = &self.core.work;
+        meter.done.get() > meter.allowed_before_end.get()
+            && self.core.waits.is_none()
+            && self.core.hosts.borrow().last_waits.len() < LAST_WAITS
+    }
+
+    /// `in_process` reads the stack, if that is in a node process.
+    pub(crate) fn keep_last_wait(&self, shape: &str, in_process: Option<&dyn Fn() -> Vec<StackFrame>>) {
+        let wait = LastWait { shape: shape.to_owned(), stack: Arc::new(Stack::of_caller(in_process)) };
+        self.core.hosts.borrow_mut().last_waits.push(wait);
     }
 
     /// Ends the run if it has used up its work after so many `steps`. Returns whether it has.
@@ -109,7 +195,8 @@ impl Handle {
         let Some((limit, step_cost)) = meter.limit.get() else { return false };
 
         let has_result = self.core.ended.get() || self.core.has_passed_test.get();
-        if has_result || meter.done.get() + steps * step_cost < limit.cost_in(self) {
+        self.allow_work(limit, steps * step_cost);
+        if has_result || meter.done.get() < meter.allowed.get() {
             return false;
         }
         self.fail_with(Category::Undecided, WORK_LIMIT, WORK_LIMIT, limit.details("the test"));

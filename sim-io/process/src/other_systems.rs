@@ -431,6 +431,9 @@ pub mod tokio_tasks {
         /// Has no effect.
         pub fn skip_time(&self, _is_wanted: bool) {}
 
+        /// Has no effect.
+        pub fn look_for_recurrence(&self) {}
+
         /// There is none.
         pub fn work(&self) -> u64 {
             0

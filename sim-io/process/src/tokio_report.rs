@@ -32,6 +32,8 @@ pub struct Test {
     pub is_running: bool,
     /// The work that it may still do. Without any, its threads stand still.
     pub work_left: u64,
+    /// Whether it has used up its work, and was then seen to return to the same state.
+    pub is_endless: bool,
 }
 
 /// Whether `program` only builds or starts tests, although it can contain tokio.

@@ -39,7 +39,12 @@ pub(crate) fn let_polls_take_time() {}
 
 pub(crate) fn count_work() {}
 
-pub(crate) fn note_end_of_poll() {}
+pub(crate) fn poll_body<T>(
+    cx: &mut std::task::Context<'_>,
+    mut poll: impl FnMut(&mut std::task::Context<'_>) -> T,
+) -> T {
+    poll(cx)
+}
 
 /// Nothing shows the use of a runtime here, so each body counts as using it.
 pub(crate) fn watch_use_of_runtime() {

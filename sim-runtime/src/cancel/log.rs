@@ -36,6 +36,7 @@ impl MarkedWait {
     }
 }
 
+#[derive(Debug)]
 pub(crate) enum Stack {
     /// Its names are looked up after the run, since that reads files.
     Own(Backtrace),

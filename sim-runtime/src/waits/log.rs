@@ -30,6 +30,8 @@ pub struct Hosts {
     pub runtimes: Vec<NodeId>,
     /// Those with a process.
     pub programs: Vec<NodeId>,
+    /// Of their tests that have used up their work.
+    pub last_waits: Vec<crate::work::LastWait>,
 }
 
 /// The moment whose waits a log shows.

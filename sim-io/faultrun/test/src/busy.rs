@@ -7,6 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use serde::{Deserialize, Serialize};
 use sim_cli::app::Repetition;
@@ -20,8 +21,10 @@ use sim_runtime::work::{WORK_LIMIT, WorkLimit};
 
 use super::builds::Step;
 use super::harness::{self, Harness, target_of};
+use super::rust_tests;
 use super::seeds::UNDISTURBED;
 use super::simulation::TestCommand;
+use super::suite::Survey;
 use super::verdict::Verdict;
 
 /// What is known of such tests.
@@ -32,6 +35,9 @@ pub(super) struct BusyTests {
     left_out: BTreeMap<String, BTreeSet<String>>,
     /// Those that hang beside a task which keeps running. They stay in the runs, where the limit of time ends them.
     hanging: BTreeSet<String>,
+    /// Those that are left out, and are proved never to end.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    endless: BTreeSet<String>,
     /// By the name of a test that is left out.
     #[serde(skip)]
     views: BTreeMap<String, String>,
@@ -47,15 +53,18 @@ impl BusyTests {
     }
 
     /// Examines a `test` that has used up its work in the run of `report`. Returns whether that is news.
-    pub(super) fn add(&mut self, test: &Test, report: &RunReport, command: TestCommand) -> bool {
+    pub(super) fn add(&mut self, test: &Test, report: &RunReport, command: &dyn Fn() -> TestCommand) -> bool {
         let target = target_of(&test.program);
         if self.left_out.get(&target).is_some_and(|names| names.contains(&test.name)) {
             return false;
         }
 
-        let view = examine(test, report, command);
+        let view = examine(test, report, command());
         if view.as_ref().is_some_and(View::has_cause) && self.hanging.insert(test.name.clone()) {
             return true;
+        }
+        if test.is_endless || is_endless_alone(test, command()) {
+            self.endless.insert(test.name.clone());
         }
         self.views.extend(view.map(|view| (test.name.clone(), view.text())));
         self.left_out.entry(target).or_default().insert(test.name.clone())
@@ -79,7 +88,8 @@ impl BusyTests {
     /// One for each test that is left out.
     pub(super) fn verdicts(&self, limit: WorkLimit) -> impl Iterator<Item = Verdict> {
         self.left_out.values().flatten().map(move |name| {
-            let mut verdict = of_busy_test(name, limit);
+            let mut verdict =
+                if self.endless.contains(name) { of_endless_test(name) } else { of_busy_test(name, limit) };
             let view = self.views.get(name).map(|view| view.replace('\n', "\n  "));
             let note = "the seeds have run without this test".to_owned();
             verdict.details = verdict.details.notes(view.into_iter().chain([note]));
@@ -94,6 +104,14 @@ pub(super) fn of_busy_test(name: &str, limit: WorkLimit) -> Verdict {
     Verdict { category: Category::Undecided, property: WORK_LIMIT, shape: name.to_owned(), details }
 }
 
+fn of_endless_test(name: &str) -> Verdict {
+    rust_tests::of_hung_test(
+        name,
+        "its tasks keep running, and return to the same state again and again",
+        &[],
+    )
+}
+
 /// nextest runs the union of its filtersets, so a further one would undo those of the user.
 fn nextest_without(words: &[String], names: &BTreeSet<&str>) -> Vec<String> {
     let mut words = words.to_vec();
@@ -104,8 +122,8 @@ fn nextest_without(words: &[String], names: &BTreeSet<&str>) -> Vec<String> {
     words
 }
 
-/// Runs `test` alone.
-fn examine(test: &Test, report: &RunReport, mut command: TestCommand) -> Option<View> {
+/// `command` with no other test.
+fn alone(test: &Test, mut command: TestCommand) -> Option<TestCommand> {
     let target = target_of(&test.program);
     let has_test = |(step, harness): &(&Step, &Option<Harness>)| {
         **harness == Some(Harness::Nextest) || target_of(Path::new(&step.words[0])) == target
@@ -117,7 +135,25 @@ fn examine(test: &Test, report: &RunReport, mut command: TestCommand) -> Option<
     command.steps = vec![Step { words, ..step.clone() }];
     command.harnesses = vec![Some(harness)];
     command.focus = Some(hash_name(&test.name));
-    let core = command.simulation().into_core();
+    Some(command)
+}
+
+/// No proof is possible while another test runs in the same process. This repeats only the beginning of `test`.
+fn is_endless_alone(test: &Test, command: TestCommand) -> bool {
+    /// The proof takes about as long as this part of the default limit.
+    const UNITS: u64 = 500;
+
+    let survey = Arc::<Mutex<Survey>>::default();
+    let work_limit = WorkLimit { units: command.work_limit.units.min(UNITS) };
+    let Some(command) = alone(test, command) else { return false };
+    TestCommand { survey: Some(survey.clone()), work_limit, ..command }.simulation().run_seed(UNDISTURBED);
+
+    let survey = survey.lock().unwrap_or_else(PoisonError::into_inner);
+    survey.tests_out_of_work().any(|test| test.is_endless)
+}
+
+fn examine(test: &Test, report: &RunReport, command: TestCommand) -> Option<View> {
+    let core = alone(test, command)?.simulation().into_core();
     let timeline = core.timeline(UNDISTURBED);
 
     let mut report = report.clone();

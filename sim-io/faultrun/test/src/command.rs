@@ -137,7 +137,7 @@ fn suite_of(typed: &Step, command: &dyn Fn() -> TestCommand) -> Suite {
             let mut has_news = false;
             for test in survey.tests_out_of_work() {
                 has_news |=
-                    busy.add(test, &report, TestCommand { survey: Some(Arc::default()), ..command() });
+                    busy.add(test, &report, &|| TestCommand { survey: Some(Arc::default()), ..command() });
             }
             if !has_news {
                 let failures = &report.findings.failures;

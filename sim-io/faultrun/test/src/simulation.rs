@@ -222,6 +222,9 @@ impl TestCommand {
             let work_of_each = self.limit_of_each_test().cost_in(&Handle::current());
             let watch = (self.order != TaskOrder::Unseen)
                 .then(|| TokioWatch::new(self.order == TaskOrder::Varied, self.focus, work_of_each));
+            if let Some(watch) = watch.as_ref().filter(|_| self.survey.is_some()) {
+                watch.look_for_recurrence();
+            }
             let ending = self.run_process(&step, watch.as_ref(), rules, output, progress).await;
             work += watch.as_ref().map_or(0, TokioWatch::work);
             let report = watch.map(|watch| watch.report()).unwrap_or_default();

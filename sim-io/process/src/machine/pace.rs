@@ -34,6 +34,11 @@ const IDLE_LOOPS: u32 = 8;
 const IDLE_POLLS: u32 = 4;
 const IDLE_POLL: Duration = Duration::from_micros(250);
 
+/// Time that passes triples the cost of a call. So after many polls without a wait, a test with tokio takes the steps of several at once.
+/// A loop of `yield_now` and a paused clock each make such a poll in every round.
+const UNBATCHED_POLLS: u32 = 4_096;
+const POLLS_OF_BATCH: u32 = 32;
+
 /// Counts the calls of a program since it has rested.
 #[derive(Default)]
 pub(crate) struct CallPace {
@@ -111,7 +116,7 @@ impl Polling {
     }
 
     /// Counts a call such as `epoll_wait`, and returns its delay.
-    pub(crate) fn count_poll(&self) -> Option<Duration> {
+    pub(crate) fn count_poll(&self, may_batch: bool) -> Option<Duration> {
         let earlier = self.polls.replace(self.polls.get().saturating_add(1));
         let is_idle = !self.has_worked.get();
         if is_idle && earlier == FREE_POLLS {
@@ -120,7 +125,9 @@ impl Polling {
         let delay = match earlier {
             1..=IDLE_POLLS if is_idle && self.idle_loops.get() == IDLE_LOOPS => IDLE_POLL,
             _ if earlier.checked_sub(FREE_POLLS)? < LONG_POLLS => LONG_POLL,
-            _ => STEP,
+            _ if !may_batch || earlier < UNBATCHED_POLLS => STEP,
+            _ if earlier.is_multiple_of(POLLS_OF_BATCH) => STEP * POLLS_OF_BATCH,
+            _ => return None,
         };
         self.is_poll_delayed.set(true);
         Some(delay)

@@ -107,6 +107,10 @@ impl Patches {
         patches
     }
 
+    pub(crate) fn count(&self) -> usize {
+        self.originals.len()
+    }
+
     /// If `fault` is the hit of a patch, moves the thread back to its address, and returns true.
     pub(crate) fn undo_hit(&self, thread: &Tracee, fault: &SigInfo) -> Result<bool> {
         if (fault.number, fault.code) != (libc::SIGTRAP, libc::SI_KERNEL) {

@@ -12,6 +12,7 @@
 //! | `loops` | a thread that waits in a loop without a call |
 //! | `hang` | a thread that makes no call for too long |
 //! | `endless_spin` | a thread that spins for too long beside others that poll |
+//! | `recurrence` | proves that a test with tokio never ends |
 //! | `debugged` | stops for a debugger |
 //! | `witness` | what threads do around a hold, for explanations |
 //! | `guest` | the effects of a debugger's command |
@@ -30,6 +31,7 @@ mod parking;
 mod loops;
 mod hang;
 mod endless_spin;
+mod recurrence;
 mod debugged;
 mod witness;
 mod guest;

@@ -18,7 +18,7 @@ use syscalls::Sysno;
 
 use super::parking::Parking;
 use super::watch::next_event;
-use super::{call_trace, debugged, guest, hang, holds, lateness, loops, witness};
+use super::{call_trace, debugged, guest, hang, holds, lateness, loops, recurrence, witness};
 use crate::abi::{Disposition, Errno, Result, SigInfo, Signal};
 use crate::machine::{Ended, Machine, Thread};
 use crate::native::host_call::HostCall;
@@ -54,6 +54,9 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
                 let ctx = Context { machine, process: process.clone(), thread, credentials, memory, call };
                 guest::note_call(&ctx);
                 tokio::note_call(&ctx);
+                if recurrence::look(&ctx) {
+                    std::future::pending().await
+                }
                 let is_logging = is_logging(&ctx);
                 let began_ns = Handle::current().now_ns();
                 let result = handle(&ctx, is_logging).await;
@@ -113,7 +116,14 @@ async fn handle(ctx: &Context, is_logging: bool) -> Result<Answer> {
     }
     sim_io::moments::system_call_turn().await;
     match (message, row.and_then(|row| row.handler)) {
-        (Some(message), _) => host::receive(ctx, message).map(Answer::from),
+        (Some(message), _) => {
+            let result = host::receive(ctx, message);
+            // Such questions take no time, so a loop without other calls would never return to the executor.
+            if message == HostCall::SilentQuestion && sim_runtime::work::must_wait() {
+                std::future::pending().await
+            }
+            result.map(Answer::from)
+        }
         (None, Some(handler)) => {
             let began_ns = sim_runtime::Handle::current().now_ns();
             let result =

@@ -219,7 +219,7 @@ async fn linger(machine: &Machine, thread: &Thread, snapshot: &Rc<Snapshot>) {
     .await;
 }
 
-fn has_cpu_timers(thread: &Thread) -> bool {
+pub(super) fn has_cpu_timers(thread: &Thread) -> bool {
     thread.cpu.has_timers()
         || thread.process.cpu.has_timers()
         || thread.process.limits.soft(libc::RLIMIT_CPU) != libc::RLIM_INFINITY

@@ -52,7 +52,7 @@ pub(crate) fn delay(ctx: &Context, row: Option<&Row>) -> Option<Duration> {
                 && row.is_some_and(|row| row.changes_files)
                 && !super::is_tapped_write(ctx, row);
             let start = if number == Some(Sysno::execve) { start_delay() } else { None };
-            let poll = if is_poll(row) { polling.count_poll() } else { None };
+            let poll = if is_poll(row) { polling.count_poll(super::tokio::is_of_test(ctx)) } else { None };
             let lead = sets_timer(number).then(|| ctx.machine.lead()).filter(|lead| !lead.is_zero());
             launch.pace.count().or(changes_files.then_some(CHANGE_TAKES)).or(start).max(poll).max(lead)
         }

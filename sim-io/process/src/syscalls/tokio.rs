@@ -48,6 +48,10 @@ pub(super) fn delay(ctx: &Context) -> Option<Duration> {
     ctx.process.launch.tokio.as_ref()?.delay(ctx.thread.id())
 }
 
+pub(super) fn is_of_test(ctx: &Context) -> bool {
+    ctx.process.launch.tokio.as_ref().is_some_and(|watch| watch.is_of_test(ctx.thread.id()))
+}
+
 /// Whether the thread belongs to a test that has used up its work.
 pub(super) fn is_out_of_work(ctx: &Context) -> bool {
     ctx.process.launch.tokio.as_ref().is_some_and(|watch| watch.is_out_of_work(ctx.thread.id()))

@@ -15,6 +15,8 @@
 //! | `stacks` | the frames of one poll |
 //! | `memory` | lets such a run read a program, and finds the tasks and jobs that have not begun |
 //! | `work` | what the polls and calls of a test cost |
+//! | `last_waits` | the stacks of a test that is about to use up its work |
+//! | `suspect` | hands such a test over to the proof that it never ends |
 //!
 //! Invariant: a question takes no virtual time, and lets no other thread run.
 //! Not here: the stub (`native::tokio`), and the scheduler that it drives (crate `sim-tasks`).
@@ -26,6 +28,8 @@ mod threads;
 mod runtime;
 mod program;
 mod work;
+mod last_waits;
+mod suspect;
 
 use std::cell::RefCell;
 use std::fs::File;
@@ -41,6 +45,7 @@ use sim_runtime::waits::{self, RemoteProcess};
 
 use self::program::Running;
 pub(crate) use self::stacks::{Frame, FrameReader};
+pub(crate) use self::suspect::Suspect;
 pub(crate) use self::threads::NewThread;
 use self::threads::{Tests, WatchedThread};
 use crate::abi::{Errno, Pid, Result, Tid};
@@ -61,6 +66,7 @@ pub struct TokioWatch(Rc<RefCell<State>>);
 #[derive(Default)]
 struct State {
     varies_order: bool,
+    looks_for_recurrence: bool,
     focus: Option<u64>,
     /// Only those with a known tokio, and their threads.
     processes: OrderedMap<Pid, Running>,
@@ -133,6 +139,10 @@ impl TokioWatch {
         Some(delay)
     }
 
+    pub(crate) fn is_of_test(&self, thread: Tid) -> bool {
+        self.0.borrow().threads.get(&thread).is_some_and(|thread| thread.test.is_some())
+    }
+
     /// Whether the test of `thread` has used up its work.
     pub(crate) fn is_out_of_work(&self, thread: Tid) -> bool {
         let state = self.0.borrow();
@@ -154,6 +164,7 @@ impl TokioWatch {
         if let Some(process) = processes.get(&thread.process) {
             let cost = work::of_readings(process, thread, readings.into());
             tests.add_work(thread, cost);
+            last_waits::begin_if_due(process, thread, tests);
         }
     }
 
@@ -250,6 +261,7 @@ impl TokioWatch {
         if !is_during_hold {
             let cost = work::of_call(process, thread);
             tests.add_work(thread, cost);
+            last_waits::begin_if_due(process, thread, tests);
         }
         if thread.examined.is_some() {
             process.note_call(thread);
@@ -282,6 +294,7 @@ impl TokioWatch {
             *work += polls;
             let cost = work::of_question(process, thread, question.hook, polls);
             tests.add_work(thread, cost);
+            last_waits::note_question(process, thread, tests, question.hook);
         }
         if !process.is_known {
             programs.insert(process.path.clone(), false);

@@ -15,7 +15,7 @@ use super::threads::{Tests, WatchedThread};
 use crate::abi::{Errno, Result};
 use crate::native::memory::Memory;
 use crate::native::seccomp::SystemCall;
-use crate::native::tokio::{Budget, Hook, Question, RealWaker, Reply, Stub, Task};
+use crate::native::tokio::{Budget, Hook, Question, RealWaker, Reply, Stub, Task, Wakers};
 
 /// A process with a known tokio.
 pub(super) struct Running {
@@ -26,6 +26,8 @@ pub(super) struct Running {
     /// Those that have been made or let pass since this was last reset.
     pub(super) polls: u64,
     varies_order: bool,
+    /// See [`Self::end_order`].
+    has_ended_order: bool,
     /// Of each copy of tokio, once it is found.
     budgets: Vec<Option<Budget>>,
     runtimes: OrderedMap<SchedulerId, Runtime>,
@@ -50,6 +52,7 @@ impl Running {
             is_known,
             polls: 0,
             varies_order,
+            has_ended_order: false,
             runtimes: OrderedMap::new(),
             busy: OrderedMap::new(),
             places: 0,
@@ -116,6 +119,15 @@ impl Running {
 
     pub(super) fn is_examined(&self) -> bool {
         self.examination.is_some()
+    }
+
+    /// Gives all held tasks back to tokio, and lets all polls pass from now on.
+    pub(super) fn end_order(&mut self) {
+        self.has_ended_order = true;
+        self.stub.watch_clones(Wakers::OfMainAndTasks, false);
+        for runtime in self.runtimes.values_mut() {
+            runtime.is_releasing = runtime.sentinel.is_some();
+        }
     }
 
     /// `None` until a budget is found.
@@ -280,6 +292,10 @@ impl Answer<'_> {
         };
 
         tests.note_task(self.thread);
+        if self.process.has_ended_order {
+            self.call_original();
+            return self.process.stub.let_pass(id.owner, u64::MAX);
+        }
         if self.process.is_of_other_copy(id, self.thread) {
             self.process.forget(id)?;
         }

@@ -104,6 +104,7 @@ impl Tests {
             has_tasks: false,
             is_running: true,
             work_left: self.work_of_each,
+            is_endless: false,
         });
 
         thread.test = Some(self.all.len() - 1);

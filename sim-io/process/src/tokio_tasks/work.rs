@@ -5,14 +5,18 @@
 //!
 //! Not here: the limit (`work` in crate `sim-runtime`).
 
+use sim_runtime::Handle;
+
 use super::program::Running;
 use super::threads::WatchedThread;
-use crate::native::tokio::Hook;
+use crate::native::tokio::{Hook, Wakers};
 
 /// About their microseconds in a debug build.
 const POLL_COST: u64 = 8;
 const OPERATION_COST: u64 = 1;
-const CALL_COST: u64 = 40;
+const CALL_COST: u64 = 18;
+/// For a call before which virtual time has passed: the simulation has had a turn, and the clocks of the process were set.
+const TIME_COST: u64 = 40;
 const READING_COST: u64 = 1;
 /// It takes as long as a call. But only an examined run has many, and that should get beyond the start of its test.
 const QUESTION_COST: u64 = 8;
@@ -35,12 +39,19 @@ pub(super) struct Samples {
     rounds: u64,
     /// During such a sample, which ends at the next call: the clones of its waker.
     clones: Option<u64>,
+    /// The time of its latest call.
+    called_ns: u64,
+    /// The stacks that `last_waits` has taken.
+    pub(super) waits: usize,
 }
 
 /// The cost of a system call.
 pub(super) fn of_call(process: &Running, thread: &mut WatchedThread) -> u64 {
     add_rounds(process, thread, 1);
-    CALL_COST
+
+    let now_ns = Handle::current().now_ns();
+    let has_time_passed = std::mem::replace(&mut thread.samples.called_ns, now_ns) < now_ns;
+    if has_time_passed { CALL_COST + TIME_COST } else { CALL_COST }
 }
 
 /// The cost of so many `readings` of a clock, with the call that reports them.
@@ -69,13 +80,13 @@ fn add_rounds(process: &Running, thread: &mut WatchedThread, rounds: u64) {
     if samples.rounds >= ROUNDS_PER_SAMPLE && !process.is_examined() {
         samples.rounds = 0;
         samples.clones = Some(0);
-        process.stub.watch_clones_of_main(true);
+        process.stub.watch_clones(Wakers::OfMain, true);
     }
 }
 
 fn end_sample(process: &Running, thread: &mut WatchedThread) {
     if thread.samples.clones.take().is_some() {
-        process.stub.watch_clones_of_main(false);
+        process.stub.watch_clones(Wakers::OfMain, false);
     }
 }
 

@@ -96,8 +96,7 @@ impl Body {
         native::watch_use_of_runtime();
 
         let poll = |cx: &mut Context<'_>| {
-            let poll = self.poll(&mut main, cx);
-            native::note_end_of_poll();
+            let poll = native::poll_body(cx, |cx| self.poll(&mut main, cx));
             if Handle::current().metrics().num_alive_tasks() > 0 {
                 native::note_use_of_runtime();
             }

@@ -63,7 +63,7 @@ use self::executable::Executable;
 pub(crate) use self::hooks::let_polls_take_time;
 pub(crate) use self::runtime_use::{note_use_of_runtime, watch_use_of_runtime};
 use self::statics::Statics;
-pub(crate) use self::work::{count_work, note_end_of_poll};
+pub(crate) use self::work::{count_work, poll_body};
 
 type Main<'a> = Pin<&'a mut dyn Future<Output = ()>>;
 

@@ -35,6 +35,7 @@ fn original() -> &'static Original {
 /// As for the function that it replaces.
 unsafe fn reporting_clone(task: *const ()) -> RawWaker {
     freedoms::note_use_of_waker();
+    super::work::note_clone();
     // SAFETY: the caller keeps the contract of the original.
     unsafe { tracked((original().clone)(task), false) }
 }

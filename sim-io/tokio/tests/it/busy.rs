@@ -99,6 +99,28 @@ mod bodies {
         echo(listener.accept().await.unwrap().0).await;
     }
 
+    #[sim_tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    #[ignore = "it never ends"]
+    async fn tasks_of_two_threads_wake_each_other() {
+        pass_on(u64::MAX).await;
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "it never ends"]
+    async fn ends_its_work_and_then_yields() {
+        pass_on(15_000).await;
+        loop {
+            yield_now().await; // the late yield
+        }
+    }
+
+    #[sim_tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    #[ignore = "it never ends"]
+    async fn ends_its_work_and_then_joins_a_ticker() {
+        pass_on(5_000).await;
+        tokio::spawn(tick()).await.unwrap();
+    }
+
     #[sim_tokio::test]
     #[ignore = "it never ends"]
     async fn has_a_deadlock_beside_a_ticker() {
@@ -130,6 +152,26 @@ fn a_body_that_never_rests_is_undecided_and_has_its_lines() {
         if mark == "the hop" {
             assert_has_line(&output, "the main future waits", "the join");
         }
+    }
+}
+
+/// Its worker makes no system call, so only the reports of its polls can end a run.
+#[test]
+fn a_runtime_with_threads_has_its_lines() {
+    let output = output_of("tasks_of_two_threads_wake_each_other", "20", false);
+    assert_has_line(&output, "keep running", "the hop");
+    assert_has_line(&output, "the main future waits", "the join");
+}
+
+#[test]
+fn a_loop_that_begins_late_is_named_in_place_of_the_work_before_it() {
+    for (body, mark) in [
+        ("ends_its_work_and_then_yields", "the late yield"),
+        ("ends_its_work_and_then_joins_a_ticker", "the tick"),
+    ] {
+        let output = output_of(body, "500", false);
+        assert_has_line(&output, "keeps running", mark);
+        assert!(!output.contains(&line("the hop")), "{output}");
     }
 }
 

@@ -1,6 +1,7 @@
 //! The view of a test that has used up its work: the tasks that keep running, and then those that wait.
 //!
-//! It is taken from the beginning of the run, which costs a small part of the limit.
+//! The tasks are taken from the beginning of the run, which costs a small part of the limit. The stacks of the run's last waits show
+//! whether those are still the busy ones at its end.
 //!
 //! Not here: that limit (`work` in crate `sim-runtime`).
 
@@ -12,7 +13,7 @@ use sim_runtime::waits::{Experiment, Intervention, Plan, TaskKind, TaskLog, Toki
 use sim_runtime::words::{counted, grouped};
 
 use super::search::{Deadline, Holders, Limit};
-use super::site::{Place, Resource};
+use super::site::{Place, Resource, Site};
 use super::tasks::{Task, Tasks};
 use super::text::{Writer, at};
 use super::{Examiner, View};
@@ -27,7 +28,26 @@ const PARTS_OF_RUN: u64 = 2;
 impl Examiner<'_> {
     /// The view of a run whose test has used up its work. It has a cause only if the test cannot end.
     pub fn of_busy_run(&self) -> Option<View> {
-        self.report.findings.first().filter(|first| sim_runtime::work::is_used_up(first))?;
+        let failure = self.report.findings.first().filter(|first| sim_runtime::work::is_used_up(first))?;
+        let waits = self.report.findings.hosts.last_waits.iter().filter(|wait| wait.shape == failure.shape);
+        let mut last = Vec::<Site>::new();
+        for site in waits.map(|wait| Site::of(&wait.frames())).filter(|site| !site.places.is_empty()) {
+            if last.iter().all(|known| known.places[0] != site.places[0]) {
+                last.push(site);
+            }
+        }
+        last.compact_sort_by_key(|site| !site.places.iter().any(|place| place.is_of_program));
+
+        self.of_beginning(&last).or_else(|| {
+            let lines = Vec::from_iter(last.iter().take(MOST_KINDS).map(line_of_last_wait));
+            let view =
+                View { headline: "its last polls:".to_owned(), lines, has_cause: false, is_early: false };
+            Some(view).filter(|view| !view.lines.is_empty())
+        })
+    }
+
+    /// `None` also if other tasks are busy at the end, where the run has had its `last` waits.
+    fn of_beginning(&self, last: &[Site]) -> Option<View> {
         let (census, _) = self.log(Plan::default())?;
         let latest = census.tasks.iter().max_by_key(|task| task.latest_poll)?;
         let polls = latest.latest_poll;
@@ -51,8 +71,20 @@ impl Examiner<'_> {
         }
 
         tasks.spinning = None;
+        let is_at = |task: &Task, site: &Site| places_of(task).iter().any(|it| it[0] == site.places[0]);
+        let is_new = |site: &&Site| !tasks.all.values().any(|task| is_busy(&task.log) && is_at(task, site));
+        let new = Vec::from_iter(last.iter().filter(is_new));
+        if !new.is_empty() {
+            tasks.all.retain(|_, task| !is_busy(&task.log) || last.iter().any(|site| is_at(task, site)));
+        }
+        let short_lived = short_lived(&census, &is_busy);
+        if !last.is_empty() && new.len() == last.len() {
+            return None;
+        }
+
         let mut lines = running(&self.writer(&tasks), &is_busy);
-        lines.extend(short_lived(&census, &is_busy));
+        lines.extend(new.iter().take(MOST_KINDS).map(|site| format!("later, {}", line_of_last_wait(site))));
+        lines.extend(short_lived);
         tasks.all.retain(|_, task| !is_busy(&task.log));
         lines.extend(self.writer(&tasks).view().into_iter().flat_map(|view| view.lines));
 
@@ -126,6 +158,11 @@ fn running(writer: &Writer<'_>, is_busy: &dyn Fn(&TaskLog) -> bool) -> Vec<Strin
         lines.push(format!("and {} more keep running", grouped(others as u64)));
     }
     lines
+}
+
+fn line_of_last_wait(site: &Site) -> String {
+    let function = site.function().map(|name| format!(" (`{name}`)")).unwrap_or_default();
+    format!("a task{function} keeps running{}", at(&site.places))
 }
 
 /// The different stacks of the latest polls of `task`.

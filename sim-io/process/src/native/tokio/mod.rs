@@ -10,6 +10,7 @@
 //! | `processor` | its assembly, and all else that differs between x86-64 and AArch64 |
 //! | `task` | an offered task, and the sentinel that imitates one |
 //! | `locals` | a thread's budget, the clock of its runtime, and its whole name |
+//! | `landmarks` | the functions at which a proof that a test never ends stops it |
 //!
 //! Invariant: files never change.
 //! Not here: tokio's layout (crate `sim-tasks`), and what is done at each call (`tokio_tasks`).
@@ -20,6 +21,7 @@ mod stub;
 mod processor;
 mod task;
 mod locals;
+mod landmarks;
 
 use std::fs::File;
 use std::ops::Range;
@@ -30,8 +32,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use sim_binary::Elf;
 use sim_tasks::layout::{Symbols, Tables};
 
+pub(crate) use self::landmarks::Landmarks;
 pub(crate) use self::locals::Budget;
-pub(crate) use self::stub::{Call, Hook, Question, Reach, RealWaker, Reply, Stub};
+pub(crate) use self::stub::{Call, Hook, Question, Reach, RealWaker, Reply, Stub, Wakers};
 pub(crate) use self::task::{Sentinel, Task};
 use super::code::ByFile;
 

@@ -124,6 +124,13 @@ pub(crate) enum Reach {
     AllWakers,
 }
 
+/// See [`Stub::watch_clones`].
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(crate) enum Wakers {
+    OfMain,
+    OfMainAndTasks,
+}
+
 /// A call of a function of the process.
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct Call {
@@ -176,6 +183,7 @@ pub(crate) struct Stub {
     /// The address at which the program is loaded.
     pub(crate) base: u64,
     hooks: Arc<[Hook]>,
+    reach: Reach,
 }
 
 impl Stub {
@@ -191,7 +199,7 @@ impl Stub {
         let optional = optional_words(&program, reach);
         let hooks = OWN_HOOKS.into_iter().chain(replaced.iter().chain(&optional).map(|(hook, _)| *hook));
         let hooks = hooks.collect();
-        let stub = Self { program, memory, base, hooks };
+        let stub = Self { program, memory, base, hooks, reach };
         if reach > Reach::Nothing {
             stub.map(thread, &replaced, &optional)?;
         }
@@ -264,14 +272,13 @@ impl Stub {
         self.memory.put(IS_BUSY, u64::from(is_busy))
     }
 
-    /// Sets whether the clones of the wakers of main futures ask. Only for a program that has started, and has less than
-    /// [`Reach::AllWakers`].
-    pub(crate) fn watch_clones_of_main(&self, is_wanted: bool) {
+    /// Sets whether the clones of these wakers ask, unless they always do. Only for a program that has started.
+    pub(crate) fn watch_clones(&self, wakers: Wakers, is_wanted: bool) {
         let constants = CodeMemory::open(self.memory);
         for (hook, thunk) in self.hooks.iter().zip((THUNKS..).step_by(THUNK_BYTES as usize)) {
             let Hook::Clone(index) = *hook else { continue };
             let table = &self.program.tables.wakers[index];
-            if is_of_main(table) {
+            if is_optional(table, self.reach) && (wakers == Wakers::OfMainAndTasks || is_of_main(table)) {
                 let function = if is_wanted { thunk } else { self.loaded(table.clone.value) };
                 constants.write(self.loaded(table.address), &function.to_ne_bytes());
             }
@@ -336,12 +343,17 @@ fn is_of_main(table: &WakerTable) -> bool {
     matches!(table.kind, WakerKind::Runtime | WakerKind::Thread)
 }
 
-/// Those that have a thunk, and are replaced only for a while: see [`Stub::watch_clones_of_main`].
-fn optional_words(program: &Program, reach: Reach) -> Vec<(Hook, Word)> {
-    if reach == Reach::Nothing || reach == Reach::AllWakers {
-        return Vec::new();
+/// Whether its clone has a thunk, and is replaced only for a while: see [`Stub::watch_clones`].
+fn is_optional(table: &WakerTable, reach: Reach) -> bool {
+    match reach {
+        Reach::Nothing | Reach::AllWakers => false,
+        Reach::Order => is_of_main(table) || table.kind == WakerKind::Task,
+        Reach::ClonesOfTasks => is_of_main(table),
     }
-    let tables = program.tables.wakers.iter().enumerate().filter(|(_, table)| is_of_main(table));
+}
+
+fn optional_words(program: &Program, reach: Reach) -> Vec<(Hook, Word)> {
+    let tables = program.tables.wakers.iter().enumerate().filter(|(_, table)| is_optional(table, reach));
     tables.map(|(index, table)| (Hook::Clone(index), table.clone)).collect()
 }
 

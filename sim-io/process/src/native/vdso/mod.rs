@@ -38,7 +38,7 @@ const MAP_FLAGS: c_int = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIX
 const PROTECTION: c_int = libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC;
 
 /// The value of `AT_SYSINFO_EHDR`.
-pub(super) const ADDRESS: Option<u64> = if cfg!(target_arch = "x86_64") { Some(CODE) } else { None };
+pub(crate) const ADDRESS: Option<u64> = if cfg!(target_arch = "x86_64") { Some(CODE) } else { None };
 
 #[cfg(target_arch = "x86_64")]
 static IMAGE: LazyLock<Vec<u8>> = LazyLock::new(image::build);
@@ -87,6 +87,12 @@ impl Data {
 /// The lead after the readings that the process has made.
 pub(crate) fn lead(memory: Memory) -> Result<Duration> {
     memory.get(DATA + offset_of!(Data, lead_ns) as u64).map(Duration::from_nanos)
+}
+
+/// Stops the clocks of a process until they are next shown. With `is_watched`, each reading is announced.
+pub(crate) fn freeze(memory: Memory, is_watched: bool) -> Result<()> {
+    let watched_clocks = if is_watched { u64::MAX } else { 0 };
+    Data { reading_ns: 0, free_readings: i64::MAX, watched_clocks, ..memory.get(DATA)? }.write(memory)
 }
 
 /// Maps the pages in a process that has just begun a program.

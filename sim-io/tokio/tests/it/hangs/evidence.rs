@@ -239,6 +239,23 @@ fn a_loop_that_looks_for_the_result_of_a_stuck_task_is_no_cause() {
 }
 
 #[sim_tokio::test]
+fn a_loop_that_has_begun_just_before_the_time_limit_is_no_cause() {
+    async fn ticks_and_then_yields() {
+        let mut ticks = tokio::time::interval(MS);
+        for _ in 0..10_000 {
+            ticks.tick().await;
+        }
+        loop {
+            yield_now().await;
+        }
+    }
+    let until = |limit| in_task(|| spawned(ticks_and_then_yields())).duration(Duration::ZERO).grace(limit);
+    let text = assert_begins(&until(10_004 * MS), "2 tasks wait\n");
+    assert!(text.contains("its next turn"), "{text}");
+    assert_begins(&until(10_100 * MS), "task 1 is in a loop");
+}
+
+#[sim_tokio::test]
 fn a_queued_job_is_listed() {
     async fn program() {
         let pool = tokio::runtime::Builder::new_current_thread().max_blocking_threads(1).build().unwrap();
@@ -346,6 +363,20 @@ mod bodies {
         timeout(1_000 * MS, wait_for_flag(true, false)).await.unwrap();
     }
 
+    /// Only an examined run is busy. It would need minutes to get beyond the virtual time of the hang.
+    #[sim_tokio::test(seeds = 1)]
+    #[ignore = "it hangs"]
+    async fn computes_when_it_is_examined() {
+        let is_examined = poll_fn(|cx| Poll::Ready(!cx.waker().clone().will_wake(&cx.waker().clone()))).await;
+        if !is_examined {
+            missed_signal().await;
+        }
+        loop {
+            (0..20_000_000).for_each(|step| _ = std::hint::black_box(step));
+            yield_now().await;
+        }
+    }
+
     /// Only an examined run has a poll that never returns.
     #[sim_tokio::test(seeds = 1)]
     #[ignore = "it hangs"]
@@ -382,6 +413,15 @@ fn the_moment_of_a_timeout_makes_no_cause() {
 
     let output = output_of("times_out_for_a_lost_wake");
     assert!(output.contains("when the time ran out: lost wake-up: task 2"), "{output}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn slow_a_run_that_looks_for_the_waits_is_cut_off_after_some_real_time() {
+    let body = "hangs::evidence::bodies::computes_when_it_is_examined";
+    let output = output_in(Path::new("."), body, &[("SIM_HUNG_AFTER", "3")], false);
+    assert!(output.contains("1 task waits") && output.contains("takes too long"), "{output}");
+    assert!(!output.contains("the waits at 20."), "virtual time has cut it off: {output}");
 }
 
 #[test]

@@ -301,15 +301,63 @@ fn slow_a_test_that_never_rests_is_undecided_and_stops_no_other() {
     let tests = search(1, "");
     let [hop, join, select] = ["hop", "join", "select"].map(place);
     for (name, parts) in [
-        ("a_request_goes_round", &["does not end", "SIM_WORK_LIMIT=500", &hop, &join][..]),
-        ("b_selects_on_a_closed_channel", &["the main future keeps running", &select]),
+        ("a_request_goes_round", &["does not end", &hop, &join][..]),
+        ("b_selects_on_a_closed_channel", &["SIM_WORK_LIMIT=500", "the main future keeps running", &select]),
         ("d_has_a_deadlock_beside_a_ticker", &["does not end", "2 tasks wait for each other"]),
         ("z_always_fails", &["arithmetic"]),
     ] {
         assert_has(named(&tests, name)["evidence"].as_str().unwrap(), parts);
     }
     assert_eq!(tests.len(), 4, "{tests:#?}");
-    assert!(search(3, "a_request")[0]["timeline"].is_null());
+    assert!(search(3, "b_selects")[0]["timeline"].is_null());
+}
+
+#[test]
+#[ignore = "slow"]
+fn slow_only_a_busy_test_whose_state_recurs_is_stuck() {
+    const RECURRING: &str = include_str!("recurring.rs.txt");
+    let project = project("recurring", RECURRING);
+    let search = |status, filter: &str| {
+        let command =
+            format!("faultrun test --seeds 1 --json result.json -- cargo test --offline -- {filter}");
+        shell(&project, &format!("SIM_WORK_LIMIT=20 {command}")).expect(status, &[]);
+        let result: Value = serde_json::from_str(&project.read("result.json")).unwrap();
+        result["tests"].as_array().unwrap().clone()
+    };
+
+    // The proof needs a tokio that is not optimised, and the debug registers of x86-64.
+    let has_proof =
+        cfg!(target_arch = "x86_64") && std::env::var("TOKIO_PROFILE").as_deref() != Ok("release");
+    let tests = search(if has_proof { 1 } else { 3 }, "");
+    assert_eq!(tests.len(), RECURRING.matches("#[tokio::test").count(), "{tests:#?}");
+    for test in &tests {
+        let is_endless = test["name"].as_str().unwrap().starts_with("endless::");
+        let words = if is_endless && has_proof { "return to the same state" } else { "units of work" };
+        assert_has(test["evidence"].as_str().unwrap(), &["does not end", words]);
+    }
+
+    let index = RECURRING.lines().position(|line| line.ends_with("// select")).unwrap();
+    let select = named(&tests, "endless::a_select_on_a_closed_channel");
+    assert_has(
+        select["evidence"].as_str().unwrap(),
+        &[&format!("running at tests/recurring.rs:{}", index + 1)],
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn slow_many_rounds_are_cheap_and_a_late_loop_is_named() {
+    const LONG: &str = include_str!("long.rs.txt");
+    let project = project("long", LONG);
+    // The tests have a twentieth of 550,000 yields and of five hours, and this is a twentieth of the default.
+    let command = "SIM_WORK_LIMIT=1000 faultrun test --seeds 1 -- cargo test --offline";
+    shell(&project, &format!("{command} ends_")).expect(0, &[]);
+
+    let place =
+        |mark: &str| format!("long.rs:{}", LONG.lines().position(|it| it.ends_with(mark)).unwrap() + 1);
+    let report =
+        shell(&project, &format!("{command} has_a_late_loop")).expect(3, &[&place("// late")]).stdout;
+    assert!(!report.contains(&place("// early")), "{report}");
 }
 
 #[test]

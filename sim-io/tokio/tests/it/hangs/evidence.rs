@@ -369,11 +369,12 @@ mod bodies {
     async fn computes_when_it_is_examined() {
         let is_examined = poll_fn(|cx| Poll::Ready(!cx.waker().clone().will_wake(&cx.waker().clone()))).await;
         if !is_examined {
+            sleep(80_000 * MS).await;
             missed_signal().await;
         }
         loop {
-            (0..20_000_000).for_each(|step| _ = std::hint::black_box(step));
-            yield_now().await;
+            (0..2_000_000).for_each(|step| _ = std::hint::black_box(step));
+            sleep(MS).await;
         }
     }
 
@@ -421,7 +422,7 @@ fn slow_a_run_that_looks_for_the_waits_is_cut_off_after_some_real_time() {
     let body = "hangs::evidence::bodies::computes_when_it_is_examined";
     let output = output_in(Path::new("."), body, &[("SIM_HUNG_AFTER", "3")], false);
     assert!(output.contains("1 task waits") && output.contains("takes too long"), "{output}");
-    assert!(!output.contains("the waits at 20."), "virtual time has cut it off: {output}");
+    assert!(!output.contains("the waits at 9002"), "virtual time has cut it off: {output}");
 }
 
 #[test]

@@ -28,6 +28,10 @@ use crate::objects::refuse;
 use crate::syscalls::attempts::note_attempt;
 use crate::syscalls::{Context, delay, host, is_tapped_write, table, tokio};
 
+/// The work of a call, for the body of a test that runs as a process: see `work` in crate `sim-runtime`. The calls of its start are free.
+const CALL_COST: u64 = 90;
+const FREE_CALLS: u64 = 1_000;
+
 /// Never returns: the scheduler drops it when the thread has ended.
 pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<Parking>) {
     let process = &thread.process;
@@ -98,6 +102,9 @@ async fn handle(ctx: &Context, is_logging: bool) -> Result<Answer> {
     let executes = row.is_some_and(|row| matches!(row.number, Sysno::execve | Sysno::execveat));
     ctx.machine.calls.update(|calls| calls + u64::from(row.is_some()));
     ctx.machine.executions.update(|executions| executions + u64::from(executes));
+    if row.is_some() && ctx.machine.calls.get() > FREE_CALLS {
+        sim_runtime::work::add(CALL_COST);
+    }
     if executes || row.is_some_and(|row| row.number == Sysno::exit) {
         ctx.machine.lead();
     }

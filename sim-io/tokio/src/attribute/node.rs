@@ -18,9 +18,9 @@ use tokio::runtime::Builder;
 use super::body::Body;
 use crate::native;
 
-/// The work for a step of the executor. That of a process includes its system calls. See `work` in crate `sim-runtime`.
+/// The work for a step of the executor. See `work` in crate `sim-runtime`.
 const STEP_COST_OF_TASK: u64 = 6;
-const STEP_COST_OF_PROCESS: u64 = 40;
+const STEP_COST_OF_PROCESS: u64 = 60;
 
 /// The body as the only node of a machine as `#[tokio::test]` expects it: without faults or stalls, and the panic of a task is only
 /// that task's result.

@@ -14,7 +14,7 @@ use crate::native::tokio::{Hook, Wakers};
 /// About their microseconds in a debug build.
 const POLL_COST: u64 = 8;
 const OPERATION_COST: u64 = 1;
-const CALL_COST: u64 = 18;
+const CALL_COST: u64 = 20;
 /// For a call before which virtual time has passed: the simulation has had a turn, and the clocks of the process were set.
 const TIME_COST: u64 = 40;
 const READING_COST: u64 = 1;

@@ -17,6 +17,7 @@ pub(crate) struct Landmarks {
 
 impl Stub {
     /// `None` if tokio is optimised, so that a function can run without a call, or if the program can read tokio's counters.
+    #[expect(clippy::disallowed_methods, reason = "programs are real files")]
     pub(crate) fn landmarks(&self) -> Option<Landmarks> {
         let (path, _) = executable_of(self.program.code_of(0)).filter(|_| self.copies() == 1)?;
         let table = sim_guard::unwatched(|| Elf::of(&File::open(path).ok()?)?.symbols())?;

@@ -18,7 +18,7 @@ use syscalls::Sysno;
 
 use super::parking::Parking;
 use super::watch::next_event;
-use super::{call_trace, debugged, guest, hang, holds, lateness, loops, witness};
+use super::{call_trace, debugged, guest, hang, holds, lateness, loops, recurrence, witness};
 use crate::abi::{Disposition, Errno, Result, SigInfo, Signal};
 use crate::machine::{Ended, Machine, Thread};
 use crate::native::host_call::HostCall;
@@ -27,6 +27,10 @@ use crate::native::tracee::Event;
 use crate::objects::refuse;
 use crate::syscalls::attempts::note_attempt;
 use crate::syscalls::{Context, delay, host, is_tapped_write, table, tokio};
+
+/// The work of a call, for the body of a test that runs as a process: see `work` in crate `sim-runtime`. The calls of its start are free.
+const CALL_COST: u64 = 90;
+const FREE_CALLS: u64 = 1_000;
 
 /// Never returns: the scheduler drops it when the thread has ended.
 pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<Parking>) {
@@ -54,6 +58,9 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
                 let ctx = Context { machine, process: process.clone(), thread, credentials, memory, call };
                 guest::note_call(&ctx);
                 tokio::note_call(&ctx);
+                if recurrence::look(&ctx) {
+                    std::future::pending().await
+                }
                 let is_logging = is_logging(&ctx);
                 let began_ns = Handle::current().now_ns();
                 let result = handle(&ctx, is_logging).await;
@@ -95,6 +102,9 @@ async fn handle(ctx: &Context, is_logging: bool) -> Result<Answer> {
     let executes = row.is_some_and(|row| matches!(row.number, Sysno::execve | Sysno::execveat));
     ctx.machine.calls.update(|calls| calls + u64::from(row.is_some()));
     ctx.machine.executions.update(|executions| executions + u64::from(executes));
+    if row.is_some() && ctx.machine.calls.get() > FREE_CALLS {
+        sim_runtime::work::add(CALL_COST);
+    }
     if executes || row.is_some_and(|row| row.number == Sysno::exit) {
         ctx.machine.lead();
     }
@@ -113,7 +123,14 @@ async fn handle(ctx: &Context, is_logging: bool) -> Result<Answer> {
     }
     sim_io::moments::system_call_turn().await;
     match (message, row.and_then(|row| row.handler)) {
-        (Some(message), _) => host::receive(ctx, message).map(Answer::from),
+        (Some(message), _) => {
+            let result = host::receive(ctx, message);
+            // Such questions take no time, so a loop without other calls would never return to the executor.
+            if message == HostCall::SilentQuestion && sim_runtime::work::must_wait() {
+                std::future::pending().await
+            }
+            result.map(Answer::from)
+        }
         (None, Some(handler)) => {
             let began_ns = sim_runtime::Handle::current().now_ns();
             let result =

@@ -8,11 +8,21 @@
 //! | a restart | the follower no longer knows how far its log matches the leader's |
 //! | a refusal | it shows no index |
 //!
-//! Not here: whether those entries are durable (`premises.rs`), also after a restart (`fidelity.rs`).
+//! The durable part of a leader's own log only grows, too, since the leader counts it in every quorum. The disk shows that index.
+//!
+//! | exception | reason |
+//! |---|---|
+//! | it no longer leads, or has restarted | the next leader may replace entries that are not committed |
+//! | a durable snapshot covers the entries | their files may be removed (§7) |
+//!
+//! Not here: a leader that cuts the log in its memory (`leader_append_only.rs`); whether acknowledged entries are durable
+//! (`premises.rs`), also after a restart (`fidelity.rs`).
 
-use raft_async::trace::AppendReplySent;
+use raft_async::trace::{AppendReplySent, RoleKind};
 
 use crate::decisions::Step;
+use crate::property::Report;
+use crate::replica::Replica;
 
 pub(crate) const GOES_BACK: &str = "durable index goes back";
 
@@ -44,5 +54,21 @@ impl DurableIndexFloor {
                 ),
             );
         }
+    }
+}
+
+/// `server` has written, cut or removed a file. Its log was durable up to `before`.
+#[inline]
+pub(crate) fn changes_files(server: &Replica, before: u64, report: &mut Report<'_>) {
+    let now = server.durable_index();
+    if now < before && server.role == RoleKind::Leader && !server.log_unknown {
+        report.broken(
+            GOES_BACK,
+            format_args!(
+                "in term {}, {} leads and changes its files: its log was durable up to entry {before}, and now is up to entry {now}",
+                server.hard.term,
+                server.node()
+            ),
+        );
     }
 }

@@ -45,12 +45,24 @@ impl Sweeps {
 pub struct Fidelity {
     sweeps: Sweeps,
     due: Vec<(usize, Side)>,
+    /// By place: the record of the latest sync or recovery. A sweep cites it, since the record that has begun the sweep, or has ended
+    /// its step, says nothing about the disk.
+    latest_uses: Vec<Option<u64>>,
 }
 
 impl Fidelity {
     /// With these sweeps.
     pub fn new(sweeps: Sweeps) -> Self {
-        Self { sweeps, due: Vec::new() }
+        Self { sweeps, due: Vec::new(), latest_uses: Vec::new() }
+    }
+
+    /// A server has synced its disk, or has recovered from it.
+    #[inline]
+    pub(crate) fn uses_disk(&mut self, at: usize, record: u64) {
+        if self.latest_uses.len() <= at {
+            self.latest_uses.resize(at + 1, None);
+        }
+        self.latest_uses[at] = Some(record);
     }
 
     /// A server was elected.
@@ -100,6 +112,8 @@ impl Fidelity {
         restart: Restart,
         report: &mut Report<'_>,
     ) {
+        self.uses_disk(at, report.record());
+
         let server = cluster.server(at);
         if restart.source == Source::Unknown {
             report.violation(Property::Fidelity, "a recovered log was never written", || {
@@ -136,6 +150,7 @@ impl Fidelity {
     #[cold]
     fn sweep_due(&mut self, cluster: &Cluster, disks: &impl DiskState, report: &mut Report<'_>) {
         for (at, side) in self.due.drain(..) {
+            report.set_record(self.latest_uses.get(at).copied().flatten());
             sweep(at, cluster, side, disks, report);
         }
     }
@@ -144,6 +159,7 @@ impl Fidelity {
     pub fn run_ends(&mut self, cluster: &Cluster, disks: &impl DiskState, report: &mut Report<'_>) {
         if self.sweeps.end {
             for at in 0..cluster.servers().len() {
+                report.set_record(self.latest_uses.get(at).copied().flatten());
                 sweep(at, cluster, Side::Durable, disks, report);
             }
         }

@@ -29,6 +29,7 @@ use crate::config::JudgeConfig;
 use crate::decisions::{Clock, Decisions, Step};
 use crate::disk_state::{DiskCache, DiskState, SimulatedDisks};
 use crate::durability::Durability;
+use crate::durable_index;
 use crate::election_safety::{ElectionSafety, Evidence};
 use crate::event::{Event, KINDS_OF_SERVERS, decode};
 use crate::exactly_once::ExactlyOnce;
@@ -339,6 +340,7 @@ impl Checkers {
 
     #[inline(never)]
     fn synced(&mut self, at: usize, disks: &impl DiskState, report: &mut Report<'_>) {
+        self.fidelity.uses_disk(at, report.record());
         let before = self.cluster.server(at).durable_hard;
         self.judged.add(Topic::Durability, self.cluster.server(at).last_written.is_some().into());
         if let Some(now) = self.cluster.synced(at, disks) {
@@ -351,7 +353,17 @@ impl Checkers {
     fn entry_written(&mut self, at: usize, record: &Record, disks: &impl DiskState, report: &mut Report<'_>) {
         let entry = decode(record);
         log_matching::writes(&self.cluster, at, &entry, disks, report);
-        self.cluster.entry_written(at, &entry);
+        self.change_files(at, report, |cluster| cluster.entry_written(at, &entry));
+    }
+
+    /// Applies a `change` of the files of a server to its model.
+    #[inline]
+    fn change_files(&mut self, at: usize, report: &mut Report<'_>, change: impl FnOnce(&mut Cluster)) {
+        let before = self.cluster.server(at).durable_index();
+        change(&mut self.cluster);
+        if self.decisions.is_some() {
+            durable_index::changes_files(self.cluster.server(at), before, report);
+        }
     }
 
     #[inline(never)]

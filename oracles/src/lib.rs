@@ -26,7 +26,7 @@
 //! | premises: a commit has the acknowledgements of a quorum | §5.3 | `acknowledgements` |
 //! | premises: the voters change in safe steps | thesis, §4.1, §4.3 | `member_changes` |
 //! | premise: a leader's match indexes only grow | Figure 2 | `match_index` |
-//! | premise: a follower's durable index only grows | §5.3 | `durable_index` |
+//! | premise: the durable index of a follower or a leader only grows | §5.3 | `durable_index` |
 //! | premise: the index of a server's snapshot only grows | §7 | `snapshot_index` |
 //! | premise: what any Raft calls persisted is durable | Figure 2 | `writes` |
 //! | a session lasts for its timeout | thesis, §6.3 | `session_ends` |

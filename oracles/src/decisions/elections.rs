@@ -97,6 +97,7 @@ impl Decisions {
         } else if new.term == model.hard.term + 1 && (new.term != input.term || was_ignored) {
             step.breaks(OWN_VOTE, "begins the next term, as a candidate does, but writes no vote for itself");
         } else if input.is_barred {
+            step.report.because([self.servers[step.at].heard_record]);
             step.breaks(
                 TERM_UNFOUNDED,
                 format_args!(

@@ -15,6 +15,7 @@ impl Server {
     #[inline]
     pub(super) fn hears_leader(&mut self, step: &Step<'_, '_>) {
         (self.heard_ns, self.pre_votes, self.is_successor) = (Some(step.now_ns()), Members::NONE, false);
+        self.heard_record = step.report.record();
         (self.input.is_from_leader, self.duties.reset_timer) = (true, true);
     }
 

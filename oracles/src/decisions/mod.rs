@@ -82,6 +82,7 @@ struct Server {
     duties: Duties,
     /// When it last read a request of a leader, or started.
     heard_ns: Option<u64>,
+    heard_record: u64,
     /// The latest time at which it can have heard a leader, which may be itself.
     believes_heard_ns: Option<u64>,
     /// A term, and the index up to which its leader has shown that their logs are equal.
@@ -184,7 +185,8 @@ impl Decisions {
         match record.kind {
             Recovered::KIND => {
                 let heard_ns = self.config.protect_leader.then(|| step.now_ns());
-                *server = Server { heard_ns, believes_heard_ns: heard_ns, ..Server::default() };
+                let heard_record = step.report.record();
+                *server = Server { heard_ns, heard_record, believes_heard_ns: heard_ns, ..Server::default() };
             }
             LeaderHeard::KIND if server.input.is_from_leader => {
                 server.believes_heard_ns = Some(step.now_ns())

@@ -40,11 +40,13 @@ impl Checkers {
                 self.went_down(at, how);
                 self.liveness.leadership_changed(&self.cluster, record.time_ns);
             }
-            Event::FileResized => self.cluster.server_mut(at).file_resized(&decode(record)),
+            Event::FileResized => {
+                self.change_files(at, report, |cluster| cluster.server_mut(at).file_resized(&decode(record)));
+            }
             Event::NameChanged => {
                 let changed: NameChanged = decode(record);
                 if changed.file == 0 {
-                    self.cluster.server_mut(at).file_removed(disks);
+                    self.change_files(at, report, |cluster| cluster.server_mut(at).file_removed(disks));
                 }
             }
             Event::Became => {

@@ -9,6 +9,8 @@ use sim_runtime::NodeId;
 use sim_runtime::trace::{Payload, Record};
 use sim_runtime::verdict::Findings;
 
+use crate::script::Script;
+
 fn at<P: Payload>(node: u16, payload: P) -> Record {
     let (aux, words) = payload.encode();
     Record { time_ns: 0, node: NodeId(node), kind: P::KIND, task: 0, incarnation: 1, aux, words }
@@ -206,4 +208,34 @@ fn indexes_only_grow() {
         &[&[stores(1), stores(0)]],
         &[&[stores(0), stores(1), stores(1)], &[stores(1), restarts, stores(0)]],
     );
+}
+
+#[test]
+fn the_durable_index_of_a_leader_only_grows() {
+    let goes_back = |scene: &dyn Fn(&mut Script)| {
+        let mut script = Script::new(3, &[], None).repeating_decisions();
+        script.elect(1, 1);
+        script.append(1, &[(1, 0), (1, 1)]);
+        scene(&mut script);
+        script.found().premise.contains_key("durable index goes back")
+    };
+    let steps_down = Became { role: RoleKind::Follower, term: 2, last_index: 2, last_term: 1, commit: 0 };
+
+    let changes: [fn(&mut Script); 3] = [|s| s.cut_file(1, 2), |s| s.remove_file(1), |s| s.write(1, 2)];
+    for change in changes {
+        assert!(goes_back(&change));
+        assert!(!goes_back(&|s| {
+            s.emit(1, steps_down);
+            change(s);
+        }));
+        assert!(!goes_back(&|s| {
+            s.restart(1);
+            change(s);
+        }));
+    }
+    assert!(!goes_back(&|s| s.append(1, &[(1, 2)])));
+    assert!(!goes_back(&|s| {
+        s.store_snapshot(1, 2);
+        s.remove_file(1);
+    }));
 }

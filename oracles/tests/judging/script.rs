@@ -101,6 +101,12 @@ impl Script {
         script
     }
 
+    /// The same cluster, judged by the rules of `raft-async`, too.
+    pub fn repeating_decisions(self) -> Self {
+        let config = raft_async::Config::new(raft_async::types::ServerId(1), Default::default());
+        Self { judge: self.judge.repeating_decisions(config), ..self }
+    }
+
     /// What was found.
     pub fn found(&self) -> &Findings {
         &self.found

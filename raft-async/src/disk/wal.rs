@@ -224,14 +224,20 @@ impl Recovered {
     }
 }
 
+fn proof_of_durability(durable: u64) -> String {
+    if durable == u64::MAX {
+        "a later segment follows, so this one was durable".to_owned()
+    } else {
+        format!("the log was durable up to {durable}")
+    }
+}
+
 /// Durable data is damaged or missing. The server must not start: it would vote as if the lost entries had never
 /// existed.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum Corrupt {
     /// A frame that was durable is damaged.
-    #[error(
-        "segment {segment}: damaged frame at byte {offset} (position {position}; the log was durable up to {durable})"
-    )]
+    #[error("segment {segment}: damaged frame at byte {offset} (position {position}; {})", proof_of_durability(*.durable))]
     DurableFrame {
         /// Number of the segment.
         segment: u64,
@@ -239,7 +245,7 @@ pub enum Corrupt {
         offset: u64,
         /// The frame's position.
         position: u64,
-        /// The position up to which the log was durable.
+        /// The position up to which the log was durable. `u64::MAX` if a later segment shows that all of this one was.
         durable: u64,
     },
     /// The header of a segment with durable frames is damaged.

@@ -23,6 +23,7 @@ use sim_runtime::condition::Set;
 use sim_runtime::schedule::Schedule;
 use sim_runtime::verdict::Failure;
 
+use super::throughput::THROUGHPUT;
 use super::{AnyParameters, Core, CoreConfig, CoreTimeline, MS, SimulationConfig};
 use crate::frozen::active_conditions::{active_conditions, disabled_in_part};
 use crate::fs::DiskConfig;
@@ -86,15 +87,17 @@ impl Reductions<'_> {
             reduced.extend(with_plans(timeline, plan.sooner()));
         }
         reduced.extend(self.with_fewer_nodes(timeline));
-        reduced
-            .extend(with_configs(timeline, with_fewer_operations(config, needs_recovery(timeline, failure))));
+        if !is_slowdown(failure) {
+            let fewer = with_fewer_operations(config, needs_recovery(timeline, failure));
+            reduced.extend(with_configs(timeline, fewer));
+        }
         reduced.extend(with_configs(timeline, self.plainer(config)));
         let holds = config.hold_per_million + config.long_hold_per_million > 0;
         let conditions: Vec<_> =
             active_conditions(&config.network, &config.disk, holds, &timeline.plan).collect();
         reduced.extend(disable_conditions(timeline, &conditions));
         // What does not matter goes first: little is left then.
-        if plan.faults.len() <= FEW_FAULTS {
+        if plan.faults.len() <= FEW_FAULTS && !is_slowdown(failure) {
             reduced.extend(with_plans(timeline, plan.briefer(self.table)));
             if plan.faults.len() > VERY_FEW_FAULTS {
                 reduced.extend(with_plans(timeline, plan.sooner()));
@@ -108,6 +111,9 @@ impl Reductions<'_> {
 
     /// Of those, the ones that count, and some at once.
     pub(super) fn coarse(&self, timeline: &CoreTimeline, failure: &Failure) -> Vec<CoreTimeline> {
+        if is_slowdown(failure) {
+            return Vec::new();
+        }
         let plan = FullPlan::of(timeline);
         let fewer =
             plan.simpler(self.table).into_iter().filter(|simpler| simpler.faults.len() < plan.faults.len());
@@ -351,6 +357,12 @@ fn with_nodes(timeline: &CoreTimeline, kept: &[u16]) -> CoreTimeline {
     // Links and disks have other names now.
     fewer.overrides.retain(|edit| edit.key.is_none());
     FullPlan::of(timeline).for_those(kept).put_in(&fewer)
+}
+
+/// A slowdown is a matter of rates. It needs steady work and no rare timing, so it keeps its operations, and gets no search under many
+/// seeds. With as few operations as possible, it would show workloads that run out of them.
+fn is_slowdown(failure: &Failure) -> bool {
+    failure.property == THROUGHPUT
 }
 
 /// Whether the failure was found after the faults. Without a recovery, a correct program would not have had the time to do

@@ -15,6 +15,7 @@ use sim_runner::isolation::{as_repeat, isolated};
 use sim_runner::scenario::{Scenario, run_in};
 use sim_runner::shrink;
 use sim_runtime::decision::DecisionKind;
+use sim_runtime::details::Stall;
 use sim_runtime::observer::RunContext;
 use sim_runtime::trace::{NodeDown, Payload};
 use sim_runtime::verdict::{Category, Failure, RunReport};
@@ -31,6 +32,7 @@ use crate::plan::{self, FaultKind};
 use crate::story::code::Code;
 use crate::story::diagnosis::{Case, Reruns, Subject, note_answers};
 use crate::story::necessity::explain_with;
+use crate::story::stall;
 use crate::story::traffic::decode_sessions;
 use crate::story::{
     Framing, Outline, Plain, Proof, Reads, Removable, Rerun, Story, Tape, TimelineEntries, removable,
@@ -40,6 +42,9 @@ use crate::story::{
 const COSTLY_STEPS: u64 = 2_000;
 /// Such a run is repeated without at most so many faults and conditions, unless it was shrunk.
 const MOST_TRIED: usize = 4;
+
+/// A failure of these properties says that the program has not recovered after the faults.
+const ABOUT_RECOVERY: [&str; 2] = ["settling", "liveness"];
 
 impl<P: Parameters> Simulation<P> {
     /// What its messages say in words, for stories: datagrams, and the messages of streams. Text, HTTP/1, RESP, PostgreSQL, MySQL and frames
@@ -244,7 +249,10 @@ impl Core {
     fn tell_waits(&self, timeline: &CoreTimeline, report: &RunReport, tape: &Tape, story: &mut Story) {
         let run = |context: &RunContext| run_in(self, timeline, context);
         let examiner = Examiner { run: &run, report, node_name: &|node| story.entries.name(node) };
-        story.proof.sentences.extend(examiner.grown_waits().unwrap_or_default());
+        let stall = stall_of(timeline, report, story);
+        story.diagnosis.code.lost_work = examiner.lost_work(stall.as_ref());
+        story.diagnosis.code.request =
+            stall.and_then(|it| stall::waiting_request(&it, &story.entries, &story.proof));
         if let Some(view) =
             examiner.of_stuck_run().or_else(|| examiner.of_stall()).or_else(|| examiner.of_timeout())
         {
@@ -325,6 +333,27 @@ impl Core {
     pub(super) fn in_words(&self) -> Plain {
         Plain::reading(self.reads).framing(self.framing)
     }
+}
+
+/// The stall that the failure is, unless its records already name code.
+///
+/// Only the check of progress knows nodes and a time. Other failures to make progress concern the time after the faults.
+fn stall_of(timeline: &CoreTimeline, report: &RunReport, story: &Story) -> Option<Stall> {
+    let failure = report.findings.first()?;
+    if !story.diagnosis.code.stacks.is_empty() {
+        return None;
+    }
+    if let Some(stall) = report.findings.details(failure).stall {
+        return Some(stall);
+    }
+
+    let since_ns = timeline.plan.heal_at_ns;
+    if !ABOUT_RECOVERY.contains(&failure.property.as_str()) || failure.time_ns <= since_ns {
+        return None;
+    }
+    let cited =
+        story.proof.roots.iter().map(|root| story.entries[*root].node).filter(|node| *node != NodeId::HOST);
+    Some(Stall { nodes: cited.chain((1..=timeline.config.processes).map(NodeId)).collect(), since_ns })
 }
 
 /// A run with its story, before it is compared with others.

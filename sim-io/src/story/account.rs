@@ -10,7 +10,6 @@ use sim_runner::certainty::Certainty;
 
 use super::causal_slice::{Limit, select_with};
 use super::certainty;
-use super::code::Extent;
 use super::columns::{Style, draw_with, wrap};
 use super::description::Program;
 use super::diagnosis::Diagnosis;
@@ -60,10 +59,11 @@ impl Story {
         &self.diagnosis.observations
     }
 
-    /// For a summary: the records of the violation, each with the innermost functions of the program that have made it.
+    /// For a summary: the records of the violation, each with the innermost functions of the program that have made it. For a
+    /// stall or a slowdown, it is the code that waits, repeats or has ceased.
     #[doc(hidden)]
     pub fn code_lines(&self) -> Vec<String> {
-        self.diagnosis.code.lines(&self.entries, Extent::SUMMARY)
+        self.diagnosis.code.summary(&self.entries)
     }
 
     /// For a terminal: a column for each node, the events that led to the failure, and the evidence.

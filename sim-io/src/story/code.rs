@@ -20,13 +20,12 @@ use sim_runtime::trace::Kind;
 use sim_runtime::verdict::{Category, Failure, Findings};
 
 use super::cited::Mention;
+use super::columns::wrap;
 use super::description::{Origin, Span, without_middle};
 use super::entries::{Passage, TimelineEntries};
 use super::labels::Track;
 use super::proof::Proof;
 use super::tape::Tape;
-
-pub(super) const HEADING: &str = "The code behind these records:";
 
 /// Lower kinds are those of the runtime and the devices.
 const FIRST_KIND_OF_PROGRAMS: Kind = Kind(200);
@@ -36,13 +35,15 @@ const MOST_OF_STEP: usize = 3;
 const MOST_OF_FAILURE: usize = 3;
 /// With its number, the text of a record then fits a line.
 const LONGEST_TEXT: usize = 88;
+/// A summary indents its lines, which then have the width of a story.
+const WIDTH_OF_SUMMARY: usize = 98;
 
 const HELP_FOR_LINES: &str = "help: for lines, build with `CARGO_PROFILE_DEV_DEBUG=line-tables-only`, or with \
     `CARGO_PROFILE_RELEASE_DEBUG` for `--release`";
 
 /// How much of the code is told.
 #[derive(Copy, Clone)]
-pub(super) struct Extent {
+struct Extent {
     stacks: usize,
     /// The frames of the first stack, and of each other.
     first_frames: usize,
@@ -51,21 +52,34 @@ pub(super) struct Extent {
 
 impl Extent {
     /// The deciding function is seldom the innermost: that often only sends or stores.
-    pub(super) const STORY: Self = Self { stacks: 4, first_frames: 7, other_frames: 5 };
+    const STORY: Self = Self { stacks: 4, first_frames: 7, other_frames: 5 };
     /// Beside the rest of a summary, this fits a screen of 24 lines.
-    pub(super) const SUMMARY: Self = Self { stacks: 3, first_frames: 6, other_frames: 4 };
+    const SUMMARY: Self = Self { stacks: 3, first_frames: 6, other_frames: 4 };
 }
 
 /// Records that the same code has made.
 #[derive(Clone, Debug)]
-pub(super) struct Stack {
+pub(crate) struct Stack {
     pub(super) records: Vec<u64>,
     pub(super) callers: Vec<Caller>,
 }
 
 /// The frames at the records of a violation. Those of the rule that was broken first come first.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Code(pub(super) Vec<Stack>);
+pub(crate) struct Code {
+    pub(crate) stacks: Vec<Stack>,
+    /// Sentences about the code of a stall or a slowdown, which no record shows.
+    pub(crate) lost_work: Vec<String>,
+    /// The sentence about the request that waits in that stall.
+    pub(crate) request: Option<String>,
+}
+
+/// The part of a story or a page that has the code. It is left out if it has no lines.
+#[derive(Default)]
+pub(super) struct Section {
+    pub(super) heading: &'static str,
+    pub(super) lines: Vec<String>,
+}
 
 impl Code {
     /// The records whose frames can explain the failure, the most telling first.
@@ -126,13 +140,33 @@ impl Code {
                 None => stacks.push(Stack { records: vec![*record], callers: callers.clone() }),
             }
         }
-        Self(stacks)
+        Self { stacks, ..Self::default() }
+    }
+
+    /// The lines of a summary, which has neither a proof nor a layout of its own.
+    pub(super) fn summary(&self, entries: &TimelineEntries) -> Vec<String> {
+        let mut lines = self.lines_of_stacks(entries, Extent::SUMMARY);
+        let sentences = self.request.iter().chain(&self.lost_work);
+        lines.extend(sentences.flat_map(|sentence| wrap_between_words(sentence)));
+        lines
+    }
+
+    pub(super) fn section(&self, entries: &TimelineEntries) -> Section {
+        let heading = if self.stacks.is_empty() {
+            "The code behind the lost work:"
+        } else {
+            "The code behind these records:"
+        };
+        Section {
+            heading,
+            lines: [self.lines_of_stacks(entries, Extent::STORY), self.lost_work.clone()].concat(),
+        }
     }
 
     /// A line for each record, and below it an indented one for each frame.
-    pub(super) fn lines(&self, entries: &TimelineEntries, extent: Extent) -> Vec<String> {
+    fn lines_of_stacks(&self, entries: &TimelineEntries, extent: Extent) -> Vec<String> {
         let mut lines = Vec::new();
-        for (place, Stack { records, callers }) in self.0.iter().take(extent.stacks).enumerate() {
+        for (place, Stack { records, callers }) in self.stacks.iter().take(extent.stacks).enumerate() {
             let text = without_middle(&entries.sentence(records[0]), LONGEST_TEXT);
             let others = records[1..].iter().map(|record| Mention(*record).to_string());
             let others = sim_runtime::words::listed(others, MOST_OF_FAILURE);
@@ -145,12 +179,20 @@ impl Code {
             }
         }
 
-        let has_lines = self.0.iter().flat_map(|stack| &stack.callers).any(|caller| caller.source.is_some());
+        let has_lines =
+            self.stacks.iter().flat_map(|stack| &stack.callers).any(|caller| caller.source.is_some());
         if !lines.is_empty() && !has_lines {
             lines.push(HELP_FOR_LINES.to_owned());
         }
         lines
     }
+}
+
+/// A path that is broken cannot be opened, so a long one widens the lines.
+fn wrap_between_words(sentence: &str) -> Vec<String> {
+    let longest_word = sentence.split(' ').map(str::len).max().unwrap_or(0);
+    let indent = sentence.len() - sentence.trim_start().len();
+    wrap(sentence, WIDTH_OF_SUMMARY.max(longest_word + indent + 2))
 }
 
 fn latest_first(mut records: Vec<u64>) -> Vec<u64> {

@@ -14,7 +14,7 @@ use sim_runtime::NodeId;
 use sim_runtime::words::{counted, escaped, printable};
 
 use super::causal_slice::{FEW_FAULTS, Limit, select_with};
-use super::code::{self, Extent};
+use super::code::Section;
 use super::description::{Program, Span};
 use super::diagnosis::Diagnosis;
 use super::entries::TimelineEntries;
@@ -87,7 +87,7 @@ pub(super) fn draw_with(
         // The notes have commands, which the report above this story prints without breaking their lines.
         let headline =
             Proof { sentences: proof.sentences.iter().take(1).cloned().collect(), ..proof.clone() };
-        let evidence = page(&BTreeSet::new()).proof(&headline, &[], &diagnosis.observations);
+        let evidence = page(&BTreeSet::new()).proof(&headline, &Section::default(), &diagnosis.observations);
         return evidence.into_iter().chain(overlap).collect();
     }
     let calls = if diagnosis.follows_calls && !limit.all { "  c7: connection 7  ⇒ its answer" } else { "" };
@@ -100,7 +100,9 @@ pub(super) fn draw_with(
     };
     let head = legend.len() + key(entries, entries.names().keys().copied(), style).len() + 2;
     // The code is not counted: the events of a story must not depend on the debug information of its executable.
-    let around = head + most_gaps + page(&BTreeSet::new()).proof(proof, &[], &diagnosis.observations).len();
+    let around = head
+        + most_gaps
+        + page(&BTreeSet::new()).proof(proof, &Section::default(), &diagnosis.observations).len();
     // Long evidence must not displace the calls that explain it.
     let least = match (diagnosis.follows_calls, diagnosis.is_opaque) {
         (true, _) => limit.lines,
@@ -120,7 +122,7 @@ pub(super) fn draw_with(
     lines.push(page.head());
     lines.extend(page.body(&gaps));
     if limit.until.is_none_or(|until| proof.roots.iter().all(|root| *root <= until)) {
-        let code = diagnosis.code.lines(entries, Extent::STORY);
+        let code = diagnosis.code.section(entries);
         lines.extend(page.proof(proof, &code, &diagnosis.observations));
         let faults =
             entries.faults().take_while(|fault| proof.noticed.is_some_and(|noticed| *fault < noticed));
@@ -314,16 +316,16 @@ impl Page {
         cells
     }
 
-    fn proof(&self, proof: &Proof, code: &[String], observations: &[String]) -> Vec<String> {
+    fn proof(&self, proof: &Proof, code: &Section, observations: &[String]) -> Vec<String> {
         let lines = proof.sentences.iter().flat_map(|sentence| wrap(sentence, self.style.width));
         let mut lines: Vec<String> = lines.map(|line| self.paint(RED, &line)).collect();
         if !lines.is_empty() {
             lines.insert(0, String::new());
         }
-        if !code.is_empty() {
-            lines.extend([String::new(), self.paint(BOLD, code::HEADING)]);
+        if !code.lines.is_empty() {
+            lines.extend([String::new(), self.paint(BOLD, code.heading)]);
         }
-        lines.extend(code.iter().flat_map(|line| wrap(line, self.style.width)));
+        lines.extend(code.lines.iter().flat_map(|line| wrap(line, self.style.width)));
         if !observations.is_empty() {
             lines.extend([String::new(), self.paint(BOLD, "Observations:")]);
         }

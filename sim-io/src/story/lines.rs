@@ -12,7 +12,7 @@
 //! (a record, or null). The last line is `{"violation": ["sentence", ..], "roots": [..], "needs": [{"fault": "..",
 //! "without": ".."}, ..], "observations": ["sentence", ..]}`, all empty where nothing is wrong. If the code behind the violation is known,
 //! that line also has `"code": [{"records": [..], "frames": [{"function": "..", "file": "..", "line": 7}, ..]}, ..]`, with the
-//! innermost frame first, and null for a part that is not known.
+//! innermost frame first, and null for a part that is not known. A stall or a slowdown has `"lost_work": ["sentence", ..]`.
 
 use std::collections::BTreeSet;
 
@@ -40,8 +40,11 @@ pub(super) fn json_lines_with(
     let needs: Vec<Value> = needs.collect();
     let observations = &diagnosis.observations;
     let mut last = json!({ "violation": proof.sentences, "roots": proof.roots, "needs": needs, "observations": observations });
-    if !diagnosis.code.0.is_empty() {
-        last["code"] = diagnosis.code.0.iter().map(stack).collect();
+    if !diagnosis.code.stacks.is_empty() {
+        last["code"] = diagnosis.code.stacks.iter().map(stack).collect();
+    }
+    if !diagnosis.code.lost_work.is_empty() {
+        last["lost_work"] = json!(diagnosis.code.lost_work);
     }
     shown.iter().map(of).chain([last.to_string()]).collect()
 }

@@ -63,7 +63,7 @@ mod search;
 pub(crate) mod traffic;
 mod evidence;
 pub mod proof;
-mod stall;
+pub(crate) mod stall;
 pub(crate) mod code;
 pub mod causal_slice;
 pub mod removable;

@@ -18,7 +18,7 @@ use sim_runtime::NodeId;
 
 use super::account::Story;
 use super::cited::Mention;
-use super::code::{self, Extent};
+use super::code::Section;
 use super::description::{Origin, Weight};
 use super::devices::millis;
 use super::entries::{Passage, TimelineEntries, TimelineEntry};
@@ -45,7 +45,7 @@ pub(super) fn as_page(story: &Story, told: &BTreeSet<u64>, title: &str) -> Strin
         "operations": operations.iter().map(plotted).collect::<Vec<_>>(),
     });
     let overlap = story.diagnosis.overlap.as_ref().map(SideBySide::html).unwrap_or_default();
-    let code = story.diagnosis.code.lines(entries, Extent::STORY);
+    let code = story.diagnosis.code.section(entries);
     let parts = [
         ("title", escaped(title)),
         ("style", [STYLE, include_str!("page/page.css")].concat()),
@@ -158,14 +158,14 @@ fn certainty_section(story: &Story) -> String {
 }
 
 /// The rest of the evidence, and what the failure needs.
-fn explanation(sentences: &[String], code: &[String], observations: &[String], proof: &Proof) -> String {
+fn explanation(sentences: &[String], code: &Section, observations: &[String], proof: &Proof) -> String {
     let mut html = String::new();
     for sentence in sentences {
         write!(html, "<p>{}</p>", linked(sentence.trim())).expect("a string takes it");
     }
-    if !code.is_empty() {
-        let heading = code::HEADING.trim_end_matches(':');
-        let lines = Vec::from_iter(code.iter().map(|line| linked(line))).join("\n");
+    if !code.lines.is_empty() {
+        let heading = code.heading.trim_end_matches(':');
+        let lines = Vec::from_iter(code.lines.iter().map(|line| linked(line))).join("\n");
         write!(html, r#"<h2>{heading}</h2><p class="code">{lines}</p>"#).expect("a string takes it");
     }
     if !observations.is_empty() {

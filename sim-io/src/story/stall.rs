@@ -21,13 +21,9 @@ pub(super) fn last_round(stall: &Stall, entries: &TimelineEntries, noticed: u64)
     let since = millis(stall.since_ns);
 
     let waiting = waiting_operation(stall, entries, noticed);
-    if let Some(TimelineSpan { node, name, begins, from_ns, .. }) = &waiting {
-        let client = entries.name(*node);
-        let began = millis(*from_ns);
-        proof
-            .sentences
-            .push(format!("  {client} has waited for {name} since {began} ({}).", Mention(*begins)));
-        proof.roots.push(*begins);
+    if let Some(operation) = &waiting {
+        proof.sentences.push(format!("  {}", has_waited(operation, entries)));
+        proof.roots.push(operation.begins);
     }
 
     // The other messages of a client that waits are about something else.
@@ -51,6 +47,21 @@ pub(super) fn last_round(stall: &Stall, entries: &TimelineEntries, noticed: u64)
         }
     }
     proof
+}
+
+/// The sentence about the request that waits, if one does.
+pub(crate) fn waiting_request(stall: &Stall, entries: &TimelineEntries, proof: &Proof) -> Option<String> {
+    Some(has_waited(&waiting_operation(stall, entries, proof.noticed?)?, entries))
+}
+
+fn has_waited(operation: &TimelineSpan, entries: &TimelineEntries) -> String {
+    let TimelineSpan { node, name, begins, from_ns, .. } = operation;
+    format!(
+        "{} has waited for {name} since {} ({}).",
+        entries.name(*node),
+        millis(*from_ns),
+        Mention(*begins)
+    )
 }
 
 /// The oldest operation that has been open throughout the stall. That of a client which the stall names comes first.

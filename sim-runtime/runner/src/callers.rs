@@ -49,6 +49,14 @@ pub struct Caller {
     pub source: Option<(String, u32)>,
 }
 
+impl Caller {
+    /// Whether both are of one function, at any lines.
+    pub(crate) fn is_in_function_of(&self, other: &Self) -> bool {
+        let file = |caller: &Self| caller.source.clone().map(|(file, _)| file);
+        self.function == other.function && file(self) == file(other)
+    }
+}
+
 impl fmt::Display for Caller {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.function {
@@ -128,8 +136,7 @@ pub(crate) fn of_program(frames: &Frames) -> Vec<Caller> {
     }
 
     // A closure has the name of its function, and the more exact line.
-    let file = |caller: &Caller| caller.source.clone().map(|(file, _)| file);
-    callers.dedup_by(|outer, inner| outer.function == inner.function && file(outer) == file(inner));
+    callers.dedup_by(|outer, inner| outer.is_in_function_of(inner));
     callers
 }
 

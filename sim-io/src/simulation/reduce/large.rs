@@ -50,9 +50,11 @@ impl Reductions<'_> {
             removed.time("end", end_ms..needed_ms, 1.0 - (end_ms * MS) as f64 / plan.heal_at_ns as f64);
             large.push(reduction(cut, removed).keeping_the_beginning());
         }
+        let less_work =
+            if super::is_slowdown(failure) { Vec::new() } else { with_far_fewer_operations(config) };
         let fewer = with_plans(timeline, without_runs_of_faults(&plan))
             .chain(self.with_fewer_nodes(timeline))
-            .chain(with_configs(timeline, with_far_fewer_operations(config)));
+            .chain(with_configs(timeline, less_work));
         for smaller in fewer {
             let removed = Removed::between(timeline, &smaller, failure);
             large.push(reduction(smaller, removed));

@@ -29,7 +29,7 @@ pub(super) use self::fault::add_comparison;
 use super::{Core, CoreRun, CoreTimeline, MS, Parameters, Simulation};
 
 /// The name of the check, and the property of its failures.
-const THROUGHPUT: &str = "throughput";
+pub(super) const THROUGHPUT: &str = "throughput";
 
 /// The arguments of [`Simulation::compare_throughput`] that a run needs.
 #[derive(Copy, Clone)]

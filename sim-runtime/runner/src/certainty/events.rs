@@ -23,7 +23,7 @@ const STEPS_FROM_START: u64 = 4 * COMPARED_STEPS;
 /// The passing continuations that are compared. A site of only one of them may be its own accident.
 const COMPARED_RUNS: usize = 3;
 /// A site with more visits is routine, such as that of a heartbeat.
-const MOST_VISITS: u32 = 2;
+const MOST_VISITS: usize = 2;
 /// Work has ceased if only routine follows for so long. Timeouts and retries are usually shorter.
 const LULL_NS: u64 = 1_000_000_000;
 /// The names of so many stacks are looked up for one list.
@@ -109,13 +109,13 @@ fn unusual<'a>(failing: &'a Sites, passing: &[Sites]) -> Vec<Candidate<'a>> {
     let actions = failing.all.iter().filter(|site| !site.is_draw());
     let (own, shared): (Vec<_>, Vec<_>) = actions.partition(|site| !of_passing.contains(&site.stack));
 
-    let rare = shared.into_iter().filter(|site| site.visits <= MOST_VISITS);
-    own.into_iter().chain(rare).map(|site| (site, site.first)).collect()
+    let rare = shared.into_iter().filter(|site| site.visits.len() <= MOST_VISITS);
+    own.into_iter().chain(rare).map(|site| (site, site.first())).collect()
 }
 
 /// The last visits of sites before the first lull, the latest first. There are none without a lull.
 fn ceased(failing: &Sites, until_ns: u64) -> Vec<Candidate<'_>> {
-    let mut visits = Vec::from_iter(failing.all.iter().map(|site| (site, site.last)));
+    let mut visits = Vec::from_iter(failing.all.iter().map(|site| (site, site.last())));
     visits.compact_sort_by_key(|(_, visit)| visit.steps);
 
     let next_ns = |place: usize| visits.get(place + 1).map_or(until_ns, |(_, next)| next.time_ns);
@@ -126,13 +126,14 @@ fn ceased(failing: &Sites, until_ns: u64) -> Vec<Candidate<'_>> {
     visits
 }
 
-/// The sites that all passing runs reach on one node by `until_ns`, and the failing run does not.
+/// The sites that all passing runs reach on one node by `until_ns`, and the failing run does not. Those with an effect come first.
 fn missing<'a>(failing: &Sites, passing: &'a [Sites], until_ns: u64) -> Vec<Candidate<'a>> {
     let Some((first, others)) = passing.split_first() else { return Vec::new() };
     let is_missing = |site: &&Site| !failing.has(site) && others.iter().all(|run| run.has(site));
 
-    let actions = first.all.iter().filter(|site| !site.is_draw() && site.first.time_ns <= until_ns);
-    actions.filter(is_missing).map(|site| (site, site.first)).collect()
+    let actions = first.all.iter().filter(|site| !site.is_draw() && site.first().time_ns <= until_ns);
+    let (effects, others): (Vec<_>, Vec<_>) = actions.filter(is_missing).partition(|site| site.has_effect);
+    effects.into_iter().chain(others).map(|site| (site, site.first())).collect()
 }
 
 struct Picker<'a> {
@@ -154,7 +155,9 @@ impl<'a> Picker<'a> {
         let ceased = ceased(failing, until_ns);
         let is_last_wake = |(site, visit): &Candidate<'_>| {
             let repeats = |other: &Site| {
-                other.node == site.node && other.last.action == visit.action && other.last.steps > visit.steps
+                other.node == site.node
+                    && other.last().action == visit.action
+                    && other.last().steps > visit.steps
             };
             matches!(visit.action, Action::Wake(_)) && !failing.all.iter().any(repeats)
         };
@@ -169,7 +172,7 @@ impl<'a> Picker<'a> {
 
     /// The draws of the step after `steps`. If the program has made none, a device, a fault or the order of tasks has decided.
     fn deciding(&mut self, failing: &Sites, steps: u64) -> Vec<Event> {
-        let first_visits = failing.all.iter().map(|site| (site, site.first));
+        let first_visits = failing.all.iter().map(|site| (site, site.first()));
         let of_step = Vec::from_iter(first_visits.take_while(|(_, visit)| visit.steps == steps));
 
         let draws = of_step.iter().copied().filter(|(site, _)| site.is_draw());
@@ -206,8 +209,7 @@ impl<'a> Picker<'a> {
     }
 
     fn has_named(&self, caller: &Caller) -> bool {
-        let file = |caller: &Caller| caller.source.clone().map(|(file, _)| file);
-        self.shown.iter().any(|shown| shown.function == caller.function && file(shown) == file(caller))
+        self.shown.iter().any(|shown| shown.is_in_function_of(caller))
     }
 
     fn event(&self, (site, visit): Candidate<'_>) -> Event {

@@ -23,7 +23,7 @@
 
 mod trial;
 mod search;
-mod sites;
+pub(crate) mod sites;
 mod events;
 
 use sim_runtime::NodeId;

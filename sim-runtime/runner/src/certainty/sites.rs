@@ -5,15 +5,21 @@
 use std::backtrace::Backtrace;
 use std::cell::RefCell;
 use std::ops::{ControlFlow, Range};
+use std::rc::Rc;
 
 use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
-use sim_runtime::observer::{ConditionRead, RunObserver, SpawnedTask, StepView};
+use sim_runtime::observer::{ConditionRead, RunContext, RunObserver, SpawnedTask, StepView};
 use sim_runtime::rng::{hash_name, mix};
-use sim_runtime::trace::Record;
+use sim_runtime::trace::{Kind, Record};
+use sim_runtime::verdict::RunReport;
 use sim_runtime::waits::site_of_caller;
 
 use super::trial::{Continuation, Subject};
+use crate::isolation::{as_repeat, isolated};
+
+/// Lower kinds are those of the runtime and the devices.
+const FIRST_KIND_OF_PROGRAMS: Kind = Kind(200);
 
 /// What a task or a device does.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -32,37 +38,55 @@ pub enum Action {
 
 /// One action at a site.
 #[derive(Copy, Clone)]
-pub(super) struct Visit {
+pub(crate) struct Visit {
     /// The steps before it.
-    pub(super) steps: u64,
-    pub(super) time_ns: u64,
-    pub(super) action: Action,
+    pub(crate) steps: u64,
+    pub(crate) time_ns: u64,
+    pub(crate) action: Action,
+    /// For a wake: the task that is woken.
+    pub(crate) woken: Option<Polled>,
+}
+
+/// A task, with the time of its latest poll.
+#[derive(Copy, Clone)]
+pub(crate) struct Polled {
+    pub(crate) task: SpawnedTask,
+    pub(crate) at_ns: u64,
 }
 
 /// One stack of one node.
-pub(super) struct Site {
-    pub(super) node: NodeId,
+pub(crate) struct Site {
+    pub(crate) node: NodeId,
     /// `None` for a timer or a device, which has no backtrace either.
-    pub(super) task: Option<&'static str>,
+    pub(crate) task: Option<&'static str>,
     /// A hash that is equal in all runs of this process.
-    pub(super) stack: u64,
-    pub(super) backtrace: Option<Backtrace>,
-    pub(super) first: Visit,
-    pub(super) last: Visit,
-    pub(super) visits: u32,
+    pub(crate) stack: u64,
+    pub(crate) backtrace: Option<Backtrace>,
+    /// It wakes a task or uses a device. Other sites only draw, wait, or make a record for an invariant.
+    pub(crate) has_effect: bool,
+    /// At least one, in order.
+    pub(crate) visits: Vec<Visit>,
 }
 
 impl Site {
+    pub(crate) fn first(&self) -> Visit {
+        self.visits[0]
+    }
+
+    pub(crate) fn last(&self) -> Visit {
+        self.visits[self.visits.len() - 1]
+    }
+
     pub(super) fn is_draw(&self) -> bool {
-        matches!(self.first.action, Action::Condition(_) | Action::Number)
+        matches!(self.first().action, Action::Condition(_) | Action::Number)
     }
 }
 
 /// The sites of a run.
 #[derive(Default)]
-pub(super) struct Sites {
+pub(crate) struct Sites {
     /// In the order of their first visits.
-    pub(super) all: Vec<Site>,
+    pub(crate) all: Vec<Site>,
     /// By node and stack: the place in `all`.
     places: OrderedMap<(NodeId, u64), usize>,
 }
@@ -73,17 +97,43 @@ impl Sites {
     }
 }
 
+/// The part of a run whose sites are collected.
+enum Scope {
+    /// The run ends after these.
+    Steps(Range<u64>),
+    /// Only the effects and the waits of these nodes.
+    Periods { nodes: Vec<NodeId>, periods_ns: [Range<u64>; 2] },
+}
+
 /// The sites of the steps that begin after a number of steps in `window`. All runs go through here, so that their stacks are equal.
 pub(super) fn sites(subject: &Subject<'_>, window: Range<u64>, continuation: Option<Continuation>) -> Sites {
-    let observer = move || SiteObserver { window, continuation, state: RefCell::default() };
+    let observer =
+        move || SiteObserver { scope: Scope::Steps(window), continuation, state: RefCell::default() };
     subject
         .observe(observer, |observer| observer.state.take().sites)
         .map(|(_, sites)| sites)
         .unwrap_or_default()
 }
 
+/// The effects and the waits of `nodes` in two periods of the run of `report`. There are none if `run` does not repeat it.
+pub(crate) fn sites_in_periods(
+    run: &(dyn Fn(&RunContext) -> RunReport + Sync),
+    report: &RunReport,
+    nodes: Vec<NodeId>,
+    periods_ns: [Range<u64>; 2],
+) -> Sites {
+    let observed = |context: RunContext| {
+        let scope = Scope::Periods { nodes, periods_ns };
+        let observer = Rc::new(SiteObserver { scope, continuation: None, state: RefCell::default() });
+        let digest = run(&context.with_observer(observer.clone())).digest();
+        (digest, observer.state.take().sites)
+    };
+    let (digest, sites) = as_repeat(|| isolated(observed));
+    if digest == report.digest() { sites } else { Sites::default() }
+}
+
 struct SiteObserver {
-    window: Range<u64>,
+    scope: Scope,
     continuation: Option<Continuation>,
     state: RefCell<State>,
 }
@@ -94,36 +144,42 @@ struct State {
     now_ns: u64,
     records: u64,
     /// By slot.
-    tasks: OrderedMap<u32, SpawnedTask>,
+    tasks: OrderedMap<u32, Polled>,
     polled: Option<SpawnedTask>,
     sites: Sites,
 }
 
 impl SiteObserver {
     /// `record` is given for an action that can have no task.
-    fn note(&self, action: Action, record: Option<&Record>) {
+    fn note(&self, action: Action, record: Option<&Record>, woken: Option<Polled>) {
         let state = &mut *self.state.borrow_mut();
-        if !self.window.contains(&state.steps) {
-            return;
-        }
         let of_task = state.polled.map(|task| task.owner.node);
         let Some(node) = of_task.or(record.map(|record| record.node)) else { return };
+
+        let time_ns = record.map_or(state.now_ns, |record| record.time_ns);
+        let has_effect = woken.is_some() || record.is_some_and(|record| record.kind < FIRST_KIND_OF_PROGRAMS);
+        let is_in_scope = match &self.scope {
+            Scope::Steps(window) => window.contains(&state.steps),
+            Scope::Periods { nodes, periods_ns } => {
+                let is_telling = of_task.is_some() && (has_effect || matches!(action, Action::Wait(_)));
+                is_telling && nodes.contains(&node) && periods_ns.iter().any(|it| it.contains(&time_ns))
+            }
+        };
+        if !is_in_scope {
+            return;
+        }
 
         // The name of the task tells some sites apart on a system where stacks have no cheap hash.
         let task = state.polled.map(|task| task.name);
         let stack = mix(site_of_caller(usize::MAX).unwrap_or(0), hash_name(task.unwrap_or_default()));
-        let time_ns = record.map_or(state.now_ns, |record| record.time_ns);
-        let visit = Visit { steps: state.steps, time_ns, action };
+        let visit = Visit { steps: state.steps, time_ns, action, woken };
         if let Some(place) = state.sites.places.get(&(node, stack)) {
-            let site = &mut state.sites.all[*place];
-            site.last = visit;
-            site.visits += 1;
-            return;
+            return state.sites.all[*place].visits.push(visit);
         }
 
         let backtrace = task.map(|_| Backtrace::force_capture());
         state.sites.places.insert((node, stack), state.sites.all.len());
-        state.sites.all.push(Site { node, task, stack, backtrace, first: visit, last: visit, visits: 1 });
+        state.sites.all.push(Site { node, task, stack, backtrace, has_effect, visits: vec![visit] });
     }
 }
 
@@ -136,7 +192,10 @@ impl RunObserver for SiteObserver {
         let mut state = self.state.borrow_mut();
         state.steps = world.steps();
         state.now_ns = world.now_ns();
-        if state.steps < self.window.end { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        match &self.scope {
+            Scope::Steps(window) if state.steps >= window.end => ControlFlow::Break(()),
+            _ => ControlFlow::Continue(()),
+        }
     }
 
     fn continuation(&self, steps: u64) -> Option<u64> {
@@ -144,12 +203,16 @@ impl RunObserver for SiteObserver {
     }
 
     fn on_spawn(&self, slot: u32, task: SpawnedTask) {
-        self.state.borrow_mut().tasks.insert(slot, task);
+        let state = &mut *self.state.borrow_mut();
+        state.tasks.insert(slot, Polled { task, at_ns: state.now_ns });
     }
 
     fn on_poll(&self, slot: u32) {
-        let mut state = self.state.borrow_mut();
-        state.polled = state.tasks.get(&slot).copied();
+        let state = &mut *self.state.borrow_mut();
+        state.polled = state.tasks.get(&slot).map(|polled| polled.task);
+        if let Some(polled) = state.tasks.get_mut(&slot) {
+            polled.at_ns = state.now_ns;
+        }
     }
 
     fn on_idle(&self) {
@@ -157,25 +220,25 @@ impl RunObserver for SiteObserver {
     }
 
     fn on_wake(&self, slot: u32) {
-        let name = self.state.borrow().tasks.get(&slot).map_or("", |task| task.name);
-        self.note(Action::Wake(name), None);
+        let woken = self.state.borrow().tasks.get(&slot).copied();
+        self.note(Action::Wake(woken.map_or("", |woken| woken.task.name)), None, woken);
     }
 
     fn on_wait(&self, reason: &'static str) {
-        self.note(Action::Wait(reason), None);
+        self.note(Action::Wait(reason), None, None);
     }
 
     fn on_draw(&self, _: u64, _: u64) {
-        self.note(Action::Number, None);
+        self.note(Action::Number, None, None);
     }
 
     fn on_condition(&self, condition: ConditionRead) {
-        self.note(Action::Condition(condition.name), None);
+        self.note(Action::Condition(condition.name), None, None);
     }
 
     fn on_record(&self, record: &Record) {
         let ordinal = self.state.borrow().records;
         self.state.borrow_mut().records += 1;
-        self.note(Action::Record(ordinal), Some(record));
+        self.note(Action::Record(ordinal), Some(record), None);
     }
 }

@@ -15,6 +15,8 @@
 //! | `causes` | the cause, and its evidence |
 //! | `text` | the words |
 //! | `grown` | those for the waits that have grown in a slowdown |
+//! | `lost_work` | the code that repeats or ceases in a stall or a slowdown |
+//! | `excerpt` | the words for the stacks of both |
 //! | `dropped` | those for futures that were dropped in the middle of I/O |
 //! | `busy` | the view of a test that never comes to rest |
 //! | `idle` | the tasks that show nothing of a stall |
@@ -29,25 +31,31 @@ mod futurelock;
 mod causes;
 mod text;
 mod grown;
+mod lost_work;
+mod excerpt;
 mod dropped;
 mod busy;
 mod idle;
 
+use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use sim_ordered::OrderedSet;
 use sim_runtime::NodeId;
-use sim_runtime::details::Details;
+use sim_runtime::details::{Details, Slowdown, Stall};
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, ENDLESS_COMMAND, ENDLESS_TEST, FAILED_TEST, Failure, RunReport};
 use sim_runtime::waits::{Bounds, Examination, Plan, TaskLog, Until, WaitLog};
 
+use self::excerpt::Excerpt;
+use self::lost_work::StallPeriods;
 use self::search::{Deadline, Holders, Limit, Search};
 use self::site::{Place, Resource};
 use self::tasks::{Located, Task, Tasks};
 use self::text::Writer;
+use crate::certainty::sites::{Sites, sites_in_periods};
 use crate::isolation::{Oversight, as_repeat, hung_after, isolated_under};
 
 /// The properties of the runs that the executor ends as stuck.
@@ -180,20 +188,47 @@ impl Examiner<'_> {
         self.view(tasks, Some(limit))
     }
 
-    /// The waits that have grown, as sentences, if the failure is a loss of throughput.
-    pub fn grown_waits(&self) -> Option<Vec<String>> {
+    /// Sentences about the code of the failure, if that is a loss of throughput or a `stall`.
+    pub fn lost_work(&self, stall: Option<&Stall>) -> Vec<String> {
         let findings = &self.report.findings;
-        let slowdown = findings.details(findings.first()?).slowdown?;
+        let Some(failure) = findings.first() else { return Vec::new() };
+
+        let mut excerpt = Excerpt::new(self.node_name, &findings.hosts.runtimes);
+        if let Some(slowdown) = findings.details(failure).slowdown {
+            let sites = self.sites(&slowdown.healthy, [slowdown.calm_ns.clone(), slowdown.slow_ns.clone()]);
+            if let Some(log) = self.log_of_slowdown(&slowdown) {
+                grown::tell(&log, &sites, &slowdown, &mut excerpt);
+            }
+            lost_work::tell_slowdown(&sites, &slowdown, &mut excerpt);
+        } else if let Some(stall) = stall {
+            let periods = StallPeriods::new(stall, failure.time_ns);
+            if let Some((tasks, true)) = self.tasks(Until::Time(failure.time_ns)) {
+                lost_work::tell_blocked(&tasks, stall, &periods, &mut excerpt);
+            }
+            let sites = self.sites(&stall.nodes, [periods.before_ns.clone(), periods.whole_ns.clone()]);
+            lost_work::tell_stall(&sites, stall, &periods, &mut excerpt);
+        }
+        excerpt.into_sentences()
+    }
+
+    fn log_of_slowdown(&self, slowdown: &Slowdown) -> Option<WaitLog> {
         let periods = vec![slowdown.calm_ns.clone(), slowdown.slow_ns.clone()];
         let (log, report) =
             self.log(Plan { until: Until::Time(slowdown.slow_ns.end), periods, ..Plan::default() })?;
 
         // A run that takes another course may be slow at other times.
-        let is_same = report.findings.details(report.findings.first()?).slowdown.as_ref() == Some(&slowdown);
-        if !is_same {
-            return None;
+        let is_same = report.findings.details(report.findings.first()?).slowdown.as_ref() == Some(slowdown);
+        if is_same { Some(log) } else { None }
+    }
+
+    fn sites(&self, nodes: &[NodeId], periods_ns: [Range<u64>; 2]) -> Sites {
+        // The stacks on the node of a process are the simulator's, and its runs are long.
+        let hosts = &self.report.findings.hosts;
+        let nodes = Vec::from_iter(nodes.iter().copied().filter(|node| !hosts.programs.contains(node)));
+        if nodes.is_empty() || hosts.runtimes.is_empty() && !hosts.programs.is_empty() {
+            return Sites::default();
         }
-        Some(grown::sentences(&log, &slowdown, self.node_name))
+        sites_in_periods(self.run, self.report, nodes, periods_ns)
     }
 
     /// The view after everything up to this virtual time, without a cause.

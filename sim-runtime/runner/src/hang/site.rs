@@ -204,6 +204,7 @@ pub(super) struct Place {
 /// Where a future has cloned its waker, or a thread blocks.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Site {
+    pub(super) frames: Frames,
     /// The innermost first.
     calls: Vec<Call>,
     /// The innermost first.
@@ -225,7 +226,7 @@ impl Site {
 
         let mut places = Vec::from_iter(all.into_iter().flatten());
         places.dedup();
-        Self { matches: matches.collect(), places: shown(places), calls }
+        Self { matches: matches.collect(), places: shown(places), calls, frames: frames.clone() }
     }
 
     /// See [`sim_runtime::waits::Wait`] for the arguments.

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use sim_runner::callers::callers_at;
 use sim_runner::hang::{Examiner, View};
 use sim_runner::isolation::{as_repeat, isolated};
+use sim_runner::overrun::{self, Cutoff};
 use sim_runner::scenario::{Scenario, run_in};
 use sim_runner::shrink;
 use sim_runtime::decision::DecisionKind;
@@ -150,11 +151,20 @@ impl Core {
     pub fn tell_shrunk(&self, timeline: &CoreTimeline) -> (CoreTimeline, RunReport, Story) {
         let mut told = self.read_run(timeline, true);
         let mut next = 0;
+        let mut has_untried_faults = false;
         let mut reruns = 'smaller: loop {
             let mut reruns = Vec::new();
             let count = told.removable.len();
             // Those that have not been tried yet come first.
             for place in (next..count).chain(0..next.min(count)) {
+                // The rest of the command's time is better spent on the story and its code.
+                if count > MOST_TRIED && overrun::is_past(Cutoff::Search) {
+                    told.removable.clear();
+                    told.subject.is_shrunk = false;
+                    has_untried_faults = true;
+                    break;
+                }
+
                 let (_, without) = &told.removable[place].without[0];
                 let rerun = self.read_run(without, true);
                 if rerun.fails_like(&told) && rerun.report.findings.harm() <= told.report.findings.harm() {
@@ -165,10 +175,12 @@ impl Core {
             }
             break reruns;
         };
-        told.explained(self, |other| {
+        let (timeline, report, mut story) = told.explained(self, |other| {
             let known = reruns.iter().position(|(timeline, _)| timeline == other);
             known.map_or_else(|| self.read_run(other, true).into(), |at| reruns.swap_remove(at).1)
-        })
+        });
+        story.diagnosis.has_untried_faults = has_untried_faults;
+        (timeline, report, story)
     }
 
     /// [`Core::run_with_strikes`], with the story of the same run. This is for a shrunk timeline that has no fault to leave out.

@@ -199,7 +199,8 @@ fn function_at(source: &str, line: u32) -> Option<String> {
         if code.is_empty() || code.starts_with("//") || ends_signature || indent >= least_indent {
             continue;
         }
-        least_indent = indent;
+        // A guard is dropped at a closing brace, whose block begins at the same indentation.
+        least_indent = if code.starts_with('}') && least_indent == usize::MAX { indent + 1 } else { indent };
 
         let mut words = code.split([' ', '(', '<']).skip_while(|word| *word != "fn");
         if let Some(name) = words.nth(1).filter(|name| !name.is_empty()) {
@@ -243,6 +244,7 @@ impl Cart {
 }
 static LIMIT: u8 = 1;";
         assert_eq!(function_at(source, 8).as_deref(), Some("add"));
+        assert_eq!(function_at(source, 10).as_deref(), Some("add"));
         assert_eq!(function_at(source, 5).as_deref(), Some("helper"));
         assert_eq!(function_at(source, 12), None);
     }

@@ -112,7 +112,7 @@ pub(super) fn tell_slowdown(sites: &Sites, slowdown: &Slowdown, excerpt: &mut Ex
         |site: &&Site| visits(site, slow_ns) >= LEAST_VISITS && is_more_frequent(site, slow_ns, calm_ns);
     let mut increased = Vec::from_iter(sites.all.iter().filter(has_increased));
     increased.compact_sort_by_key(|site| Reverse(growth(site, calm_ns, slow_ns)));
-    let counts = |site| (site, format!("{} times, after {}", visits(site, slow_ns), visits(site, calm_ns)));
+    let counts = |site| (site, format!("from {} to {} times", visits(site, calm_ns), visits(site, slow_ns)));
     let heading = "The code that runs more often in the slow period than in the calm one:";
     excerpt.list(heading, increased.into_iter().map(counts).collect(), MOST_INCREASED);
 }

@@ -182,6 +182,42 @@ fn the_first_screen_of_shrink_names_the_code() {
     assert_has(&screen, &["`receive_append` at raft-async/src/server/follower.rs:"]);
 }
 
+/// The first 40 lines of `shrink`, as one.
+fn first_screen(mutant: &str, seed: &str) -> String {
+    let arguments = ["shrink", seed, "--mutant", mutant, "--time", "1ms"];
+    let printed = stdout(&command(&arguments).current_dir(folder(mutant)).output().unwrap());
+    Vec::from_iter(printed.lines().take(40).flat_map(str::split_whitespace)).join(" ")
+}
+
+#[test]
+fn the_first_screen_of_a_slowdown_names_the_holder_of_a_lock() {
+    let screen = first_screen("connect_under_lock", "100");
+    assert_has(
+        &screen,
+        &["operations a second in a calm period", "waits for a Mutex, in `write_after_lock`"],
+    );
+    assert_has(&screen, &["released, by task `connection to` of n1, in `connect_under_lock` at raft-async/"]);
+    assert_has(&screen, &["The code that runs more often"]);
+}
+
+#[test]
+fn a_stall_names_the_code_that_repeats_and_the_code_that_has_ceased() {
+    let Texts { story, page, .. } = checked("raft", "log_write_timeout");
+    for text in [story, page] {
+        assert_has(
+            &text,
+            &["The code that repeats without progress", "`send_due`", "The code that no longer runs"],
+        );
+    }
+}
+
+#[test]
+fn a_damaged_disk_cites_its_latest_use_in_words() {
+    let Texts { report, story, .. } = checked("raft", "wal_no_tail_trim");
+    assert_has(&report, &["damaged frame", "a later segment follows"]);
+    assert!(!report.contains("AppendEntries") && !story.contains("replicator.rs"), "{report}\n{story}");
+}
+
 #[test]
 fn the_records_that_are_compared_have_their_code_too() {
     let line =

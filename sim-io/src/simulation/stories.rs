@@ -263,8 +263,10 @@ impl Core {
         let examiner = Examiner { run: &run, report, node_name: &|node| story.entries.name(node) };
         let stall = stall_of(timeline, report, story);
         story.diagnosis.code.lost_work = examiner.lost_work(stall.as_ref());
+        let of_progress = report.findings.first().and_then(|failure| report.findings.details(failure).stall);
         story.diagnosis.code.request =
-            stall.and_then(|it| stall::waiting_request(&it, &story.entries, &story.proof));
+            of_progress.and_then(|it| stall::waiting_request(&it, &story.entries, &story.proof));
+
         if let Some(view) =
             examiner.of_stuck_run().or_else(|| examiner.of_stall()).or_else(|| examiner.of_timeout())
         {

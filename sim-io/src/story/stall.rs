@@ -64,15 +64,16 @@ fn has_waited(operation: &TimelineSpan, entries: &TimelineEntries) -> String {
     )
 }
 
-/// The oldest operation that has been open throughout the stall. That of a client which the stall names comes first.
+/// The oldest operation that has been open for half of the stall or more. That of a client which the stall names comes first.
 fn waiting_operation(stall: &Stall, entries: &TimelineEntries, noticed: u64) -> Option<TimelineSpan> {
     let is_open = |operation: &TimelineSpan| {
         // An operation also ends without a record: with the life of its client, or when that begins the next one.
         let is_cut_off = operation.to_ns < entries[noticed - 1].time_ns;
         operation.ends.is_none_or(|ends| ends >= noticed) && !is_cut_off
     };
+    let middle_ns = stall.since_ns.midpoint(entries[noticed.checked_sub(1)?].time_ns).max(stall.since_ns);
     let mut operations = operation_spans(entries);
-    operations.retain(|it| it.begins < noticed && it.from_ns <= stall.since_ns && is_open(it));
+    operations.retain(|it| it.begins < noticed && it.from_ns <= middle_ns && is_open(it));
     operations.into_iter().min_by_key(|it| (!stall.nodes.contains(&it.node), it.begins))
 }
 

@@ -149,6 +149,8 @@ fn a_primary_that_waits_for_all_fails_with_both_rates_and_its_wait() {
             "while a minority (n",
             "The waits that grew",
             "of n1 waits for",
+            "The code behind the lost work",
+            "The slowed work goes on here after its pauses",
         ] {
             assert!(story.contains(part), "no `{part}` in: {story}");
         }
@@ -193,4 +195,20 @@ fn other_seeds_stay_as_they_are() {
     let report = quiet().compare_throughput(4, None).run_seed(1);
     assert_eq!(report.digest(), quiet().run_seed(1).digest());
     assert!(matches!(state(&report), State::NotApplicable(_)));
+}
+
+#[test]
+fn shrinking_a_slowdown_keeps_its_operations() {
+    let simulation = simulation(Primary::WaitsForAll, Client::Steady);
+    let seed =
+        (1..=SEEDS).find(|seed| state(&simulation.run_seed(*seed)) == State::Broken).expect("a seed fails");
+    let timeline = simulation.timeline(seed);
+    let report = simulation.replay(&timeline);
+    let failure = report.findings.first().unwrap();
+
+    let mut reduced = simulation.reductions(&timeline, failure);
+    reduced.extend(simulation.large_reductions(&timeline, failure).into_iter().map(|large| large.timeline));
+    assert!(!reduced.is_empty());
+    assert!(reduced.iter().all(|smaller| smaller.config.operations == timeline.config.operations));
+    assert!(simulation.coarse_reductions(&timeline, failure).is_empty());
 }

@@ -9,6 +9,7 @@ use sim_runtime::waits::{TaskKind, TaskLog};
 use super::site::{Place, Resource};
 use super::text::{at, own_name};
 use crate::callers::{Caller, of_program};
+use crate::certainty::Action;
 use crate::certainty::sites::Site;
 
 /// The inner half of a stack often only sends or stores. So many frames fill four lines.
@@ -38,14 +39,14 @@ impl<'a> Excerpt<'a> {
         self.sentences
     }
 
-    /// Tells the first of `candidates` that name another function, each after its figure. An empty list has no heading.
+    /// Tells the first of `candidates` that show other code, each after its figure. An empty list has no heading.
     pub(super) fn list(&mut self, heading: &str, candidates: Vec<(&Site, String)>, most: usize) {
         let mut told = 0;
         for (site, figure) in candidates.into_iter().take(MOST_CANDIDATES) {
             if told == most {
                 break;
             }
-            if of_program(&frames_of(site)).iter().take(MOST_CALLERS).all(|caller| self.has_named(caller)) {
+            if !self.is_news(site) {
                 continue;
             }
 
@@ -69,7 +70,11 @@ impl<'a> Excerpt<'a> {
         let mut callers = of_program(&frames_of(site));
         callers.truncate(MOST_CALLERS);
         let known = callers.iter().position(|caller| !self.shown.contains(caller)).unwrap_or(0);
-        format!("{task} of {node}{}", self.frames(callers.split_off(known)))
+        let wait = match site.first().action {
+            Action::Wait(reason) => format!(" waits for {reason}"),
+            _ => String::new(),
+        };
+        format!("{task} of {node}{wait}{}", self.frames(callers.split_off(known)))
     }
 
     /// The words for a wait of `task`. `places` stand in for `frames` that have no function of the program.
@@ -112,8 +117,14 @@ impl<'a> Excerpt<'a> {
         text
     }
 
-    fn has_named(&self, caller: &Caller) -> bool {
-        self.shown.iter().any(|shown| shown.is_in_function_of(caller))
+    /// Whether it names another function, or shares no line with the stacks so far.
+    fn is_news(&self, site: &Site) -> bool {
+        let mut callers = of_program(&frames_of(site));
+        callers.truncate(MOST_CALLERS);
+
+        let is_named = |caller: &Caller| self.shown.iter().any(|shown| shown.is_in_function_of(caller));
+        let shares_line = callers.iter().any(|caller| self.shown.contains(caller));
+        !callers.is_empty() && (!shares_line || !callers.iter().all(is_named))
     }
 }
 

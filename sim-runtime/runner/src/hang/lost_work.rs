@@ -18,17 +18,19 @@ use sim_runtime::details::{Slowdown, Stall};
 use sim_runtime::words::{counted, millis};
 
 use super::excerpt::Excerpt;
-use super::tasks::Tasks;
+use super::tasks::{Task, Tasks};
 use crate::certainty::sites::{Site, Sites};
 
 /// The lengths of the lists. Together with the verdict, they fit a screen of 40 lines.
-const MOST_BLOCKED: usize = 2;
+const MOST_BLOCKED: usize = 3;
 const MOST_REPEATED: usize = 3;
 const MOST_CEASED: usize = 2;
 const MOST_INCREASED: usize = 3;
 
 /// Fewer visits in a period may be an accident.
 const LEAST_VISITS: u64 = 3;
+/// The calm period has 60 operations or more, so a step of most operations has so many visits.
+const LEAST_VISITS_OF_WORK: u64 = 15;
 /// The rates of a site in two periods differ if one is so many times the other.
 const RATE_FACTOR: u64 = 2;
 /// Shorter pauses, in percent of the period, are not the cause of a loss of 60 %.
@@ -54,21 +56,42 @@ impl StallPeriods {
     }
 }
 
-/// The tasks that have stood still in the middle of their work.
-pub(super) fn tell_blocked(tasks: &Tasks, stall: &Stall, periods: &StallPeriods, excerpt: &mut Excerpt<'_>) {
-    let mut blocked = Vec::from_iter(tasks.all.values().filter(|task| {
+/// The tasks that are blocked, the code that repeats without progress, and the code that has ceased when the stall began.
+pub(super) fn tell_stall(
+    tasks: Option<&Tasks>,
+    sites: &Sites,
+    stall: &Stall,
+    periods: &StallPeriods,
+    excerpt: &mut Excerpt<'_>,
+) {
+    let (with_debtor, signalled): (Vec<_>, Vec<_>) =
+        standing(tasks, stall, periods).into_iter().partition(|task| task.has_debtor());
+
+    tell_waits(&with_debtor, MOST_BLOCKED, excerpt);
+    tell_repeated(sites, stall, periods, excerpt);
+    tell_ceased(sites, stall, periods, excerpt);
+    // Such a task may have missed a signal, but more often it only has no work.
+    tell_waits(&signalled, 1, excerpt);
+}
+
+/// The tasks that are not idle and have stood still, the latest first.
+fn standing<'a>(tasks: Option<&'a Tasks>, stall: &Stall, periods: &StallPeriods) -> Vec<&'a Task> {
+    let mut standing = Vec::from_iter(tasks.into_iter().flat_map(|tasks| tasks.all.values()));
+    standing.retain(|task| {
         let is_of_stall = task.is_shown() && stall.nodes.contains(&task.log.owner.node);
         let stands_still = task.log.polled_ns < periods.lasting_ns.start && !task.waits.is_empty();
         is_of_stall && stands_still && !task.is_idle(stall.since_ns, periods.whole_ns.end)
-    }));
-    blocked.compact_sort_by_key(|task| (!task.has_debtor(), Reverse(task.log.polled_ns)));
-    // A task that waits for a signal may have missed one, but more often it only has no work.
-    let with_debtor = blocked.iter().filter(|task| task.has_debtor()).count();
+    });
+    standing.compact_sort_by_key(|task| Reverse(task.log.polled_ns));
+    standing
+}
 
+/// One task stands for all that wait at its lines.
+fn tell_waits(tasks: &[&Task], most: usize, excerpt: &mut Excerpt<'_>) {
     let mut told = Vec::new();
-    for task in blocked {
+    for task in tasks {
         let wait = &task.waits[0];
-        if told.len() > with_debtor.min(MOST_BLOCKED) || told.contains(&wait.key()) {
+        if told.len() == most || told.contains(&wait.key()) {
             continue;
         }
         told.push(wait.key());
@@ -78,25 +101,34 @@ pub(super) fn tell_blocked(tasks: &Tasks, stall: &Stall, periods: &StallPeriods,
     }
 }
 
-/// The code that repeats without progress, and the last that has run before it.
-pub(super) fn tell_stall(sites: &Sites, stall: &Stall, periods: &StallPeriods, excerpt: &mut Excerpt<'_>) {
+fn tell_repeated(sites: &Sites, stall: &Stall, periods: &StallPeriods, excerpt: &mut Excerpt<'_>) {
     let StallPeriods { before_ns, lasting_ns, .. } = periods;
-    let is_of_driver = |site: &Site| stall.nodes.first() == Some(&site.node);
-
-    let mut repeated =
-        Vec::from_iter(sites.all.iter().filter(|site| visits(site, lasting_ns) >= LEAST_VISITS));
+    let repeats = |site: &&Site| {
+        // Every loop has its usual waits. One that has become frequent may poll for something.
+        let is_telling = site.has_effect || is_more_frequent(site, lasting_ns, before_ns);
+        is_telling && visits(site, lasting_ns) >= LEAST_VISITS
+    };
+    let mut repeated = Vec::from_iter(sites.all.iter().filter(repeats));
     repeated.compact_sort_by_key(|site| Reverse(growth(site, before_ns, lasting_ns)));
-    // The other nodes mostly answer it.
-    if let Some(place) = repeated.iter().position(|site| is_of_driver(site)) {
+    // The other nodes mostly answer the one that drives the work.
+    if let Some(place) = repeated.iter().position(|site| stall.nodes.first() == Some(&site.node)) {
         repeated[..=place].rotate_right(1);
     }
+
     let heading = format!("The code that repeats without progress, since {} ms:", millis(lasting_ns.start));
     let times = |site| (site, counted(visits(site, lasting_ns), "time"));
     excerpt.list(&heading, repeated.into_iter().map(times).collect(), MOST_REPEATED);
+}
 
-    let has_ceased = |site: &&Site| site.has_effect && site.last().time_ns < lasting_ns.start;
+fn tell_ceased(sites: &Sites, stall: &Stall, periods: &StallPeriods, excerpt: &mut Excerpt<'_>) {
+    let distance_ns = |site: &Site| site.last().time_ns.abs_diff(stall.since_ns);
+    let has_ceased = |site: &&Site| site.has_effect && distance_ns(site) < length_ns(&periods.lasting_ns);
     let mut ceased = Vec::from_iter(sites.all.iter().filter(has_ceased));
-    ceased.compact_sort_by_key(|site| (!is_of_driver(site), Reverse(site.last().steps)));
+    ceased.compact_sort_by_key(|site| {
+        let is_of_driver = stall.nodes.first() == Some(&site.node);
+        (!is_of_driver, distance_ns(site))
+    });
+
     let last = |site| (site, format!("last at {} ms", millis(Site::last(site).time_ns)));
     excerpt.list("The code that no longer runs:", ceased.into_iter().map(last).collect(), MOST_CEASED);
 }
@@ -122,12 +154,14 @@ pub(super) fn tell_slowdown(sites: &Sites, slowdown: &Slowdown, excerpt: &mut Ex
 /// Other tasks carry the work together with heartbeats, which hide its pauses.
 fn after_pauses<'a>(sites: &'a Sites, slowdown: &Slowdown) -> Option<(&'a Site, String)> {
     let Slowdown { calm_ns, slow_ns, .. } = slowdown;
-    let has_slowed = |site: &Site| is_more_frequent(site, calm_ns, slow_ns);
+    let has_slowed = |site: &Site| {
+        visits(site, calm_ns) >= LEAST_VISITS_OF_WORK && is_more_frequent(site, calm_ns, slow_ns)
+    };
 
     let mut by_task = OrderedMap::<_, Vec<&Site>>::new();
     for site in sites.all.iter().filter(|site| site.has_effect) {
         // A new site may do the work of one that has slowed down.
-        if has_slowed(site) || visits(site, calm_ns) == 0 {
+        if is_more_frequent(site, calm_ns, slow_ns) || visits(site, calm_ns) == 0 {
             by_task.entry((site.node, site.task)).or_default().push(site);
         }
     }

@@ -202,11 +202,12 @@ impl Examiner<'_> {
             lost_work::tell_slowdown(&sites, &slowdown, &mut excerpt);
         } else if let Some(stall) = stall {
             let periods = StallPeriods::new(stall, failure.time_ns);
-            if let Some((tasks, true)) = self.tasks(Until::Time(failure.time_ns)) {
-                lost_work::tell_blocked(&tasks, stall, &periods, &mut excerpt);
-            }
+            let tasks = self
+                .tasks(Until::Time(failure.time_ns))
+                .filter(|(_, is_same)| *is_same)
+                .map(|(tasks, _)| tasks);
             let sites = self.sites(&stall.nodes, [periods.before_ns.clone(), periods.whole_ns.clone()]);
-            lost_work::tell_stall(&sites, stall, &periods, &mut excerpt);
+            lost_work::tell_stall(tasks.as_ref(), &sites, stall, &periods, &mut excerpt);
         }
         excerpt.into_sentences()
     }

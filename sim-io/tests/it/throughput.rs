@@ -207,7 +207,9 @@ fn shrinking_a_slowdown_keeps_its_operations() {
     let failure = report.findings.first().unwrap();
 
     let mut reduced = simulation.reductions(&timeline, failure);
-    reduced.extend(simulation.large_reductions(&timeline, failure).into_iter().map(|large| large.timeline));
+    reduced.extend(
+        simulation.large_reductions(&timeline, failure).into_iter().map(|large| large.timeline().clone()),
+    );
     assert!(!reduced.is_empty());
     assert!(reduced.iter().all(|smaller| smaller.config.operations == timeline.config.operations));
     assert!(simulation.coarse_reductions(&timeline, failure).is_empty());

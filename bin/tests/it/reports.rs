@@ -2,7 +2,7 @@
 #![cfg(feature = "mutants")]
 #![allow(clippy::disallowed_methods, reason = "pages, sources and commands are real")]
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::{fs, iter, thread};
 
@@ -108,7 +108,6 @@ fn wrong_places(flat: &str) -> Vec<String> {
     for (at, word) in words.iter().enumerate() {
         let Some((file, rest)) = word.trim_start_matches('(').split_once(".rs:") else { continue };
         let line: usize = rest.split(|c: char| !c.is_ascii_digit()).next().unwrap().parse().unwrap();
-        let source = fs::read_to_string(Path::new(WORKSPACE).join(format!("{file}.rs"))).unwrap_or_default();
         let function = match words[..at] {
             [.., "in" | "from", function, "at"] => {
                 function.strip_prefix('`').and_then(|it| it.strip_suffix('`'))
@@ -116,20 +115,45 @@ fn wrong_places(flat: &str) -> Vec<String> {
             _ => None,
         };
 
-        let above = Vec::from_iter(source.lines().take(line));
-        let has_code = above.len() == line && above.last().is_some_and(|text| !text.trim().is_empty());
-        let declares = |name: &str| above.iter().any(|text| text.contains(&format!("fn {name}")));
         // A failure can need an order of two faults, whose tasks the simulator has spawned.
         let is_of_fault = matches!(words[..at], [.., task, "(spawned", "at"] if task.starts_with("`fault("));
-        if !is_of_fault && !PROGRAMS.iter().any(|folder| file.starts_with(folder)) {
+        let file = format!("{file}.rs");
+        let files = if !file.contains('/') {
+            // Only the innermost frame of a stack in a sentence has its folder.
+            PROGRAMS
+                .iter()
+                .flat_map(|folder| files_named(&file, &Path::new(WORKSPACE).join(folder)))
+                .collect()
+        } else if is_of_fault || PROGRAMS.iter().any(|folder| file.starts_with(folder)) {
+            vec![Path::new(WORKSPACE).join(file)]
+        } else {
+            Vec::new()
+        };
+
+        if files.is_empty() {
             wrong.push(format!("{word} is not in the program"));
-        } else if !has_code {
+        } else if !files.iter().any(|file| has_code(file, line, None)) {
             wrong.push(format!("{word} has no code"));
-        } else if function.is_some_and(|name| !declares(name)) {
+        } else if !files.iter().any(|file| has_code(file, line, function)) {
             wrong.push(format!("{word} is not in {}", words[at - 2]));
         }
     }
     wrong
+}
+
+fn files_named(name: &str, folder: &Path) -> Vec<PathBuf> {
+    let paths = fs::read_dir(folder).into_iter().flatten().map(|entry| entry.unwrap().path());
+    paths.flat_map(|path| if path.ends_with(name) { vec![path] } else { files_named(name, &path) }).collect()
+}
+
+/// Whether the line is not empty, and follows the declaration of `function`.
+fn has_code(file: &Path, line: usize, function: Option<&str>) -> bool {
+    let source = fs::read_to_string(file).unwrap_or_default();
+    let above = Vec::from_iter(source.lines().take(line));
+    let declares = |name: &str| above.iter().any(|text| text.contains(&format!("fn {name}")));
+    above.len() == line
+        && above.last().is_some_and(|text| !text.trim().is_empty())
+        && function.is_none_or(declares)
 }
 
 /// The texts of a defect that fails within 200 seeds. They have no flaw.
@@ -156,6 +180,8 @@ fn each_kind_of_flaw_is_noticed() {
         "at sim-runtime/src/lib.rs:1",
         "at raft-async/src/lib.rs:99999",
         "at raft-async/src/missing.rs:1",
+        "at missing.rs:1",
+        "from `missing` at leader.rs:1",
         "in `missing` at raft-async/src/lib.rs:1",
     ] {
         assert_eq!(wrong_places(place).len(), 1, "{place}");
@@ -197,7 +223,7 @@ fn the_first_screen_of_a_slowdown_names_the_holder_of_a_lock() {
         &["operations a second in a calm period", "waits for a Mutex, in `write_after_lock`"],
     );
     assert_has(&screen, &["released, by task `connection to` of n1, in `connect_under_lock` at raft-async/"]);
-    assert_has(&screen, &["The code that runs more often"]);
+    assert_has(&screen, &["The slowed work goes on here after its pauses", "The code that runs more often"]);
 }
 
 #[test]

@@ -150,7 +150,7 @@ fn a_primary_that_waits_for_all_fails_with_both_rates_and_its_wait() {
             "The waits that grew",
             "of n1 waits for",
             "The code behind the lost work",
-            "The slowed work goes on here after its pauses",
+            "answers`",
         ] {
             assert!(story.contains(part), "no `{part}` in: {story}");
         }

@@ -2,7 +2,9 @@
 #![cfg(feature = "mutants")]
 #![allow(clippy::disallowed_methods, reason = "pages, sources and commands are real")]
 
+use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
+use std::process::Stdio;
 use std::sync::Mutex;
 use std::{fs, iter, thread};
 
@@ -208,11 +210,16 @@ fn the_first_screen_of_shrink_names_the_code() {
     assert_has(&screen, &["`receive_append` at raft-async/src/server/follower.rs:"]);
 }
 
-/// The first 40 lines of `shrink`, as one.
+/// The summary within the first 40 lines of `shrink`, as one line. The search that follows it takes seconds, and is not awaited.
 fn first_screen(mutant: &str, seed: &str) -> String {
-    let arguments = ["shrink", seed, "--mutant", mutant, "--time", "1ms"];
-    let printed = stdout(&command(&arguments).current_dir(folder(mutant)).output().unwrap());
-    Vec::from_iter(printed.lines().take(40).flat_map(str::split_whitespace)).join(" ")
+    let mut shrink = command(&["shrink", seed, "--mutant", mutant, "--time", "1ms"]);
+    let mut child = shrink.current_dir(folder(mutant)).stdout(Stdio::piped()).spawn().unwrap();
+    let lines = BufReader::new(child.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let screen = Vec::from_iter(lines.take(40).take_while(|line| !line.contains("reproduce:")));
+
+    child.kill().unwrap();
+    child.wait().unwrap();
+    flat(&screen.join("\n"))
 }
 
 #[test]

@@ -214,3 +214,25 @@ fn shrinking_a_slowdown_keeps_its_operations() {
     assert!(reduced.iter().all(|smaller| smaller.config.operations == timeline.config.operations));
     assert!(simulation.coarse_reductions(&timeline, failure).is_empty());
 }
+
+#[test]
+fn only_a_failure_to_recover_names_the_code_that_repeats_after_the_faults() {
+    for (property, is_stall) in [("liveness", true), ("settling", true), ("safety", false)] {
+        let retries = move |me: Node| async move {
+            let socket = UdpSocket::bind(me.address(0)).await?;
+            for _ in 0..20 {
+                socket.send_to(b"again", addr_of(FIRST, PORT)).await?;
+                sleep(TIMEOUT).await;
+            }
+            Handle::current().fail(Category::Invariant, property, "", "nobody answers".to_owned());
+            io::Result::Ok(())
+        };
+        let simulation = Simulation::new("retries")
+            .processes(1, retries)
+            .workloads(1, |_| sleep(30 * TIMEOUT))
+            .duration(TIMEOUT);
+
+        let story = simulation.tell(&simulation.timeline(1)).1.to_string();
+        assert_eq!(story.contains("The code that repeats without progress"), is_stall, "{story}");
+    }
+}

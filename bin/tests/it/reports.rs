@@ -2,7 +2,9 @@
 #![cfg(feature = "mutants")]
 #![allow(clippy::disallowed_methods, reason = "pages, sources and commands are real")]
 
-use std::path::Path;
+use std::io::{BufRead, BufReader};
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
 use std::sync::Mutex;
 use std::{fs, iter, thread};
 
@@ -108,7 +110,6 @@ fn wrong_places(flat: &str) -> Vec<String> {
     for (at, word) in words.iter().enumerate() {
         let Some((file, rest)) = word.trim_start_matches('(').split_once(".rs:") else { continue };
         let line: usize = rest.split(|c: char| !c.is_ascii_digit()).next().unwrap().parse().unwrap();
-        let source = fs::read_to_string(Path::new(WORKSPACE).join(format!("{file}.rs"))).unwrap_or_default();
         let function = match words[..at] {
             [.., "in" | "from", function, "at"] => {
                 function.strip_prefix('`').and_then(|it| it.strip_suffix('`'))
@@ -116,20 +117,45 @@ fn wrong_places(flat: &str) -> Vec<String> {
             _ => None,
         };
 
-        let above = Vec::from_iter(source.lines().take(line));
-        let has_code = above.len() == line && above.last().is_some_and(|text| !text.trim().is_empty());
-        let declares = |name: &str| above.iter().any(|text| text.contains(&format!("fn {name}")));
         // A failure can need an order of two faults, whose tasks the simulator has spawned.
         let is_of_fault = matches!(words[..at], [.., task, "(spawned", "at"] if task.starts_with("`fault("));
-        if !is_of_fault && !PROGRAMS.iter().any(|folder| file.starts_with(folder)) {
+        let file = format!("{file}.rs");
+        let files = if !file.contains('/') {
+            // Only the innermost frame of a stack in a sentence has its folder.
+            PROGRAMS
+                .iter()
+                .flat_map(|folder| files_named(&file, &Path::new(WORKSPACE).join(folder)))
+                .collect()
+        } else if is_of_fault || PROGRAMS.iter().any(|folder| file.starts_with(folder)) {
+            vec![Path::new(WORKSPACE).join(file)]
+        } else {
+            Vec::new()
+        };
+
+        if files.is_empty() {
             wrong.push(format!("{word} is not in the program"));
-        } else if !has_code {
+        } else if !files.iter().any(|file| has_code(file, line, None)) {
             wrong.push(format!("{word} has no code"));
-        } else if function.is_some_and(|name| !declares(name)) {
+        } else if !files.iter().any(|file| has_code(file, line, function)) {
             wrong.push(format!("{word} is not in {}", words[at - 2]));
         }
     }
     wrong
+}
+
+fn files_named(name: &str, folder: &Path) -> Vec<PathBuf> {
+    let paths = fs::read_dir(folder).into_iter().flatten().map(|entry| entry.unwrap().path());
+    paths.flat_map(|path| if path.ends_with(name) { vec![path] } else { files_named(name, &path) }).collect()
+}
+
+/// Whether the line is not empty, and follows the declaration of `function`.
+fn has_code(file: &Path, line: usize, function: Option<&str>) -> bool {
+    let source = fs::read_to_string(file).unwrap_or_default();
+    let above = Vec::from_iter(source.lines().take(line));
+    let declares = |name: &str| above.iter().any(|text| text.contains(&format!("fn {name}")));
+    above.len() == line
+        && above.last().is_some_and(|text| !text.trim().is_empty())
+        && function.is_none_or(declares)
 }
 
 /// The texts of a defect that fails within 200 seeds. They have no flaw.
@@ -156,6 +182,8 @@ fn each_kind_of_flaw_is_noticed() {
         "at sim-runtime/src/lib.rs:1",
         "at raft-async/src/lib.rs:99999",
         "at raft-async/src/missing.rs:1",
+        "at missing.rs:1",
+        "from `missing` at leader.rs:1",
         "in `missing` at raft-async/src/lib.rs:1",
     ] {
         assert_eq!(wrong_places(place).len(), 1, "{place}");
@@ -180,6 +208,47 @@ fn the_first_screen_of_shrink_names_the_code() {
     let printed = stdout(&command(&arguments).current_dir(folder("first-screen")).output().unwrap());
     let screen = Vec::from_iter(printed.lines().take(24)).join("\n");
     assert_has(&screen, &["`receive_append` at raft-async/src/server/follower.rs:"]);
+}
+
+/// The summary within the first 40 lines of `shrink`, as one line. The search that follows it takes seconds, and is not awaited.
+fn first_screen(mutant: &str, seed: &str) -> String {
+    let mut shrink = command(&["shrink", seed, "--mutant", mutant, "--time", "1ms"]);
+    let mut child = shrink.current_dir(folder(mutant)).stdout(Stdio::piped()).spawn().unwrap();
+    let lines = BufReader::new(child.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let screen = Vec::from_iter(lines.take(40).take_while(|line| !line.contains("reproduce:")));
+
+    child.kill().unwrap();
+    child.wait().unwrap();
+    flat(&screen.join("\n"))
+}
+
+#[test]
+fn the_first_screen_of_a_slowdown_names_the_holder_of_a_lock() {
+    let screen = first_screen("connect_under_lock", "100");
+    assert_has(
+        &screen,
+        &["operations a second in a calm period", "waits for a Mutex, in `write_after_lock`"],
+    );
+    assert_has(&screen, &["released, by task `connection to` of n1, in `connect_under_lock` at raft-async/"]);
+    assert_has(&screen, &["The slowed work goes on here after its pauses", "The code that runs more often"]);
+}
+
+#[test]
+fn a_stall_names_the_code_that_repeats_and_the_code_that_has_ceased() {
+    let Texts { story, page, .. } = checked("raft", "log_write_timeout");
+    for text in [story, page] {
+        assert_has(
+            &text,
+            &["The code that repeats without progress", "`send_due`", "The code that no longer runs"],
+        );
+    }
+}
+
+#[test]
+fn a_damaged_disk_cites_its_latest_use_in_words() {
+    let Texts { report, story, .. } = checked("raft", "wal_no_tail_trim");
+    assert_has(&report, &["damaged frame", "a later segment follows"]);
+    assert!(!report.contains("AppendEntries") && !story.contains("replicator.rs"), "{report}\n{story}");
 }
 
 #[test]

@@ -12,9 +12,11 @@ use std::sync::Arc;
 use sim_runner::callers::callers_at;
 use sim_runner::hang::{Examiner, View};
 use sim_runner::isolation::{as_repeat, isolated};
+use sim_runner::overrun::{self, Cutoff};
 use sim_runner::scenario::{Scenario, run_in};
 use sim_runner::shrink;
 use sim_runtime::decision::DecisionKind;
+use sim_runtime::details::Stall;
 use sim_runtime::observer::RunContext;
 use sim_runtime::trace::{NodeDown, Payload};
 use sim_runtime::verdict::{Category, Failure, RunReport};
@@ -31,6 +33,7 @@ use crate::plan::{self, FaultKind};
 use crate::story::code::Code;
 use crate::story::diagnosis::{Case, Reruns, Subject, note_answers};
 use crate::story::necessity::explain_with;
+use crate::story::stall;
 use crate::story::traffic::decode_sessions;
 use crate::story::{
     Framing, Outline, Plain, Proof, Reads, Removable, Rerun, Story, Tape, TimelineEntries, removable,
@@ -40,6 +43,9 @@ use crate::story::{
 const COSTLY_STEPS: u64 = 2_000;
 /// Such a run is repeated without at most so many faults and conditions, unless it was shrunk.
 const MOST_TRIED: usize = 4;
+
+/// A failure of these properties says that the program has not recovered after the faults.
+const ABOUT_RECOVERY: [&str; 2] = ["settling", "liveness"];
 
 impl<P: Parameters> Simulation<P> {
     /// What its messages say in words, for stories: datagrams, and the messages of streams. Text, HTTP/1, RESP, PostgreSQL, MySQL and frames
@@ -145,11 +151,20 @@ impl Core {
     pub fn tell_shrunk(&self, timeline: &CoreTimeline) -> (CoreTimeline, RunReport, Story) {
         let mut told = self.read_run(timeline, true);
         let mut next = 0;
+        let mut has_untried_faults = false;
         let mut reruns = 'smaller: loop {
             let mut reruns = Vec::new();
             let count = told.removable.len();
             // Those that have not been tried yet come first.
             for place in (next..count).chain(0..next.min(count)) {
+                // The rest of the command's time is better spent on the story and its code.
+                if count > MOST_TRIED && overrun::is_past(Cutoff::Search) {
+                    told.removable.clear();
+                    told.subject.is_shrunk = false;
+                    has_untried_faults = true;
+                    break;
+                }
+
                 let (_, without) = &told.removable[place].without[0];
                 let rerun = self.read_run(without, true);
                 if rerun.fails_like(&told) && rerun.report.findings.harm() <= told.report.findings.harm() {
@@ -160,10 +175,12 @@ impl Core {
             }
             break reruns;
         };
-        told.explained(self, |other| {
+        let (timeline, report, mut story) = told.explained(self, |other| {
             let known = reruns.iter().position(|(timeline, _)| timeline == other);
             known.map_or_else(|| self.read_run(other, true).into(), |at| reruns.swap_remove(at).1)
-        })
+        });
+        story.diagnosis.has_untried_faults = has_untried_faults;
+        (timeline, report, story)
     }
 
     /// [`Core::run_with_strikes`], with the story of the same run. This is for a shrunk timeline that has no fault to leave out.
@@ -244,7 +261,12 @@ impl Core {
     fn tell_waits(&self, timeline: &CoreTimeline, report: &RunReport, tape: &Tape, story: &mut Story) {
         let run = |context: &RunContext| run_in(self, timeline, context);
         let examiner = Examiner { run: &run, report, node_name: &|node| story.entries.name(node) };
-        story.proof.sentences.extend(examiner.grown_waits().unwrap_or_default());
+        let stall = stall_of(timeline, report, story);
+        story.diagnosis.code.lost_work = examiner.lost_work(stall.as_ref());
+        let of_progress = report.findings.first().and_then(|failure| report.findings.details(failure).stall);
+        story.diagnosis.code.request =
+            of_progress.and_then(|it| stall::waiting_request(&it, &story.entries, &story.proof));
+
         if let Some(view) =
             examiner.of_stuck_run().or_else(|| examiner.of_stall()).or_else(|| examiner.of_timeout())
         {
@@ -325,6 +347,27 @@ impl Core {
     pub(super) fn in_words(&self) -> Plain {
         Plain::reading(self.reads).framing(self.framing)
     }
+}
+
+/// The stall that the failure is, unless its records already name code.
+///
+/// Only the check of progress knows nodes and a time. Other failures to make progress concern the time after the faults.
+fn stall_of(timeline: &CoreTimeline, report: &RunReport, story: &Story) -> Option<Stall> {
+    let failure = report.findings.first()?;
+    if !story.diagnosis.code.stacks.is_empty() {
+        return None;
+    }
+    if let Some(stall) = report.findings.details(failure).stall {
+        return Some(stall);
+    }
+
+    let since_ns = timeline.plan.heal_at_ns;
+    if !ABOUT_RECOVERY.contains(&failure.property.as_str()) || failure.time_ns <= since_ns {
+        return None;
+    }
+    let cited =
+        story.proof.roots.iter().map(|root| story.entries[*root].node).filter(|node| *node != NodeId::HOST);
+    Some(Stall { nodes: cited.chain((1..=timeline.config.processes).map(NodeId)).collect(), since_ns })
 }
 
 /// A run with its story, before it is compared with others.

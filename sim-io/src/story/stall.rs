@@ -21,13 +21,9 @@ pub(super) fn last_round(stall: &Stall, entries: &TimelineEntries, noticed: u64)
     let since = millis(stall.since_ns);
 
     let waiting = waiting_operation(stall, entries, noticed);
-    if let Some(TimelineSpan { node, name, begins, from_ns, .. }) = &waiting {
-        let client = entries.name(*node);
-        let began = millis(*from_ns);
-        proof
-            .sentences
-            .push(format!("  {client} has waited for {name} since {began} ({}).", Mention(*begins)));
-        proof.roots.push(*begins);
+    if let Some(operation) = &waiting {
+        proof.sentences.push(format!("  {}", has_waited(operation, entries)));
+        proof.roots.push(operation.begins);
     }
 
     // The other messages of a client that waits are about something else.
@@ -53,15 +49,31 @@ pub(super) fn last_round(stall: &Stall, entries: &TimelineEntries, noticed: u64)
     proof
 }
 
-/// The oldest operation that has been open throughout the stall. That of a client which the stall names comes first.
+/// The sentence about the request that waits, if one does.
+pub(crate) fn waiting_request(stall: &Stall, entries: &TimelineEntries, proof: &Proof) -> Option<String> {
+    Some(has_waited(&waiting_operation(stall, entries, proof.noticed?)?, entries))
+}
+
+fn has_waited(operation: &TimelineSpan, entries: &TimelineEntries) -> String {
+    let TimelineSpan { node, name, begins, from_ns, .. } = operation;
+    format!(
+        "{} has waited for {name} since {} ({}).",
+        entries.name(*node),
+        millis(*from_ns),
+        Mention(*begins)
+    )
+}
+
+/// The oldest operation that has been open for half of the stall or more. That of a client which the stall names comes first.
 fn waiting_operation(stall: &Stall, entries: &TimelineEntries, noticed: u64) -> Option<TimelineSpan> {
     let is_open = |operation: &TimelineSpan| {
         // An operation also ends without a record: with the life of its client, or when that begins the next one.
         let is_cut_off = operation.to_ns < entries[noticed - 1].time_ns;
         operation.ends.is_none_or(|ends| ends >= noticed) && !is_cut_off
     };
+    let middle_ns = stall.since_ns.midpoint(entries[noticed.checked_sub(1)?].time_ns).max(stall.since_ns);
     let mut operations = operation_spans(entries);
-    operations.retain(|it| it.begins < noticed && it.from_ns <= stall.since_ns && is_open(it));
+    operations.retain(|it| it.begins < noticed && it.from_ns <= middle_ns && is_open(it));
     operations.into_iter().min_by_key(|it| (!stall.nodes.contains(&it.node), it.begins))
 }
 

@@ -49,6 +49,14 @@ pub struct Caller {
     pub source: Option<(String, u32)>,
 }
 
+impl Caller {
+    /// Whether both are of one function, at any lines.
+    pub(crate) fn is_in_function_of(&self, other: &Self) -> bool {
+        let file = |caller: &Self| caller.source.clone().map(|(file, _)| file);
+        self.function == other.function && file(self) == file(other)
+    }
+}
+
 impl fmt::Display for Caller {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.function {
@@ -128,8 +136,7 @@ pub(crate) fn of_program(frames: &Frames) -> Vec<Caller> {
     }
 
     // A closure has the name of its function, and the more exact line.
-    let file = |caller: &Caller| caller.source.clone().map(|(file, _)| file);
-    callers.dedup_by(|outer, inner| outer.function == inner.function && file(outer) == file(inner));
+    callers.dedup_by(|outer, inner| outer.is_in_function_of(inner));
     callers
 }
 
@@ -192,7 +199,8 @@ fn function_at(source: &str, line: u32) -> Option<String> {
         if code.is_empty() || code.starts_with("//") || ends_signature || indent >= least_indent {
             continue;
         }
-        least_indent = indent;
+        // A guard is dropped at a closing brace, whose block begins at the same indentation.
+        least_indent = if code.starts_with('}') && least_indent == usize::MAX { indent + 1 } else { indent };
 
         let mut words = code.split([' ', '(', '<']).skip_while(|word| *word != "fn");
         if let Some(name) = words.nth(1).filter(|name| !name.is_empty()) {
@@ -236,6 +244,7 @@ impl Cart {
 }
 static LIMIT: u8 = 1;";
         assert_eq!(function_at(source, 8).as_deref(), Some("add"));
+        assert_eq!(function_at(source, 10).as_deref(), Some("add"));
         assert_eq!(function_at(source, 5).as_deref(), Some("helper"));
         assert_eq!(function_at(source, 12), None);
     }

@@ -45,7 +45,8 @@ fn a_patient_client_finds_a_read_that_nothing_wakes() {
         &story,
         &["c1 has waited for s2#1 get k2 since", "c1→n2 s2#1 get k2", "are idle or still run"],
     );
-    assert!(!story.contains("task `main`") && !story.contains("task `role`"), "{story}");
+    let (waits, _) = story.split_once("The code behind the lost work").expect("a stall has its code");
+    assert!(!waits.contains("task `main`") && !waits.contains("task `role`"), "{story}");
 }
 
 #[test]

@@ -7,6 +7,7 @@ use std::cell::{Cell, RefCell};
 use std::mem::ManuallyDrop;
 use std::rc::Rc;
 
+use crate::guest;
 use crate::handle::Handle;
 use crate::process_exit;
 use crate::world::Core;
@@ -80,7 +81,10 @@ pub(crate) fn note_need() {
     #[cold]
     fn note() {
         // The simulator also calls such functions, when it answers a system call.
-        sim_guard::watch::if_watched(|| HAS_NEEDED_WORLD.set(Some(true)));
+        sim_guard::watch::if_watched(|| {
+            HAS_NEEDED_WORLD.set(Some(true));
+            guest::hooks().inspect(|hooks| (hooks.on_need)());
+        });
     }
     if HAS_NEEDED_WORLD.get() == Some(false) {
         note();
@@ -89,9 +93,32 @@ pub(crate) fn note_need() {
 
 /// Calls `code`, and also returns whether it has called a function that works only in a simulation, such as our `sleep`.
 pub fn needs_world<R>(code: impl FnOnce() -> R) -> (R, bool) {
-    HAS_NEEDED_WORLD.set(Some(false));
+    let before = HAS_NEEDED_WORLD.replace(Some(false));
     let result = code();
-    (result, HAS_NEEDED_WORLD.take() == Some(true))
+    (result, HAS_NEEDED_WORLD.replace(before) == Some(true))
+}
+
+/// From now on, the hooks of the calling guest hear of such a function.
+pub fn report_needs() {
+    HAS_NEEDED_WORLD.set(Some(false));
+}
+
+/// A number that is greater while code of the simulator uses the world of this thread than before and after.
+#[inline]
+pub fn uses_of_world() -> usize {
+    CURRENT.with(|slot| match slot.try_borrow_mut() {
+        Ok(slot) => match &*slot {
+            Some(world) => Rc::strong_count(&world.core),
+            None => 0,
+        },
+        Err(_) => uses_while_lent(slot),
+    })
+}
+
+#[cold]
+fn uses_while_lent(slot: &RefCell<Option<Handle>>) -> usize {
+    let slot = slot.try_borrow();
+    1 + slot.ok().and_then(|slot| slot.as_ref().map(|world| Rc::strong_count(&world.core))).unwrap_or(0)
 }
 
 #[inline]

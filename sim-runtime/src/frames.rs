@@ -191,6 +191,13 @@ impl Frames {
         Self(frames.iter().map(frame).collect())
     }
 
+    /// The reverse of [`Frames::of_stack`].
+    pub(crate) fn into_stack(self) -> Vec<StackFrame> {
+        let frame =
+            |Frame { function, place }| (function, place.map(|Place { path, line, .. }| (path, line)));
+        self.0.into_iter().map(frame).collect()
+    }
+
     /// The async functions and blocks that the function `caller` polls, with their lines, innermost first. Those of std and of the
     /// simulator are left out.
     pub(crate) fn awaits_above(&self, caller: &str) -> Vec<String> {

@@ -11,7 +11,8 @@ use sim_guard::Clock;
 use tracing_core::{Dispatch, dispatcher};
 
 use crate::context;
-pub use crate::context::{NO_WORLD, needs_world};
+pub use crate::context::{NO_WORLD, needs_world, report_needs, uses_of_world};
+pub use crate::forked::ForkedReport;
 use crate::handle::Handle;
 use crate::process_exit;
 use crate::query::{self, Topic};
@@ -22,6 +23,8 @@ pub struct GuestHooks {
     pub call_outside: fn(&mut dyn FnMut()),
     /// Whether the guest's program is over, so that it only runs to free its memory.
     pub is_over: fn() -> bool,
+    /// After [`report_needs`]: the guest has called a function that works only in a simulation, such as our `sleep`.
+    pub on_need: fn(),
 }
 
 thread_local! {
@@ -112,6 +115,11 @@ impl Handle {
     /// Lets virtual time pass within the current poll, while nothing else runs.
     pub fn take_time(&self, duration_ns: u64) {
         self.core.pass_until(self.now_ns() + duration_ns);
+    }
+
+    /// Adds a choice of a guest's own scheduler to the digest of the run.
+    pub fn note_choice_of_guest(&self, choice: u64) {
+        self.core.draws.note_choice(choice);
     }
 
     /// Calls `code`, whose events and failures do not count.

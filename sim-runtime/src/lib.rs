@@ -161,6 +161,7 @@ pub mod query;
 pub mod external;
 #[doc(hidden)]
 pub mod guest;
+mod forked;
 #[doc(hidden)]
 pub mod work;
 mod moment;

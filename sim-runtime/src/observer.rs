@@ -251,7 +251,7 @@ pub struct RunContext {
     pub(crate) decisions: Option<DecisionLog>,
     pub(crate) examination: Option<Examination>,
     interim_listener: Option<Rc<InterimListener>>,
-    has_world: Cell<bool>,
+    pub(crate) has_world: Cell<bool>,
 }
 
 impl RunContext {

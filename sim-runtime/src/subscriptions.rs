@@ -94,7 +94,7 @@ impl Subscriptions {
 /// Which events occurred in one run or many, and what invariants looked for.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct EventCoverage {
-    counts: BTreeMap<String, u64>,
+    pub(crate) counts: BTreeMap<String, u64>,
     /// By invariant and subject: in how many runs it occurred.
     subscriptions: OrderedMap<(&'static str, Subject), u64>,
     /// The checks of the runs of a summary, which is a released type and cannot gain a field for them.

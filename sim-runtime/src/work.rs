@@ -45,6 +45,10 @@ pub struct LastWait {
 }
 
 impl LastWait {
+    pub(crate) fn of_stack((shape, frames): (String, Vec<StackFrame>)) -> Self {
+        Self { shape, stack: Arc::new(Stack::OfProcess(frames)) }
+    }
+
     /// It may read debug information.
     pub fn frames(&self) -> Frames {
         self.stack.frames()

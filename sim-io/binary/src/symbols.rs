@@ -20,6 +20,7 @@ pub struct Symbol {
 }
 
 impl Symbol {
+    pub const OBJECT: u8 = 1;
     pub const FUNCTION: u8 = 2;
     pub const THREAD_LOCAL: u8 = 6;
 

@@ -7,7 +7,7 @@ use sim_runner::isolation::isolated;
 use sim_runner::known::KnownFailures;
 use sim_runner::scenario::{Scenario, run_in};
 use sim_runner::shrink::LargeReduction;
-use sim_runner::testing::{self, Supervision, Test};
+use sim_runner::testing::{self, Test};
 use sim_runner::variables::Logged;
 use sim_runtime::NodeId;
 use sim_runtime::counter::{Counter, Section};
@@ -22,12 +22,13 @@ use crate::plan::{Edit, FaultKind, FullPlan, Table};
 use crate::story::{Limit, Style};
 
 impl Core {
-    /// [`Scenario::run_as_test`] under `supervision`.
+    /// Prepares it for the seeds of a test. With `SIM_DEBUG`, it runs the debugger first.
     #[doc(hidden)]
-    pub fn run_as_supervised_test(mut self, test: &Test, supervision: &Supervision<'_>) {
+    #[must_use]
+    pub fn for_test(mut self) -> Self {
         self.is_test = true;
         super::debugging::debug_test_if_asked(&self);
-        testing::run_supervised_seeds(test, self, supervision);
+        self
     }
 
     pub(super) fn configured(&self, seed: u64) -> Configured {
@@ -113,7 +114,7 @@ impl Scenario for Core {
     }
 
     fn run_as_test(self, test: &Test) {
-        self.run_as_supervised_test(test, &Supervision::default());
+        testing::run_seeds(test, self.for_test());
     }
 
     fn explain(&self, timeline: &CoreTimeline) -> (RunReport, Vec<String>) {

@@ -147,6 +147,12 @@ impl Core {
         (report, story)
     }
 
+    /// The story of a timeline that can run only once in this process. It lacks all that further runs would show.
+    pub fn tell_once(&self, timeline: &CoreTimeline) -> (RunReport, Story) {
+        let Told { report, story, .. } = self.read_run(timeline, false);
+        (report, story)
+    }
+
     /// See [`Simulation::tell_shrunk`].
     pub fn tell_shrunk(&self, timeline: &CoreTimeline) -> (CoreTimeline, RunReport, Story) {
         let mut told = self.read_run(timeline, true);

@@ -69,7 +69,8 @@ pub use sim_io::*;
 /// ```
 ///
 /// It accepts tokio's arguments `flavor`, `worker_threads`, `start_paused` and `crate`, and `start_date = "2026-06-01"`. The body
-/// runs as with [`on_tokio_task`], with a copy of its workspace. If it turns out to need a process, the test says so, and starts again as with [`on_tokio`].
+/// runs as with [`on_tokio_task`], with a copy of its workspace. If it has threads, the seed can switch between them at each
+/// atomic operation. If it turns out to need a process, the test says so, and starts again as with [`on_tokio`].
 ///
 /// Where nodes cannot run, as on macOS and Windows, the body runs once as under `#[tokio::test]`, and says so. A test that means nothing
 /// without a simulation is ignored there. `SIM_TOKIO=native` asks for that single run on Linux too.
@@ -118,7 +119,7 @@ where
     let slot = output.clone();
     let main = Box::pin(async move { slot.set(Some(main.await)) });
 
-    native::run_in_task(Builder::new_current_thread, None, main).await;
+    native::run_in_task(Builder::new_current_thread, None, native::Threading::Jobs, main).await;
     output.take().expect("the future has ended")
 }
 

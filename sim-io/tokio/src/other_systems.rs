@@ -10,6 +10,16 @@ use sim_io::runtime::verdict::UNFIT_MACHINE;
 use sim_process::test_environment::TestEnvironment;
 use tokio::runtime::Builder;
 
+#[derive(Copy, Clone)]
+pub(crate) enum Threading {
+    Jobs,
+    Any,
+}
+
+pub(crate) fn has_refused_thread() -> bool {
+    false
+}
+
 pub(crate) fn run_in_process(builder: fn() -> Builder, main: LocalBoxFuture<'_, ()>) {
     builder().enable_all().build().expect("the simulation has all that a runtime needs").block_on(main);
 }
@@ -17,6 +27,7 @@ pub(crate) fn run_in_process(builder: fn() -> Builder, main: LocalBoxFuture<'_, 
 pub(crate) async fn run_in_task(
     _: fn() -> Builder,
     _: Option<Arc<TestEnvironment>>,
+    _: Threading,
     _: LocalBoxFuture<'static, ()>,
 ) {
     end_run_undecided(UNFIT_MACHINE, concat!("task nodes need ", env!("NEEDS")).to_owned());

@@ -47,12 +47,13 @@ impl Flavor {
     }
 
     /// The last argument of `sim_tokio::attribute::run`. `simulated` is what the test has that needs a simulation.
-    pub(crate) fn settings(&self, simulated: Option<&str>) -> Result<String, String> {
+    pub(crate) fn settings(&self, simulated: Option<&str>, names_seeds: bool) -> Result<String, String> {
         Ok(format!(
             "::sim_tokio::attribute::Settings {{
                 flavor: {},
                 start_date: ::core::option::Option::{:?},
                 simulated: ::core::option::Option::{simulated:?},
+                names_seeds: {names_seeds},
                 package_folder: ::core::env!(\"CARGO_MANIFEST_DIR\"),
                 build_folders: [::core::option_env!(\"CARGO_TARGET_TMPDIR\"), ::core::option_env!(\"OUT_DIR\")],
             }}",

@@ -102,7 +102,7 @@ fn expand_or_complain(runner: &str, arguments: TokenStream, item: TokenStream) -
 
 /// Arguments of the attribute.
 struct Arguments {
-    seeds: u64,
+    seeds: Option<u64>,
     /// Seeds that are checked for determinism.
     check_determinism: u64,
     /// Literals that name known causes.
@@ -112,12 +112,14 @@ struct Arguments {
     simulated: Option<&'static str>,
 }
 
+const SEEDS: u64 = 100;
+
 /// Seeds that are checked when nothing says how many.
 const CHECKED: u64 = 3;
 
 fn read(arguments: TokenStream, is_for_tokio: bool) -> Result<Arguments, String> {
     let mut read = Arguments {
-        seeds: 100,
+        seeds: None,
         check_determinism: 0,
         accept: Vec::new(),
         flavor: Flavor::default(),
@@ -135,7 +137,7 @@ fn read(arguments: TokenStream, is_for_tokio: bool) -> Result<Arguments, String>
         read.simulated =
             read.simulated.or(simulated.into_iter().find(|name| name.trim_matches('`') == text[0]));
         match text.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-            ["seeds", "=", value] => read.seeds = number(value)?,
+            ["seeds", "=", value] => read.seeds = Some(number(value)?),
             ["check_determinism", "=", value] => read.check_determinism = number(value)?,
             [HAS_MOVED] => {}
             ["check_determinism"] => read.check_determinism = CHECKED,
@@ -194,7 +196,9 @@ fn expand(runner: &str, arguments: TokenStream, item: TokenStream) -> Result<Tok
     let expected_panic = before.iter().find_map(expected_panic);
     let simulated = (!is_async).then_some("a cluster").or(simulated);
     let simulated = simulated.or(expected_panic.as_ref().map(|_| "`should_panic`")).filter(|_| is_for_tokio);
-    let flavor = if is_async && is_for_tokio { flavor.settings(simulated)? } else { String::new() };
+    let flavor =
+        if is_async && is_for_tokio { flavor.settings(simulated, seeds.is_some())? } else { String::new() };
+    let seeds = seeds.unwrap_or(SEEDS);
     let call = format!(
         "{run}(&{runner}::testing::Test {{ \
              name: {name:?}, module: ::core::module_path!(), package: ::core::env!(\"CARGO_PKG_NAME\"), \

@@ -184,6 +184,8 @@ pub struct Supervision<'a> {
     pub is_serial: bool,
     /// In place of many seeds.
     pub only_seed: Option<u64>,
+    /// Is asked when the first seed has ended: how many of the test's seeds are run, unless a variable chooses them.
+    pub affordable_seeds: Option<Arc<dyn Fn() -> u64 + Send + Sync>>,
     /// The test has no simulation of its own, to which it could add known failures.
     pub is_body: bool,
     /// The kind of node that the command after `reproduce:` selects, unless `SIM_TOKIO` does.
@@ -303,9 +305,13 @@ where
     let (end_of_first, has_first_ended) = mpsc::channel::<()>();
     let mut end_of_first = supervision.is_body.then_some(end_of_first);
     let first_seed_of_runs = *seeds.start();
+    let affordable = supervision.affordable_seeds.clone().filter(|_| valid(variables::seeds()).is_none());
     let seeds = seeds.take_while(move |seed| {
         if *seed != first_seed_of_runs {
             _ = has_first_ended.recv();
+            if affordable.as_ref().is_some_and(|count| *seed > count()) {
+                return false;
+            }
         }
         !failed.load(Ordering::Relaxed)
     });

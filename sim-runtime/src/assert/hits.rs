@@ -126,7 +126,7 @@ impl Hits {
 
 /// What happened at all sites that were reached.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Assertions(OrderedMap<&'static Site, Hits>);
+pub struct Assertions(pub(crate) OrderedMap<&'static Site, Hits>);
 
 impl Assertions {
     /// The sites that were reached.

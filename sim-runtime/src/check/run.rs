@@ -52,6 +52,13 @@ impl RunChecks {
         self.entries.len() - 1
     }
 
+    /// Adds a check of a run that has ended in another process.
+    pub(crate) fn restore(&mut self, name: &str, need: Need, state: Option<State>) {
+        let place = self.declare(name);
+        self.entries[place].need = need;
+        self.entries[place].state = state;
+    }
+
     /// The places of the checks to which `failure` belongs. One that belongs to none gets a check named after its property.
     fn owners(&mut self, failure: &Failure) -> Vec<usize> {
         let places = 0..self.entries.len();

@@ -20,7 +20,7 @@ pub(crate) struct TakenFreedom {
 
 #[derive(Default)]
 pub(crate) struct FreedomLog {
-    taken: Vec<TakenFreedom>,
+    pub(crate) taken: Vec<TakenFreedom>,
     /// By the key of a decision: where its poll has ended.
     stacks: OrderedMap<u64, Stack>,
 }

@@ -78,7 +78,7 @@ impl Freedom {
     }
 
     /// The value of a decision in a timeline, whose last decimal digit is the freedom.
-    fn value(self, amount: u64) -> u64 {
+    pub(crate) fn value(self, amount: u64) -> u64 {
         amount * 10 + self as u64
     }
 

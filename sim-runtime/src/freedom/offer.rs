@@ -57,7 +57,7 @@ impl Offer {
         Self { owner, seed: Some(seed), rates }
     }
 
-    pub(super) fn pinned(owner: u64) -> Self {
+    pub(crate) fn pinned(owner: u64) -> Self {
         Self { owner, seed: None, rates: [WHOLE; Freedom::ALL.len()] }
     }
 

@@ -109,6 +109,29 @@ impl Coverage {
     }
 }
 
+/// In a fork that reports its own [`counts`].
+pub(super) fn clear_counts() {
+    let counters = own_counters();
+    // SAFETY: the counters are writable, and this process has one thread.
+    unsafe { counters.as_ptr().cast_mut().write_bytes(0, counters.len()) };
+}
+
+/// `None` without instrumentation.
+pub(super) fn counts() -> Option<&'static [u8]> {
+    let counters = own_counters();
+    // SAFETY: the same memory. A count that changes while it is copied is off by that change.
+    let bytes = unsafe { slice::from_raw_parts(counters.as_ptr().cast(), size_of_val(counters)) };
+    Some(bytes).filter(|bytes| !bytes.is_empty())
+}
+
+/// `bytes` are the [`counts`] of a fork.
+pub(super) fn add_counts(bytes: &[u8]) {
+    let mut counts = vec![0_u64; bytes.len() / size_of::<u64>()];
+    // SAFETY: no more bytes are copied than either side has.
+    unsafe { counts.as_mut_ptr().cast::<u8>().copy_from(bytes.as_ptr(), size_of_val(&*counts)) };
+    add(&counts);
+}
+
 fn add(counts: &[u64]) {
     /// Most code never runs in a node. `memcmp` skips its counters quickly even in an unoptimised build.
     const UNUSED: [u64; 64] = [0; 64];

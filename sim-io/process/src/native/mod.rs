@@ -41,6 +41,7 @@
 //! | `landlock` | second barrier: Linux refuses changes of files, connections and signals |
 //! | `confinement` | keeps the body of a test, on the real machine, from writing outside one folder |
 //! | `fiber` | the threads of a task node, which has no process |
+//! | `fork` | gives one seed of such a node the statics of the test to itself |
 //!
 //! Invariant: no call of a node changes a real file, reads a hidden one, or reaches a real socket or a foreign process.
 //! Not here: defence against hostile code. The policy reads a path before Linux does, and a program could change it in between.
@@ -85,3 +86,4 @@ pub(crate) mod interpreter;
 pub(crate) mod landlock;
 pub(crate) mod confinement;
 pub(crate) mod fiber;
+pub(crate) mod fork;

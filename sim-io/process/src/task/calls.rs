@@ -17,6 +17,7 @@ use super::support::{self, EPOLL_WAIT, Support};
 use super::thread::{Killed, TaskThread, Wait};
 use crate::abi::{Errno, Fd, Result};
 use crate::native::fiber::{map_file, write_to_terminal};
+use crate::native::fork;
 use crate::native::seccomp::{Answer, SystemCall};
 use crate::objects::eventfd::EventFd;
 use crate::objects::refuse;
@@ -53,7 +54,7 @@ const MOST_FAILED_CALLS: u32 = 1_000;
 pub(super) struct Pace {
     fruitless_calls: Cell<u32>,
     /// Apart from those, since a lock that another run holds also causes a few.
-    yields: Cell<u32>,
+    pub(super) yields: Cell<u32>,
     spins: Cell<u32>,
     failed_calls: Cell<u32>,
     /// All calls of a test.
@@ -90,7 +91,10 @@ impl TaskThread {
             }
             libc::SYS_write if self.wakes_event_loop(arguments) => return size_of::<u64>() as i64,
             _ if self.node.is_over.get() => Err(Killed),
-            libc::SYS_sched_yield => self.count_towards_spin(&self.pace.yields, Wait::Call).map(|()| 0),
+            libc::SYS_sched_yield => {
+                self.node.threads.iter().for_each(|threads| threads.give_way(self));
+                self.count_towards_spin(&self.pace.yields, Wait::Call).map(|()| 0)
+            }
             _ => self.answer_alive(number, arguments),
         };
         result.unwrap_or_else(|Killed| self.answer_killed(number, arguments))
@@ -247,7 +251,11 @@ impl TaskThread {
         is_unix_socket || row.number == syscalls::Sysno::getcwd || row.arguments.contains(&Kind::Path)
     }
 
-    fn count_towards_spin(&self, calls: &Cell<u32>, wait: Wait) -> std::result::Result<(), Killed> {
+    pub(super) fn count_towards_spin(
+        &self,
+        calls: &Cell<u32>,
+        wait: Wait,
+    ) -> std::result::Result<(), Killed> {
         calls.set(calls.get() + 1);
         if calls.get() >= CALLS_OF_SPIN {
             let spins = self.pace.spins.get();
@@ -315,7 +323,10 @@ impl TaskThread {
             _ => return None,
         };
         let print_part = |total, [address, len]: [u64; 2]| {
-            self.node.printer.print(stream, &memory.bytes(address, len as usize)?);
+            let bytes = memory.bytes(address, len as usize)?;
+            if !fork::print(stream, &bytes) {
+                self.node.printer.print(stream, &bytes);
+            }
             Ok(total + len as i64)
         };
         let total = parts.and_then(|parts| parts.into_iter().try_fold(0, print_part));

@@ -5,6 +5,8 @@
 //! if the word of the futex is still unchanged.
 //!
 //! Each lock changes its word before it wakes a waiter. So the words are watched, and wakes are left to Linux.
+//!
+//! Not here: the waits of a node with threads, which is alone in its process (`threads/futexes.rs`).
 
 use std::cell::{Cell, RefCell};
 use std::ffi::c_int;
@@ -20,10 +22,12 @@ use super::thread::{TaskThread, Wait};
 use crate::abi::time::from_timespec;
 use crate::abi::{Ptr, Result, require};
 use crate::native::fiber::{Fiber, Word};
+use crate::native::fork;
 use crate::objects::clock::Clock;
 
 /// Threads outside all runs take the locks of libc and of statics too, but not for this long.
 const LONGEST_REAL_WAIT: Duration = Duration::from_secs(2);
+const WAIT_FOR_WATCHDOG: Duration = Duration::from_millis(20);
 
 /// Nothing shows when a task that is no task node changes a word. So a waiter also looks after this time, and then ever more rarely.
 const FIRST_LOOK: Duration = Duration::from_millis(1);
@@ -90,6 +94,14 @@ impl TaskThread {
 
         // std waits with a bit set, and parking_lot for the value 1.
         let is_lock_of_libc = operation == libc::FUTEX_WAIT | libc::FUTEX_PRIVATE_FLAG && word.expected == 2;
+        if let Some(threads) = &self.node.threads {
+            // Outside a fork, a watchdog may hold the lock of `malloc` for a moment.
+            if is_lock_of_libc && fork::progress().is_none() && word.wait_in_reality(WAIT_FOR_WATCHDOG) {
+                return Ok(());
+            }
+            return self.wait(Wait::Lock, threads.futexes.wait(address, limit)).unwrap_or(Ok(()));
+        }
+
         let is_of_process = is_lock_of_libc || word.is_static();
         if is_of_process && word.wait_in_reality(LONGEST_REAL_WAIT) {
             return Ok(());

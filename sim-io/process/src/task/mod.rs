@@ -10,6 +10,7 @@
 //! |---|---|
 //! | `node` | the state of a task node, and that of all of a run |
 //! | `thread` | a fiber as a task: its waits, and its end |
+//! | `threads` | the threads of a test's body, which can switch at each atomic operation |
 //! | `calls` | answers system calls |
 //! | `shortcuts` | the three most frequent ones |
 //! | `support` | which calls a task node can make |
@@ -21,6 +22,7 @@
 
 mod node;
 mod thread;
+pub mod threads;
 mod calls;
 mod shortcuts;
 mod support;
@@ -30,6 +32,7 @@ mod escaped;
 
 use std::ffi::{c_int, c_long};
 use std::future::pending;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::task::Waker;
 use std::time::Duration;
@@ -47,11 +50,32 @@ pub use crate::native::fiber::system_call;
 pub use crate::syscalls::real_paths::named_by;
 use crate::test_environment::TestEnvironment;
 
+/// The threads that a task node may start.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Threading {
+    /// Those of [`permit_thread`].
+    Jobs,
+    /// Any. It must be the only node of its process at a time, after [`threads::install`].
+    Any,
+}
+
+static HAS_REFUSED_THREAD: AtomicBool = AtomicBool::new(false);
+
+/// Whether a run of this process has ended because its node wanted [`Threading::Any`].
+pub fn has_refused_thread() -> bool {
+    HAS_REFUSED_THREAD.load(Ordering::Relaxed)
+}
+
 /// Runs `main`, which must not panic, as a task node. `next_task_id` is tokio's.
 ///
 /// # Cancel safety
 /// Not cancel safe: dropping the future kills the node.
-pub async fn run(test: Option<Arc<TestEnvironment>>, next_task_id: Option<u64>, main: Box<dyn FnOnce()>) {
+pub async fn run(
+    test: Option<Arc<TestEnvironment>>,
+    next_task_id: Option<u64>,
+    threading: Threading,
+    main: Box<dyn FnOnce()>,
+) {
     refuse_in_task("starts another task node");
     LazyLock::force(&watcher::REPLACED);
     escaped::note_task_node(test.is_some());
@@ -59,7 +83,7 @@ pub async fn run(test: Option<Arc<TestEnvironment>>, next_task_id: Option<u64>, 
     crate::tokio_tasks::memory::offer_task_node(test.as_ref().and(next_task_id));
 
     match Fiber::spawn(test.as_ref().map(|test| test.thread_name.as_str()), main) {
-        Ok(fiber) => TaskThread::first(TaskNode::new(test), fiber).await,
+        Ok(fiber) => TaskThread::first(TaskNode::new(test, threading), fiber).await,
         Err(error) => {
             needs_process(&format!("cannot start, because {error}"));
             pending().await
@@ -108,7 +132,8 @@ pub fn take_time_if_alive(duration_ns: u64) -> bool {
     let is_killed = with_current(|thread| {
         let is_over = thread.node.is_over.get();
         if !is_over {
-            thread.node.world.take_time(duration_ns);
+            // The node's own handle does not show that the simulator is at work.
+            thread.as_simulator(|| thread.node.world.take_time(duration_ns));
         }
         is_over
     });
@@ -117,7 +142,7 @@ pub fn take_time_if_alive(duration_ns: u64) -> bool {
 
 /// The caller has set up its event loop, on the first descriptor that it opened. A kill wakes `waker`.
 pub fn begin_event_loop(waker: &Waker) {
-    with_current(|thread| thread.node.begin_event_loop(waker));
+    with_current(|thread| thread.as_simulator(|| thread.node.begin_event_loop(waker)));
 }
 
 /// Lets the caller start one thread, for a job of its event loop. Only threads that end with their node may run in it: one that a static keeps would be missing in
@@ -129,7 +154,9 @@ pub fn permit_thread() {
 /// In the event loop of a task node: lets its jobs run until they wait or end. It returns at once after a kill.
 pub fn let_jobs_run() {
     with_current(|thread| {
-        if thread.node.jobs.borrow().iter().any(|job| !job.is_finished()) {
+        if let Some(threads) = &thread.node.threads {
+            sim_guard::unwatched(|| threads.within_simulator(|| threads.give_way(thread)));
+        } else if thread.node.jobs.borrow().iter().any(|job| !job.is_finished()) {
             let _ = thread.wait(Wait::EventLoop, sim_runtime::yield_now());
         }
     });
@@ -137,7 +164,7 @@ pub fn let_jobs_run() {
 
 /// In a job of a task node: waits. Unlike `thread::sleep`, it does not panic after a kill.
 pub fn delay_job(delay: Duration) {
-    with_current(|thread| thread.wait(Wait::Call, sim_runtime::time::sleep(delay)));
+    with_current(|thread| thread.as_simulator(|| thread.wait(Wait::Call, sim_runtime::time::sleep(delay))));
 }
 
 /// If `descriptor` is an `eventfd` of a task node in this run, adds to it. Any node may hold a waker that does this.

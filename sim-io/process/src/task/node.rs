@@ -14,8 +14,10 @@ use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::guest::WorldAccess;
 use sim_runtime::{Handle, JoinHandle, NodeId};
 
+use super::Threading;
 use super::futex::Waiters;
 use super::thread::TaskThread;
+use super::threads::Threads;
 use crate::abi::{Fd, Result, SigAction, Signal};
 use crate::machine::{Launch, Machine, Process, Thread};
 use crate::native::memory::Memory;
@@ -51,11 +53,13 @@ pub(super) struct TaskNode {
     pub(super) turns: NodeTurns,
     /// The tasks of its further threads.
     pub(super) jobs: RefCell<Vec<JoinHandle<()>>>,
+    /// Those of [`Threading::Any`], which are all within the task of the first.
+    pub(super) threads: Option<Threads>,
     pub(super) is_over: Cell<bool>,
 }
 
 impl TaskNode {
-    pub(super) fn new(test: Option<Arc<TestEnvironment>>) -> Rc<Self> {
+    pub(super) fn new(test: Option<Arc<TestEnvironment>>, threading: Threading) -> Rc<Self> {
         let world = Handle::current();
         let all = world.device::<TaskNodes>();
         all.hosts.borrow_mut().insert(world.owner().node);
@@ -85,6 +89,7 @@ impl TaskNode {
             call: SystemCall::planned(0, 0, [0; 6]),
         };
         let node = Rc::new(Self {
+            threads: if threading == Threading::Any { Some(Threads::new(&world)) } else { None },
             epoll: OnceCell::new(),
             traces_calls,
             turns: NodeTurns::of_current_node(&world),

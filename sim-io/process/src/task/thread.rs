@@ -12,19 +12,34 @@ use std::ffi::c_long;
 use std::mem::ManuallyDrop;
 use std::pin::{Pin, pin};
 use std::rc::{Rc, Weak};
+use std::sync::atomic::Ordering;
 use std::task::{Context, Poll, Waker};
 
+use sim_runtime::Handle;
 use sim_runtime::device::DeviceApi;
 use sim_runtime::external::{needs_process, needs_process_to_end, without_watchdog};
 use sim_runtime::frames::Frames;
 use sim_runtime::guest::{self, GuestHooks};
+use sim_runtime::verdict::Category;
 
+use super::HAS_REFUSED_THREAD;
 use super::calls::Pace;
 use super::node::TaskNode;
+use super::threads::{self, Member, Threads};
 use super::watcher::TaskWatcher;
-use crate::native::fiber::{Fiber, Kernel};
+use crate::native::fiber::{Access, Fiber, Kernel, points};
 
-static HOOKS: GuestHooks = GuestHooks { call_outside: Fiber::call_outside, is_over: super::is_killed };
+static HOOKS: GuestHooks =
+    GuestHooks { call_outside: Fiber::call_outside, is_over: super::is_killed, on_need };
+
+/// The objects of `sim-io` use the world without a sign, so a switch could fall within them.
+fn on_need() {
+    with_current(|thread| {
+        if thread.node.threads.is_some() {
+            thread.refuse("calls `sim-io` beside threads");
+        }
+    });
+}
 
 thread_local! {
     /// Without a destructor, since those of other thread-locals still make calls.
@@ -62,39 +77,59 @@ impl Wait {
 pub(super) struct TaskThread {
     this: Weak<Self>,
     pub(super) node: Rc<TaskNode>,
-    fiber: Rc<Fiber>,
+    pub(super) fiber: Rc<Fiber>,
     is_first: bool,
+    pub(super) has_begun: Cell<bool>,
+    /// Only a node with [`Threads`] uses it.
+    pub(super) member: Member,
     /// That of its task, which may change with each poll.
     waker: RefCell<Waker>,
     /// Set while it is suspended in [`TaskThread::wait`].
-    wait: Cell<Option<Wait>>,
+    pub(super) wait: Cell<Option<Wait>>,
     pub(super) pace: Pace,
     pub(super) may_start_thread: Cell<bool>,
     /// It is never resumed.
-    is_abandoned: Cell<bool>,
+    pub(super) is_abandoned: Cell<bool>,
 }
 
 impl TaskThread {
     /// The node ends with this thread.
     pub(super) fn first(node: Rc<TaskNode>, fiber: Rc<Fiber>) -> ThreadFuture {
-        Self::future(node, fiber, true)
+        ThreadFuture(Self::new(node, fiber, true))
     }
 
-    fn future(node: Rc<TaskNode>, fiber: Rc<Fiber>, is_first: bool) -> ThreadFuture {
-        ThreadFuture(Rc::new_cyclic(|this: &Weak<Self>| {
+    fn new(node: Rc<TaskNode>, fiber: Rc<Fiber>, is_first: bool) -> Rc<Self> {
+        let thread = Rc::new_cyclic(|this: &Weak<Self>| {
             fiber.attach(this.clone());
             Self {
                 this: this.clone(),
                 node,
                 fiber,
                 is_first,
+                has_begun: Cell::new(false),
+                member: Member::default(),
                 waker: RefCell::new(Waker::noop().clone()),
                 wait: Cell::new(None),
                 pace: Pace::default(),
                 may_start_thread: Cell::new(false),
                 is_abandoned: Cell::new(false),
             }
-        }))
+        });
+        if let Some(threads) = &thread.node.threads {
+            thread.waker.replace(threads.add(thread.clone()));
+        }
+        thread
+    }
+
+    /// On the fiber: calls `code` of the simulator, within which no other thread of the node runs unless it waits.
+    #[inline(always)]
+    pub(super) fn as_simulator<R>(&self, code: impl FnOnce() -> R) -> R {
+        let Some(threads) = &self.node.threads else { return code() };
+        sim_guard::unwatched(|| {
+            let result = threads.within_simulator(code);
+            threads.take_wakes();
+            result
+        })
     }
 
     /// On the fiber: lets the simulation run until `future` is ready.
@@ -113,7 +148,10 @@ impl TaskThread {
                     sim_runtime::waits::note_block();
                 }
                 self.wait.set(Some(wait));
-                Fiber::suspend();
+                match &self.node.threads {
+                    Some(threads) => threads.suspend(),
+                    None => Fiber::suspend(),
+                }
                 self.wait.set(None);
                 self.pace.note_wait();
             }
@@ -136,12 +174,18 @@ impl TaskThread {
 
     /// The same for an attempt to end the process, by a system call or by a `function` of libc.
     pub(super) fn refuse_exit(&self, function: Option<&str>) -> ! {
+        // No node process is likely to have the same switches.
+        if function == Some("abort") && threads::has_switches() {
+            self.refuse_with(fail_as_aborted, "the process has aborted");
+        }
         let how = function.map(|name| format!(" with `{name}`")).unwrap_or_default();
         self.refuse_with(needs_process_to_end, &format!("ends its process{how}"))
     }
 
     fn refuse_with(&self, end_run: fn(&str), what: &str) -> ! {
-        if !self.node.is_over.get() {
+        if threads::is_continuation() {
+            Fiber::call_outside(&mut || end_run(what));
+        } else if !self.node.is_over.get() {
             let backtrace = Backtrace::force_capture();
             Fiber::call_outside(&mut || {
                 let text = without_watchdog(|| sim_guard::unwatched(|| backtrace.to_string()));
@@ -170,26 +214,62 @@ impl TaskThread {
     }
 }
 
+fn fail_as_aborted(evidence: &str) {
+    let world = Handle::current();
+    world.fail(Category::Crash, "abort", "abort", evidence.to_owned());
+    world.end_run();
+}
+
 impl Kernel for TaskThread {
     fn begin(&self) {
         CURRENT.with(|current| current.replace(self.this.upgrade()));
         self.node.access.enter(&HOOKS);
+        self.has_begun.set(true);
         sim_guard::watch::watch_thread(&TaskWatcher);
+        if let Some(threads) = &self.node.threads {
+            threads.begin();
+        }
     }
 
     fn call(&self, number: c_long, arguments: [u64; 6]) -> i64 {
-        self.answer(number, arguments)
+        match &self.node.threads {
+            Some(_) => self.as_simulator(|| self.answer(number, arguments)),
+            None => self.answer(number, arguments),
+        }
+    }
+
+    fn wake(&self, address: u64, most: u32) -> u32 {
+        let Some(threads) = &self.node.threads else { return 0 };
+        let woken = threads.futexes.wake(address, most);
+        if woken > 0 {
+            threads.take_wakes();
+        }
+        woken
+    }
+
+    fn point(&self, access: Access) {
+        if let Some(threads) = &self.node.threads {
+            threads.point(self, access);
+        }
     }
 
     fn start_thread(&self, make: &dyn Fn() -> Rc<Fiber>) -> bool {
         if self.node.is_over.get() {
             return false;
         }
+        if self.node.threads.is_some() {
+            let fiber = make();
+            Threads::check_stack(self, &fiber);
+            Self::new(self.node.clone(), fiber, false);
+            return true;
+        }
         if !self.may_start_thread.take() {
+            HAS_REFUSED_THREAD.store(true, Ordering::Relaxed);
             self.refuse("starts a thread");
         }
 
-        let job = sim_runtime::task("spawn_blocking").spawn(Self::future(self.node.clone(), make(), false));
+        let job = ThreadFuture(Self::new(self.node.clone(), make(), false));
+        let job = sim_runtime::task("spawn_blocking").spawn(job);
         let mut jobs = self.node.jobs.borrow_mut();
         jobs.retain(|job| !job.is_finished());
         jobs.push(job);
@@ -197,6 +277,7 @@ impl Kernel for TaskThread {
     }
 
     fn end(&self) {
+        points::set_gate(false);
         CURRENT.with(|current| current.take());
         guest::leave();
     }
@@ -213,6 +294,10 @@ impl Future for ThreadFuture {
         let thread = &*self.0;
         if thread.is_abandoned.get() || thread.node.is_over.get() {
             return Poll::Pending;
+        }
+
+        if let Some(threads) = &thread.node.threads {
+            return threads.poll(&thread.node.world, cx);
         }
 
         thread.waker.borrow_mut().clone_from(cx.waker());
@@ -237,6 +322,10 @@ impl Drop for ThreadFuture {
         }
 
         node.is_over.set(true);
+        if let Some(threads) = &node.threads {
+            threads.end();
+            return node.release();
+        }
         node.release();
         if thread.wait.get().is_some() {
             // A killed process would say nothing more, so the events of its destructors must not reach a check.

@@ -11,6 +11,7 @@ use std::{env, thread};
 
 use futures::FutureExt;
 use futures::future::LocalBoxFuture;
+use serde::{Deserialize, Serialize};
 use sim_io::runtime::event::share_events;
 use sim_io::runtime::external::end_run_undecided;
 use sim_io::runtime::guest;
@@ -58,11 +59,28 @@ pub(super) struct Body {
     record: Mutex<Record>,
 }
 
-#[derive(Default)]
-struct Record {
+/// A fork sends it to the test. Its paths are only shown, and need not be exact.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(super) struct Record {
     conduct: Conduct,
     lacking_files: Vec<PathBuf>,
     copied_files: BTreeSet<PathBuf>,
+}
+
+impl Record {
+    /// Adds that of a later run.
+    pub(super) fn add(&mut self, other: Self) {
+        let Conduct { uses_runtime, calls_sim_io, attempts_write, lacks_server } = other.conduct;
+        self.conduct.uses_runtime |= uses_runtime;
+        self.conduct.calls_sim_io |= calls_sim_io;
+        self.conduct.attempts_write |= attempts_write;
+        self.conduct.lacks_server |= lacks_server;
+
+        self.copied_files.extend(other.copied_files);
+        if !other.lacking_files.is_empty() {
+            self.lacking_files = other.lacking_files;
+        }
+    }
 }
 
 impl Body {
@@ -179,13 +197,13 @@ impl Body {
 
     /// After each run in a node.
     pub(super) fn note_attempts(&self, attempts: Attempts) {
-        let mut record = self.record();
-        record.conduct.attempts_write |= attempts.has_written;
-        record.conduct.lacks_server |= attempts.lacks_server;
-        record.copied_files.extend(attempts.copied_files);
-        if !attempts.lacking_files.is_empty() {
-            record.lacking_files = attempts.lacking_files;
-        }
+        let as_text = |path: PathBuf| PathBuf::from(&*path.to_string_lossy());
+        let Attempts { has_written: attempts_write, lacks_server, .. } = attempts;
+        self.record().add(Record {
+            conduct: Conduct { attempts_write, lacks_server, ..Conduct::default() },
+            lacking_files: attempts.lacking_files.into_iter().map(as_text).collect(),
+            copied_files: attempts.copied_files.into_iter().map(as_text).collect(),
+        });
     }
 
     /// A node process has its own copy of this record, but there each call of `sim-io` panics.
@@ -210,7 +228,7 @@ impl Body {
         files
     }
 
-    fn record(&self) -> MutexGuard<'_, Record> {
+    pub(super) fn record(&self) -> MutexGuard<'_, Record> {
         self.record.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

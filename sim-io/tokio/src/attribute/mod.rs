@@ -7,6 +7,7 @@
 //! | `body` | the body with the surroundings of its test, and what it has done |
 //! | `node` | the simulation around it |
 //! | `stage` | where it runs next |
+//! | `threads` | its seeds as forks, if it has threads |
 //! | `temporary` | its folder beside a real server |
 //! | `unsimulated` | runs it without a node |
 //! | `notes` | tells of a file or a date that may have decided the verdict |
@@ -17,6 +18,8 @@ mod folders;
 mod body;
 mod node;
 mod stage;
+#[cfg_attr(not(nodes), path = "no_threads.rs")]
+mod threads;
 mod temporary;
 mod unsimulated;
 mod notes;
@@ -26,10 +29,12 @@ use std::panic::Location;
 use std::sync::Arc;
 
 use futures::FutureExt;
-use sim_io::Category;
 use sim_io::runtime::verdict::{ENDS_ITS_PROCESS, NEEDS_PROCESS, PANIC};
 use sim_io::runtime::words::printable;
+use sim_io::simulation::Core;
+use sim_io::{Category, Scenario, Simulation};
 use sim_runner::campaign::FailedRun;
+use sim_runner::isolation::as_repeat;
 use sim_runner::testing::{self, Outcome, Supervision, Test};
 use sim_runner::variables::{self, TokioNode};
 use sim_runner::{alone, nested, should_panic};
@@ -38,6 +43,8 @@ pub use tokio::runtime::Builder;
 use self::body::Body;
 use self::stage::{Conduct, Ending, Reason, Stage};
 use self::temporary::TemporaryFolder;
+use self::threads::Forked;
+use crate::native::{self, Threading};
 
 /// These carry the [`Stage`] into the next process, and whether the body has used its runtime.
 const STAGE: &str = "SIM_TOKIO_STAGE";
@@ -63,6 +70,8 @@ pub struct Settings {
     pub start_date: Option<(i32, u32, u32)>,
     /// What the test has that needs a simulation, such as "`seeds`".
     pub simulated: Option<&'static str>,
+    /// Whether the attribute has the argument `seeds`.
+    pub names_seeds: bool,
     /// `CARGO_MANIFEST_DIR`.
     pub package_folder: &'static str,
     /// `CARGO_TARGET_TMPDIR` and `OUT_DIR`, if cargo has set them.
@@ -120,18 +129,39 @@ fn run_body(test: &Test, main: body::Main, settings: Settings) {
         let has_threads = settings.flavor.is_some_and(|flavor| flavor.has_threads);
         let stage = match (stage, chosen) {
             (Some(stage), _) => stage,
-            (None, Some(TokioNode::Task)) => Stage::Tasks,
             (None, Some(TokioNode::Process)) => Stage::Processes,
-            (None, None) if has_threads => {
-                eprint!("{}", note_of_processes(test, "its runtime has threads"));
-                Stage::Processes
-            }
-            (None, None) => Stage::Tasks,
+            (None, _) if has_threads => Stage::Threads,
+            (None, _) => Stage::Tasks,
         };
+        let stage = if stage == Stage::Threads { stage_for_threads(test, chosen) } else { stage };
         let temporary = if stage == Stage::RealServer { Some(enter_temporary_folder()) } else { None };
         // A user who asks for one kind of node gets no other.
         Attempt { test, body, stage, may_move: chosen.is_none(), temporary }.run();
     });
+}
+
+/// Prepares this process for [`Stage::Threads`], or returns the stage that takes its place.
+fn stage_for_threads(test: &Test, chosen: Option<TokioNode>) -> Stage {
+    let prepared = if test.check_determinism > 0 {
+        Err("it has threads and `check_determinism`")
+    } else if variables::debug().is_some() {
+        Err("it has threads, and `SIM_DEBUG` is set")
+    } else {
+        threads::prepare(test)
+    };
+    match (prepared, chosen) {
+        (Ok(()), _) => Stage::Threads,
+        (Err(why), None) => {
+            eprint!("{}", note_of_processes(test, why));
+            Stage::Processes
+        }
+        (Err(why), Some(_)) => {
+            should_panic::reject();
+            testing::end_without_verdict(format!(
+                "not a pass: the test needs a process: {why}\n  help: run it without `SIM_TOKIO=task`"
+            ))
+        }
+    }
 }
 
 /// Makes a new folder that of `env::temp_dir`.
@@ -161,14 +191,16 @@ struct Attempt<'a> {
 impl Attempt<'_> {
     fn run(&self) {
         let Self { test, body, stage, may_move, temporary } = self;
+        let forked = if *stage == Stage::Threads { Some(self.forked()) } else { None };
         let supervision = Supervision {
-            is_serial: self.node() == Some(TokioNode::Task),
+            is_serial: matches!(stage, Stage::Tasks | Stage::Alone(_)),
             only_seed: if let Stage::Alone(seed) = stage { Some(*seed) } else { None },
+            affordable_seeds: None,
             is_body: true,
             node: self.node(),
             may_start_again: *may_move,
             after_pass: Some(&|| _ = self.start_again_if_due(Ending::Passes, "")),
-            before_failure: Some(&|run| self.review_failure(run)),
+            before_failure: Some(&|run| self.review_failure(run, forked.as_ref())),
         };
 
         let Some(node) = self.node() else {
@@ -182,11 +214,14 @@ impl Attempt<'_> {
         unsafe {
             env::set_var(IN_NODE, "1");
         }
-        if node == TokioNode::Task && *may_move {
+        if node == TokioNode::Task && forked.is_none() && *may_move {
             let note = note_of_processes(test, "a task node has crashed");
             alone::start_again_after_crash(&note, &self.variables(&Stage::AfterCrash.name()));
         }
-        node::simulation(test, body, node).into_core().run_as_supervised_test(test, &supervision);
+        match &forked {
+            Some(forked) => forked.run_seeds(test, supervision),
+            None => testing::run_supervised_seeds(test, self.core(node), &supervision),
+        }
 
         let unexplained = match stage {
             Stage::AfterCrash => Some(CRASH_IS_UNEXPLAINED),
@@ -201,26 +236,46 @@ impl Attempt<'_> {
         notes::warn_of_lacking_files(test, &body.lacking_files());
     }
 
+    fn simulation(&self, node: TokioNode) -> Simulation {
+        let threading = if self.stage == Stage::Threads { Threading::Any } else { Threading::Jobs };
+        node::simulation(self.test, &self.body, node, threading)
+    }
+
+    fn forked(&self) -> Forked {
+        // Otherwise each fork would initialise the simulator's statics anew.
+        let empty = Body::new(Arc::new(|| async { None }.boxed_local()), self.body.settings, self.body.place);
+        let simulation = node::simulation(self.test, &empty, TokioNode::Task, Threading::Any);
+        as_repeat(|| simulation.replay(&simulation.timeline(1)));
+
+        Forked::new(self.core(TokioNode::Task), self.body.clone())
+    }
+
+    fn core(&self, node: TokioNode) -> Core {
+        self.simulation(node).into_core().for_test()
+    }
+
     fn node(&self) -> Option<TokioNode> {
         match self.stage {
-            Stage::Tasks | Stage::Alone(_) => Some(TokioNode::Task),
+            Stage::Tasks | Stage::Alone(_) | Stage::Threads => Some(TokioNode::Task),
             Stage::Processes | Stage::AfterCrash | Stage::AfterFailure => Some(TokioNode::Process),
             Stage::RealMachine | Stage::RealServer => None,
         }
     }
 
     /// Returns the notes for its report, unless the failure may be due to this stage.
-    fn review_failure(&self, run: &FailedRun) -> String {
+    fn review_failure(&self, run: &FailedRun, forked: Option<&Forked>) -> String {
         let FailedRun { seed, first, .. } = run;
         let is_first_seed = *seed == testing::first_seed(self.test);
         let has_fresh_statics = is_first_seed && self.test.check_determinism == 0;
         let ending = match first.category {
             _ if first.property == NEEDS_PROCESS && first.shape == ENDS_ITS_PROCESS => Ending::EndsItsProcess,
+            _ if first.property == NEEDS_PROCESS && native::has_refused_thread() => Ending::StartsThread,
             _ if first.property == NEEDS_PROCESS => Ending::NeedsProcess,
             Category::Nondeterministic => Ending::DoesNotRepeat { seed: *seed, has_fresh_statics },
             Category::Hung => Ending::Hangs,
             _ => Ending::Fails { seed: *seed, has_fresh_statics },
         };
+        let ending = forked.and_then(|forked| forked.ending_of(run)).unwrap_or(ending);
         self.body.note_failure(first);
         let of_server = self.start_again_if_due(ending, first.evidence.lines().next().unwrap_or_default());
 
@@ -239,9 +294,14 @@ impl Attempt<'_> {
 
         let may_be_date =
             is_first_seed && first.category == Category::Crash && should_panic::expected().is_none();
-        let of_date =
-            may_be_date.then(|| notes::of_date(node::simulation(self.test, &self.body, node), *seed));
-        notes::of_lacking_files(&lacking_files)
+        let of_date = may_be_date.then(|| {
+            notes::of_date(self.simulation(node), |simulation| match forked {
+                Some(_) => Forked::new(simulation.into_core(), self.body.clone()).run_one(*seed),
+                None => simulation.run_seed(*seed),
+            })
+        });
+        forked.map(|forked| forked.examine(run)).unwrap_or_default()
+            + &notes::of_lacking_files(&lacking_files)
             + &of_server.unwrap_or_default()
             + &of_date.unwrap_or_default()
     }
@@ -256,10 +316,11 @@ impl Attempt<'_> {
 
     /// Returns a note for the report if a move is due, but this machine does not allow it.
     fn start_again_if_due(&self, ending: Ending, evidence: &str) -> Option<String> {
-        if !self.may_move {
+        // With threads, it is still a task node.
+        if !self.may_move && ending != Ending::StartsThread {
             return None;
         }
-        let conduct = self.body.conduct();
+        let conduct = if self.may_move { self.body.conduct() } else { Conduct::default() };
         let mut next = stage::next(self.stage, ending, conduct)?;
         if next.0 == Stage::RealServer
             && let Err(lack) = TemporaryFolder::new()
@@ -285,7 +346,10 @@ impl Attempt<'_> {
             Reason::MissesRuntime => {
                 format!("{}: note: the body returns to a node: it needs a runtime\n", test.path())
             }
-            Reason::MayUseStatics => String::new(),
+            Reason::MayUseStatics | Reason::StartsThread => String::new(),
+            Reason::DoesNotRepeat => {
+                note_of_processes(test, "a seed with threads does not repeat in a task node")
+            }
             Reason::UsesStatics => {
                 note_of_processes(test, "the test depends on statics, which its seeds would share")
             }

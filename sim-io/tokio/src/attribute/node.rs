@@ -16,7 +16,7 @@ use sim_runner::variables::{self, TokioNode};
 use tokio::runtime::Builder;
 
 use super::body::Body;
-use crate::native;
+use crate::native::{self, Threading};
 
 /// The work for a step of the executor. See `work` in crate `sim-runtime`.
 const STEP_COST_OF_TASK: u64 = 6;
@@ -24,7 +24,7 @@ const STEP_COST_OF_PROCESS: u64 = 60;
 
 /// The body as the only node of a machine as `#[tokio::test]` expects it: without faults or stalls, and the panic of a task is only
 /// that task's result.
-pub(super) fn simulation(test: &Test, body: &Arc<Body>, kind: TokioNode) -> Simulation {
+pub(super) fn simulation(test: &Test, body: &Arc<Body>, kind: TokioNode, threading: Threading) -> Simulation {
     let limit = testing::valid(variables::work_limit());
     let step_cost = if kind == TokioNode::Task { STEP_COST_OF_TASK } else { STEP_COST_OF_PROCESS };
     native::count_work();
@@ -41,7 +41,7 @@ pub(super) fn simulation(test: &Test, body: &Arc<Body>, kind: TokioNode) -> Simu
         .at_phase(|_, _| Handle::current().permit_cancellation(true))
         .observe(move |run, world| world.attach(BodyWatch { body: of_watch.clone(), run: run.clone() }))
         .observe(move |_, world| world.handle().limit_work(limit, step_cost))
-        .workloads(1, move |me| start(&me, of_node.clone(), kind))
+        .workloads(1, move |me| start(&me, of_node.clone(), kind, threading))
         .with_place_of_workloads(body.place);
 
     if let Some((year, month, day)) = body.settings.start_date {
@@ -54,6 +54,7 @@ fn start(
     me: &Node,
     body: Arc<Body>,
     kind: TokioNode,
+    threading: Threading,
 ) -> impl Future<Output = Result<(), sim_process::ProcessError>> + use<> {
     me.shared::<OnceCell<AttemptReader>>().get_or_init(AttemptReader::of_current_node);
     let builder =
@@ -63,7 +64,9 @@ fn start(
     match kind {
         TokioNode::Task => {
             native::let_polls_take_time();
-            native::run_in_task(builder, Some(environment), Box::pin(body.in_node())).map(Ok).boxed_local()
+            native::run_in_task(builder, Some(environment), threading, Box::pin(body.in_node()))
+                .map(Ok)
+                .boxed_local()
         }
         TokioNode::Process => {
             let has_threads = body.settings.flavor.is_some_and(|flavor| flavor.has_threads);

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 use std::time::SystemTime;
 
+use sim_io::Simulation;
 use sim_io::circumstances::calendar;
-use sim_io::runtime::verdict::Failure;
-use sim_io::{Scenario, Simulation};
+use sim_io::runtime::verdict::{Failure, RunReport};
 use sim_runner::refused::print_uncaptured;
 use sim_runner::testing::Test;
 
@@ -64,11 +64,11 @@ fn listed(files: &[PathBuf]) -> String {
     names.join(", ")
 }
 
-/// Runs a failing seed again on the real date.
+/// Has `run` run a failing seed again on the real date.
 #[expect(clippy::disallowed_methods, reason = "the real date decides only this note")]
-pub(super) fn of_date(simulation: Simulation, seed: u64) -> String {
+pub(super) fn of_date(simulation: Simulation, run: impl FnOnce(Simulation) -> RunReport) -> String {
     let Ok(now) = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH) else { return String::new() };
-    if simulation.start_time(SystemTime::UNIX_EPOCH + now).run_seed(seed).findings.first().is_some() {
+    if run(simulation.start_time(SystemTime::UNIX_EPOCH + now)).findings.first().is_some() {
         return String::new();
     }
 

@@ -4,15 +4,18 @@
 //!   task node ──a later seed fails──► that seed alone ──passes──┐
 //!     │  ├──needs a process, or hangs───────────────────────────┴──► node process
 //!     │  ├──fails with fresh statics, and does not repeat──► node process, after a failure
-//!     │  └──crashes──► node process, after a crash
+//!     │  ├──crashes──► node process, after a crash
+//!     │  └──starts a thread──► task node with threads, whose seeds are forks ──as a task node──► node process
 //!     ├──lacks a real server──► beside that server ──misses its runtime──► task node
 //!     └──calls `sim-io`──► real machine ──misses its runtime──► task node
 //! ```
 //!
-//! The last two rows also apply to node processes, and the last one to a body beside a real server.
+//! The last two rows also apply to all other nodes, and the last one to a body beside a real server.
 //!
 //! Invariants: the failure of a task node is reported only if its seed also fails with fresh statics; a body that has used its runtime
 //! never reaches the real machine, so the stages form no circle; only a body that calls `sim-io` can change a real file.
+
+use serde::{Deserialize, Serialize};
 
 /// Where the seeds of a body run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -20,6 +23,8 @@ pub(super) enum Stage {
     Tasks,
     /// One seed in a task node, with fresh statics.
     Alone(u64),
+    /// Task nodes with threads. Each seed has fresh statics.
+    Threads,
     Processes,
     /// A task node has ended the test's process. Node processes may show the seed and the stack.
     AfterCrash,
@@ -40,6 +45,7 @@ pub(super) enum Ending {
         seed: u64,
         has_fresh_statics: bool,
     },
+    StartsThread,
     NeedsProcess,
     EndsItsProcess,
     /// The run has failed, and a second run of its seed differs.
@@ -48,10 +54,13 @@ pub(super) enum Ending {
         has_fresh_statics: bool,
     },
     Hangs,
+    /// It has hung in a seed whose threads have switched at atomic operations, which a node process would hardly repeat.
+    #[cfg_attr(not(nodes), expect(dead_code, reason = "only nodes have threads"))]
+    HangsAfterSwitches,
 }
 
 /// What the body has done in the runs so far.
-#[derive(Copy, Clone, Default, Debug)]
+#[derive(Copy, Clone, Default, Debug, Serialize, Deserialize)]
 pub(super) struct Conduct {
     /// An argument of the attribute, such as `flavor`, counts too.
     pub(super) uses_runtime: bool,
@@ -68,9 +77,11 @@ pub(super) enum Reason {
     MissesRuntime,
     MayUseStatics,
     UsesStatics,
+    StartsThread,
     /// The evidence of the run says what the task node has refused.
     Refusal,
     NeverYields,
+    DoesNotRepeat,
 }
 
 /// `None` if the ending stands.
@@ -89,9 +100,16 @@ pub(super) fn next(stage: Stage, ending: Ending, conduct: Conduct) -> Option<(St
         _ if may_leave_nodes && needs_server => Some((Stage::RealServer, Reason::LacksServer)),
         (Stage::Processes | Stage::AfterCrash | Stage::AfterFailure, _) => None,
 
-        (_, Ending::NeedsProcess) => Some((Stage::Processes, Reason::Refusal)),
+        (Stage::Threads, Ending::Fails { .. }) => None,
+        (Stage::Threads, Ending::DoesNotRepeat { .. }) => Some((Stage::AfterFailure, Reason::DoesNotRepeat)),
+        (Stage::Tasks | Stage::Alone(_), Ending::StartsThread) => {
+            Some((Stage::Threads, Reason::StartsThread))
+        }
+
+        (_, Ending::NeedsProcess | Ending::StartsThread) => Some((Stage::Processes, Reason::Refusal)),
         (_, Ending::EndsItsProcess) => Some((Stage::AfterCrash, Reason::Refusal)),
         (_, Ending::Hangs) => Some((Stage::Processes, Reason::NeverYields)),
+        (_, Ending::HangsAfterSwitches) => Some((Stage::AfterFailure, Reason::NeverYields)),
         (Stage::Alone(_), Ending::Passes) => Some((Stage::Processes, Reason::UsesStatics)),
         (Stage::Alone(_), Ending::DoesNotRepeat { .. })
         | (_, Ending::DoesNotRepeat { has_fresh_statics: true, .. }) => {
@@ -111,6 +129,7 @@ impl Stage {
         match self {
             Self::Tasks => "tasks".to_owned(),
             Self::Alone(seed) => seed.to_string(),
+            Self::Threads => "threads".to_owned(),
             Self::Processes => "processes".to_owned(),
             Self::AfterCrash => "after a crash".to_owned(),
             Self::AfterFailure => "after a failure".to_owned(),
@@ -123,6 +142,7 @@ impl Stage {
         let alone = name.parse().ok().map(Self::Alone);
         let others = [
             Self::Tasks,
+            Self::Threads,
             Self::Processes,
             Self::AfterCrash,
             Self::AfterFailure,
@@ -145,10 +165,19 @@ mod tests {
     const DIFFERS_FIRST: Ending = DoesNotRepeat { seed: 1, has_fresh_statics: true };
     const DIFFERS_LATER: Ending = DoesNotRepeat { seed: 7, has_fresh_statics: false };
 
-    const STAGES: [Stage; 7] =
-        [Tasks, Alone(7), Processes, AfterCrash, AfterFailure, RealMachine, RealServer];
-    const ENDINGS: [Ending; 8] =
-        [Passes, FAILS_FIRST, FAILS_LATER, NeedsProcess, EndsItsProcess, DIFFERS_FIRST, DIFFERS_LATER, Hangs];
+    const STAGES: [Stage; 8] =
+        [Tasks, Alone(7), Threads, Processes, AfterCrash, AfterFailure, RealMachine, RealServer];
+    const ENDINGS: [Ending; 9] = [
+        Passes,
+        FAILS_FIRST,
+        FAILS_LATER,
+        StartsThread,
+        NeedsProcess,
+        EndsItsProcess,
+        DIFFERS_FIRST,
+        DIFFERS_LATER,
+        Hangs,
+    ];
 
     fn conduct(words: &str) -> Conduct {
         Conduct {
@@ -173,6 +202,12 @@ mod tests {
             (Tasks, Hangs, "", Some(Processes)),
             (Alone(7), FAILS_FIRST, "", None),
             (Alone(7), Passes, "", Some(Processes)),
+            (Tasks, StartsThread, "", Some(Threads)),
+            (Alone(7), StartsThread, "", Some(Threads)),
+            (Threads, FAILS_LATER, "", None),
+            (Threads, DIFFERS_LATER, "", Some(AfterFailure)),
+            (Threads, NeedsProcess, "", Some(Processes)),
+            (Threads, FAILS_FIRST, "lacks", Some(RealServer)),
             (Processes, FAILS_LATER, "", None),
             (Tasks, Passes, "sim-io, writes", Some(RealMachine)),
             (Processes, FAILS_FIRST, "sim-io", Some(RealMachine)),
@@ -197,7 +232,7 @@ mod tests {
     #[test]
     fn every_test_comes_to_an_end() {
         fn follow(stage: Stage, has_used_runtime: bool, starts: usize) {
-            assert!(starts <= 9, "{stage:?} is part of a circle");
+            assert!(starts <= 11, "{stage:?} is part of a circle");
             for words in ["", "runtime", "sim-io", "lacks", "sim-io, runtime"] {
                 let mut conduct = conduct(words);
                 conduct.uses_runtime |= has_used_runtime;

@@ -14,9 +14,9 @@ use sim_process::task;
 use tokio::runtime::{Runtime, RuntimeMetrics};
 
 use super::raw_task::{RawTask, replace_functions};
-use super::{order, wakers, workers};
+use super::{order, threads, wakers, workers};
 
-/// Only a node process sets these.
+/// Only a process that has one node sets these.
 static DELAYS_JOBS: AtomicBool = AtomicBool::new(false);
 static NEEDS_NO_WARNING: AtomicBool = AtomicBool::new(false);
 
@@ -47,7 +47,7 @@ pub(super) fn let_jobs_begin_late() {
 
 /// The node wants no other orders.
 pub(super) fn leave_foreign_runtimes_alone() {
-    if is_exporting() {
+    if is_exporting() || threads::is_inside() {
         workers::keep_order();
         NEEDS_NO_WARNING.store(true, Ordering::Relaxed);
     }
@@ -84,7 +84,7 @@ fn poll(task: RawTask) {
     if is_job {
         return task.poll();
     }
-    if !is_exporting() {
+    if !is_exporting() && !threads::is_inside() {
         note_runtime_in_job();
         return task.poll();
     }
@@ -116,7 +116,10 @@ fn schedule(task: RawTask) {
 #[expect(clippy::disallowed_methods, reason = "the sleep of a node process is simulated")]
 fn delay_job() {
     if task::is_inside() {
+        // Workers are jobs too. With switches, the threads have their orders without delays.
         if !task::is_killed()
+            && !workers::exist()
+            && !task::threads::has_switches()
             && let Some(delay) = freedom::delay_of_job()
         {
             task::delay_job(delay);

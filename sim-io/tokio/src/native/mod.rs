@@ -5,6 +5,7 @@
 //! | `order` | drives the scheduler of crate `sim-tasks` for a runtime with one thread |
 //! | `gather` | makes tokio offer the tasks that are ready outside its local queue |
 //! | `workers` | polls the tasks of a runtime with several threads |
+//! | `threads` | the program of a task node with threads |
 //! | `budget` | spends the cooperative budget of a task |
 //! | `self_test` | tries the layout of tasks, and `order`, before they are used |
 //! | `wakers` | our functions in the tables of wakers |
@@ -24,6 +25,7 @@
 mod order;
 mod gather;
 mod workers;
+mod threads;
 mod budget;
 mod self_test;
 mod wakers;
@@ -54,6 +56,7 @@ use sim_io::runtime::tokio_order::{self, Obstacle};
 use sim_io::runtime::words::panic_message;
 use sim_process::fork_hooks::ForkHooks;
 use sim_process::task;
+pub(crate) use sim_process::task::{Threading, has_refused_thread};
 pub(crate) use sim_process::task::{check_confinement, confine};
 use sim_process::test_environment::TestEnvironment;
 use sim_tasks::freedoms::{self, Controls, Freedoms};
@@ -63,6 +66,7 @@ use self::executable::Executable;
 pub(crate) use self::hooks::let_polls_take_time;
 pub(crate) use self::runtime_use::{note_use_of_runtime, watch_use_of_runtime};
 use self::statics::Statics;
+pub(crate) use self::threads::prepare_threads;
 pub(crate) use self::work::{count_work, poll_body};
 
 type Main<'a> = Pin<&'a mut dyn Future<Output = ()>>;
@@ -126,6 +130,7 @@ pub(crate) fn run_in_process(builder: fn() -> Builder, main: LocalBoxFuture<'_, 
 pub(crate) async fn run_in_task(
     builder: fn() -> Builder,
     test: Option<Arc<TestEnvironment>>,
+    threading: Threading,
     main: LocalBoxFuture<'static, ()>,
 ) {
     task::refuse_in_task("starts another task node");
@@ -139,8 +144,12 @@ pub(crate) async fn run_in_task(
     let main = examined::main_future(main);
     let has_returned = Rc::new(Cell::new(false));
     let flag = has_returned.clone();
-    let program = move || flag.set(report_panic(|| host_runtime(builder, main)) == Some(true));
-    task::run(test, PREPARED.statics.next_task_id(), Box::new(program)).await;
+    let (host, next_task_id, _turn): (fn(_, _) -> _, _, _) = match threading {
+        Threading::Jobs => (host_runtime, PREPARED.statics.next_task_id(), None),
+        Threading::Any => (threads::host, Some(1), Some(threads::await_turn())),
+    };
+    let program = move || flag.set(report_panic(|| host(builder, main)) == Some(true));
+    task::run(test, next_task_id, threading, Box::new(program)).await;
     if !has_returned.get() {
         pending().await
     }
@@ -193,7 +202,8 @@ fn block_on(runtime: &Runtime, main: Main<'_>) {
         tokio_order::note_obstacle(Obstacle::NotFound);
     }
 
-    let chooser = PREPARED.can_reorder.then(order::Chooser::of_run).flatten();
+    let is_reordered = PREPARED.can_reorder && !task::threads::has_switches();
+    let chooser = is_reordered.then(order::Chooser::of_run).flatten();
     let freedoms = chooser.as_ref().and_then(|_| Freedoms::of_run(CONTROLS, true));
     order::with_order(runtime, chooser, freedoms, main, &mut |mut main| {
         let mut is_first_poll = true;
@@ -218,5 +228,6 @@ pub(crate) fn seed_this_thread() {
 pub(crate) fn keep_order() {
     freedoms::renounce();
     order::keep();
+    task::threads::end_switches();
     hooks::leave_foreign_runtimes_alone();
 }

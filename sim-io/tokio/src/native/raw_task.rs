@@ -6,7 +6,7 @@ use sim_io::runtime::waits;
 use sim_tasks::layout::header::{OWNER, TABLE};
 use sim_tasks::layout::{Header, TaskTable};
 
-use super::{EXECUTABLE, examined, work};
+use super::{EXECUTABLE, examined, threads, work};
 
 /// One reference to a task. Dropping it leaks the task.
 #[repr(transparent)]
@@ -75,12 +75,17 @@ impl RawTask {
 
     /// Only within a poll of a task of the same scheduler, or the hook that took its place.
     pub(super) fn poll(self) {
-        if examined::is_examined() {
-            examined::poll(self)
+        if threads::is_inside() {
+            threads::poll(self, Self::poll_as_examined);
         } else {
-            self.poll_unreported()
+            self.poll_as_examined();
         }
         work::note_end_of_poll();
+    }
+
+    #[inline(always)]
+    fn poll_as_examined(self) {
+        if examined::is_examined() { examined::poll(self) } else { self.poll_unreported() }
     }
 
     #[inline(always)]

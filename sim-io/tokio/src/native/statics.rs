@@ -102,7 +102,7 @@ impl Statics {
         .now_or_never();
     }
 
-    /// In a new node process.
+    /// In a node that is alone in its process.
     pub(super) fn reset(&self) {
         self.seed_counter.inspect(|counter| counter.store(1, Ordering::Relaxed));
         self.next_task_id.inspect(|id| id.store(1, Ordering::Relaxed));

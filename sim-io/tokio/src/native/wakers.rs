@@ -14,6 +14,7 @@ use sim_tasks::layout::{WakerKind, WakerTable};
 use tokio::runtime::Builder;
 
 use super::EXECUTABLE;
+use super::raw_task::RawTask;
 
 type CloneFunction = unsafe fn(*const ()) -> RawWaker;
 type WakeFunction = unsafe fn(*const ());
@@ -36,6 +37,7 @@ fn original() -> &'static Original {
 unsafe fn reporting_clone(task: *const ()) -> RawWaker {
     freedoms::note_use_of_waker();
     super::work::note_clone();
+    super::threads::note_clone();
     // SAFETY: the caller keeps the contract of the original.
     unsafe { tracked((original().clone)(task), false) }
 }
@@ -149,6 +151,16 @@ pub(super) fn prepare_examination() -> bool {
 pub(super) struct TaskWaker(pub(super) Waker);
 
 impl TaskWaker {
+    /// `None` if the wakers of its tokio are not known.
+    pub(super) fn of(task: &RawTask) -> Option<Self> {
+        task.header()?;
+        // SAFETY: `task` is such a reference, with the layout that we know.
+        ORIGINAL
+            .get()
+            .filter(|original| original.shows_completion)
+            .map(|_| unsafe { Self::of_task(task.address()) })
+    }
+
     /// # Safety
     /// `address` is that of the header of a task to which the caller has a reference.
     pub(super) unsafe fn of_task(address: usize) -> Self {

@@ -1,4 +1,4 @@
-//! Polls the tasks of a process whose runtime has several threads.
+//! Polls the tasks of a runtime with several threads, which is the only one of ours in its process.
 //!
 //! Tasks are not held back there, since one could wait behind another that blocks its thread. The seed switches threads before each
 //! poll instead, and within polls if it takes that freedom.
@@ -11,6 +11,7 @@ use std::thread;
 
 use sim_io::runtime::tokio_order::{self, Obstacle, Step};
 use sim_ordered::OrderedMap;
+use sim_process::task::threads;
 use sim_tasks::freedoms::{Freedoms, StepOutcome};
 use sim_tasks::layout::Header;
 use tokio::runtime::Runtime;
@@ -18,7 +19,6 @@ use tokio::runtime::Runtime;
 use super::raw_task::RawTask;
 use super::{CONTROLS, Main};
 
-/// Only a node process sets these.
 static HAS_WORKERS: AtomicBool = AtomicBool::new(false);
 static IS_VARIED: AtomicBool = AtomicBool::new(false);
 
@@ -31,9 +31,12 @@ thread_local! {
 
 pub(super) fn block_on(runtime: &Runtime, mut main: Main<'_>) {
     HAS_WORKERS.store(true, Ordering::Relaxed);
-    IS_VARIED.store(tokio_order::open_queue().is_some(), Ordering::Relaxed);
+    let is_varied = !threads::has_switches() && tokio_order::open_queue().is_some();
+    IS_VARIED.store(is_varied, Ordering::Relaxed);
+    tasks().clear();
 
-    let Some(freedoms) = FREEDOMS.with(Clone::clone) else { return runtime.block_on(main) };
+    let freedoms = if is_varied { FREEDOMS.with(Clone::clone) } else { None };
+    let Some(freedoms) = freedoms else { return runtime.block_on(main) };
     let mut step = Step { task: 0, polls: 0, code: 0 };
     let mut previous = StepOutcome::default();
     runtime.block_on(poll_fn(|cx| {
@@ -44,9 +47,13 @@ pub(super) fn block_on(runtime: &Runtime, mut main: Main<'_>) {
     }));
 }
 
+pub(super) fn exist() -> bool {
+    HAS_WORKERS.load(Ordering::Relaxed)
+}
+
 /// Why the tasks of a runtime that `order.rs` does not run keep their order.
 pub(super) fn obstacle() -> Obstacle {
-    if HAS_WORKERS.load(Ordering::Relaxed) { Obstacle::Threads } else { Obstacle::Foreign }
+    if exist() { Obstacle::Threads } else { Obstacle::Foreign }
 }
 
 /// See [`crate::keep_task_order`].
@@ -59,7 +66,11 @@ pub(super) fn poll(task: RawTask) {
     if !IS_VARIED.load(Ordering::Relaxed) {
         return task.poll();
     }
-    thread::yield_now();
+    if threads::is_inside() {
+        threads::offer_switch();
+    } else {
+        thread::yield_now();
+    }
     let Ok(Some(freedoms)) = FREEDOMS.try_with(Clone::clone) else { return task.poll() };
     let Some((Header { id, .. }, code)) = task.header() else { return task.poll() };
 

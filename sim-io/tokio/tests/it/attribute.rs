@@ -4,6 +4,8 @@ use std::process::{Command, Stdio};
 
 use crate::outputs::{AS_PROCESS, assert_has, output_in};
 
+const HAS_THREADS_IN_TASK_NODES: bool = cfg!(target_arch = "x86_64");
+
 /// The output of a test, which must pass or fail as given.
 #[track_caller]
 fn output(test: &str, variables: &[(&str, &str)], passes: bool) -> String {
@@ -31,25 +33,31 @@ fn usual_bodies_need_no_process() {
 
 #[test]
 fn a_body_that_needs_a_process_gets_one_and_says_so_once() {
+    let of_sim_io = if HAS_THREADS_IN_TASK_NODES { "`sim-io` beside threads" } else { "x86-64" };
     for (test, why) in [
-        ("thread", "starts a thread"),
+        ("program", "starts a program"),
         ("once", "statics"),
-        ("only_thread", "starts a thread"),
         ("once_without_runtime", "statics"),
-        ("workers", "has threads"),
-        ("without_tokio", "starts a thread"),
+        ("without_tokio", of_sim_io),
     ] {
         let text = output(test, &[], true);
         assert!(text.matches(AS_PROCESS).count() == 1 && text.contains(why), "{text}");
     }
-    assert_has(&output("thread", &[("SIM_TOKIO", "task")], false), &["a task node needs a process"]);
+    for test in ["thread", "only_thread", "workers"] {
+        let text = output(test, &[], true);
+        assert_eq!(text.matches(AS_PROCESS).count(), usize::from(!HAS_THREADS_IN_TASK_NODES), "{text}");
+    }
+    assert_has(&output("program", &[("SIM_TOKIO", "task")], false), &["a task node needs a process"]);
     assert_has(&output("thread", &[("SIM_TOKIO", "x")], false), &["expected `task`, `process` or `native`"]);
     output("sockets_and_files", &[("SIM_TOKIO", "process")], true);
 }
 
 #[test]
 fn a_failure_names_its_order_and_repeats_in_the_same_kind_of_node() {
-    for (test, kind) in [("order", "task"), ("order_beside_thread", "process")] {
+    let with_thread = if HAS_THREADS_IN_TASK_NODES { "task" } else { "process" };
+    for (test, kind) in
+        [("order", "task"), ("order_beside_program", "process"), ("order_beside_thread", with_thread)]
+    {
         let text = output(test, &[], false);
         assert_has(&text, &["unusual order", "keep_task_order", &format!("SIM_TOKIO={kind} cargo test")]);
 
@@ -80,8 +88,10 @@ fn each_way_to_fail_is_a_failure_in_both_kinds_of_node() {
 #[test]
 fn a_body_that_begins_with_a_thread_writes_no_real_file() {
     let file = format!("/tmp/sim-tokio-early-{}", std::process::id());
-    assert_has(&output("early_thread", &[("FILE", &file)], true), &[AS_PROCESS]);
-    assert!(std::fs::remove_file(file).is_err());
+    for variables in [&[("FILE", &*file)][..], &[("FILE", &file), ("SIM_TOKIO", "process")]] {
+        output("early_thread", variables, true);
+        assert!(std::fs::remove_file(&file).is_err());
+    }
 }
 
 #[test]
@@ -125,12 +135,12 @@ fn a_refusal_is_reported_although_other_seeds_wait_for_its_lock() {
 
 #[test]
 fn should_panic_accepts_only_a_failure() {
-    for test in ["panic_beside_thread", "expected_panic", "deadlock_of_our_tasks"] {
+    for test in ["panic_beside_thread", "panic_beside_program", "expected_panic", "deadlock_of_our_tasks"] {
         output(test, &[], true);
     }
 
     for (test, variable) in [
-        ("panic_beside_thread", ("SIM_TOKIO", "task")),
+        ("panic_beside_program", ("SIM_TOKIO", "task")),
         ("panic_beside_thread", ("SIM_SEEDS", "many")),
         ("deadlock_for_panic", ("SIM_SEEDS", "1")),
         ("refusal_for_panic", ("SIM_SEEDS", "1")),
@@ -248,6 +258,12 @@ mod user {
     async fn thread() {
         let runtime = Handle::current();
         assert_eq!(thread::spawn(move || runtime.spawn(async { 7 })).join().unwrap().await.unwrap(), 7);
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    async fn program() {
+        assert!(std::process::Command::new("true").status().unwrap().success());
     }
 
     #[sim_tokio::test(seeds = 3)]
@@ -404,6 +420,14 @@ mod user {
         thread::spawn(|| panic!("expected")).join().unwrap()
     }
 
+    #[should_panic]
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    async fn panic_beside_program() {
+        sleep(DAY).await;
+        assert!(std::process::Command::new("false").status().unwrap().success());
+    }
+
     #[sim_tokio::test]
     #[should_panic]
     #[ignore = "its caller runs it"]
@@ -507,6 +531,13 @@ mod user {
     #[sim_tokio::test]
     #[ignore = "its caller runs it"]
     async fn order() {
+        rely_on_order().await;
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "its caller runs it"]
+    async fn order_beside_program() {
+        std::process::Command::new("true").status().unwrap();
         rely_on_order().await;
     }
 

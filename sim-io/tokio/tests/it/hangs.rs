@@ -680,7 +680,7 @@ mod bodies {
 
 #[test]
 fn a_spin_in_a_process_is_named_and_not_followed_to_its_end() {
-    let output = output_of("times_out_while_a_task_spins", &[]);
+    let output = output_of("times_out_while_a_task_spins", &[("SIM_TOKIO", "process")]);
     let spins = output.lines().find(|it| it.contains(" spins at ")).unwrap_or_default();
     assert!(spins.contains(&line("the spin")), "{output}");
     assert!(output.contains("before the time ran out") && output.contains("too slow to follow"), "{output}");

@@ -16,6 +16,8 @@ mod paused_clock;
 mod real_machine;
 mod surroundings;
 mod task_nodes;
+#[cfg(target_arch = "x86_64")]
+mod threads;
 
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use std::time::Duration;

@@ -230,6 +230,7 @@ fn a_call_that_a_task_node_cannot_make_moves_the_test_to_a_process() {
 
         let (found, text) = results("in_a_node", &[("CALL", name)]);
         assert_eq!(found, expected, "{text}");
-        assert_has(&text, &[AS_PROCESS]);
+        // A thread moves it to a task node of another kind.
+        assert_eq!(text.contains(AS_PROCESS), *name != "thread" || !cfg!(target_arch = "x86_64"), "{text}");
     }
 }

@@ -226,6 +226,7 @@ mod user {
             flavor: None,
             start_date: None,
             simulated: None,
+            names_seeds: true,
             package_folder,
             build_folders: [None; 2],
         };

@@ -31,9 +31,10 @@ use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure};
 
 pub use self::events::{Event, Events};
-use self::search::Search;
+use self::search::{OfExecutor, Search};
 pub use self::sites::Action;
 use self::trial::Subject;
+pub use self::trial::has_failure_like;
 use crate::scenario::{Scenario, Timeline, run_in};
 
 /// How to search.
@@ -82,9 +83,40 @@ impl Rise {
         self.after.steps == self.before.steps + 1
     }
 
-    fn percent(&self) -> u32 {
-        self.after.percent().saturating_sub(self.before.percent())
+    /// A smaller rise does not explain a failure.
+    fn is_great(&self) -> bool {
+        const LEAST_PERCENT: u32 = 34;
+        self.after.percent().saturating_sub(self.before.percent()) >= LEAST_PERCENT
     }
+}
+
+/// The ways in which a failing run can go on after each of its steps.
+pub trait Trials {
+    /// No later step matters for the failure.
+    fn last_step(&self) -> u64;
+
+    /// What most continuations cost. A unit is about a microsecond in a build for tests.
+    fn usual_cost(&self) -> u64;
+
+    /// Runs the continuation with this `number` after so many `steps`. Returns whether it fails in the same way, and its cost.
+    fn try_out(&self, steps: u64, number: u64) -> (bool, u64);
+
+    /// The virtual time after so many steps, for a plot.
+    fn time_ns(&self, _steps: u64) -> u64 {
+        0
+    }
+}
+
+/// The one step that does most to make a failure certain, for a run whose steps are not those of its executor. `None` if it fails
+/// whatever its steps are, or if the budget is too small.
+pub fn decisive_step(trials: &dyn Trials) -> Option<Rise> {
+    let mut search = Search::new(trials, &|| false);
+    let last = search.find_onset()?;
+    if !last.is_great() {
+        search.fill_plot(last.before.steps, &|steps| steps);
+    }
+    let rise = search.find_greater_rise(last).unwrap_or(last);
+    Some(rise).filter(|rise| rise.is_one_step() && rise.after.percent() > rise.before.percent())
 }
 
 /// When a failure has become certain.
@@ -143,12 +175,13 @@ fn find_in(subject: Subject<'_>, settings: Settings<'_>) -> Option<Certainty> {
         return None;
     }
 
-    let mut search = Search::new(&subject, settings);
+    let trials = OfExecutor { subject: &subject, settings };
+    let mut search = Search::new(&trials, settings.must_stop);
     let last_rise = search.find_onset();
     let cut = search.cut();
-    search.fill_plot();
+    search.fill_plot(subject.failure.time_ns, &|time_ns| subject.steps_until(time_ns));
 
-    let onset = search.onset(last_rise);
+    let onset = search.onset(last_rise, subject.failure.time_ns);
     let earlier_rise = last_rise.and_then(|rise| search.find_greater_rise(rise));
     let is_stopped = search.cut() == Some(Cut::Stopped);
     let events = match (onset, earlier_rise.or(last_rise)) {

@@ -10,7 +10,7 @@
 use sim_ordered::OrderedMap;
 
 use super::trial::{Continuation, Subject};
-use super::{Cut, Onset, Point, Rise, Settings};
+use super::{Cut, Onset, Point, Rise, Settings, Trials};
 
 /// The steps and records of all continuations. The Raft takes about 8 CPU seconds for them, in a build for tests.
 const BUDGET: u64 = 12_000_000;
@@ -30,12 +30,10 @@ const SAMPLES_PER_SEARCH: u64 = 14;
 
 /// The plot has points at so many equal distances of time.
 const PARTS_OF_PLOT: u64 = 8;
-/// A smaller rise, in percent, does not explain a failure.
-const LEAST_RISE: u32 = 34;
 
 pub(super) struct Search<'a> {
-    subject: &'a Subject<'a>,
-    settings: Settings<'a>,
+    trials: &'a dyn Trials,
+    must_stop: &'a dyn Fn() -> bool,
     /// The continuations of a full sample.
     samples: u32,
     budget: u64,
@@ -45,15 +43,13 @@ pub(super) struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
-    pub(super) fn new(subject: &'a Subject<'a>, settings: Settings<'a>) -> Self {
-        // Most continuations end at about the time of the symptom.
-        let usual_work = subject.last_step() + subject.failure.record.min(subject.report.records);
-        let runs = BUDGET / cost(subject, usual_work, settings);
+    pub(super) fn new(trials: &'a dyn Trials, must_stop: &'a dyn Fn() -> bool) -> Self {
+        let runs = BUDGET / trials.usual_cost();
         let samples = (runs / SAMPLES_PER_SEARCH).clamp(LEAST_SAMPLES.into(), MOST_SAMPLES.into()) as u32;
 
         // Fewer runs than three samples could not narrow anything down.
         let cut = if runs < 3 * u64::from(samples) { Some(Cut::Budget) } else { None };
-        Self { subject, settings, samples, budget: BUDGET, results: OrderedMap::new(), cut }
+        Self { trials, must_stop, samples, budget: BUDGET, results: OrderedMap::new(), cut }
     }
 
     pub(super) fn cut(&self) -> Option<Cut> {
@@ -71,7 +67,7 @@ impl<'a> Search<'a> {
         }
 
         let mut low = 0;
-        let mut high = self.subject.last_step();
+        let mut high = self.trials.last_step();
         while high - low > 1 {
             let middle = low.midpoint(high);
             match self.is_certain(middle) {
@@ -88,13 +84,13 @@ impl<'a> Search<'a> {
     }
 
     /// The meaning of the result of [`Search::find_onset`].
-    pub(super) fn onset(&self, rise: Option<Rise>) -> Onset {
+    pub(super) fn onset(&self, rise: Option<Rise>, symptom_ns: u64) -> Onset {
         let Some(rise) = rise else {
             let start = self.point(0);
             return if self.has_nearly_all(start) { Onset::FromStart(start) } else { Onset::Unknown };
         };
 
-        if self.has_nearly_all(rise.after) && rise.after.time_ns < self.subject.failure.time_ns {
+        if self.has_nearly_all(rise.after) && rise.after.time_ns < symptom_ns {
             Onset::Within(rise)
         } else if rise.after.steps <= rise.before.steps + 1 {
             Onset::AtSymptom(rise.before)
@@ -103,10 +99,10 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Spends what is left of the budget on points at equal distances.
-    pub(super) fn fill_plot(&mut self) {
+    /// Spends what is left of the budget on points at equal distances up to `end`. `steps_until` turns a distance into steps.
+    pub(super) fn fill_plot(&mut self, end: u64, steps_until: &dyn Fn(u64) -> u64) {
         for part in 0..=PARTS_OF_PLOT {
-            let steps = self.subject.steps_until(self.subject.failure.time_ns / PARTS_OF_PLOT * part);
+            let steps = steps_until(end / PARTS_OF_PLOT * part);
             self.sample(if part == 0 { 0 } else { steps }, self.samples / 2);
         }
     }
@@ -114,7 +110,7 @@ impl<'a> Search<'a> {
     /// An earlier step that explains the failure, if the `last` rise does not. Chance can cure a stall until shortly before its
     /// symptom, so that the stall is likely long before it is certain.
     pub(super) fn find_greater_rise(&mut self, last: Rise) -> Option<Rise> {
-        if last.percent() >= LEAST_RISE {
+        if last.is_great() {
             return None;
         }
 
@@ -130,7 +126,7 @@ impl<'a> Search<'a> {
         }
 
         let rise = Rise { before: self.sample(low, self.samples)?, after: self.sample(high, self.samples)? };
-        if rise.percent() >= LEAST_RISE && high < last.after.steps { Some(rise) } else { None }
+        if rise.is_great() && high < last.after.steps { Some(rise) } else { None }
     }
 
     /// The points that have enough runs for a plot, in order.
@@ -182,7 +178,7 @@ impl<'a> Search<'a> {
         let results = self.results.get(&steps).map_or(&[][..], Vec::as_slice);
         Point {
             steps,
-            time_ns: self.subject.time_ns(steps),
+            time_ns: self.trials.time_ns(steps),
             runs: results.len() as u32,
             failed: results.iter().filter(|has_failed| **has_failed).count() as u32,
         }
@@ -192,7 +188,7 @@ impl<'a> Search<'a> {
         if self.cut.is_none() && self.budget == 0 {
             self.cut = Some(Cut::Budget);
         }
-        if self.cut.is_none() && (self.settings.must_stop)() {
+        if self.cut.is_none() && (self.must_stop)() {
             self.cut = Some(Cut::Stopped);
         }
         if self.cut.is_some() {
@@ -200,21 +196,51 @@ impl<'a> Search<'a> {
         }
 
         let results = self.results.entry(steps).or_default();
-        let outcome = self.subject.try_out(Continuation { steps, number: results.len() as u64 });
-        results.push(outcome.as_ref().is_some_and(|(has_failed, _)| *has_failed));
-
-        let report = outcome.as_ref().map_or(&self.subject.report, |(_, report)| report);
-        self.budget =
-            self.budget.saturating_sub(cost(self.subject, report.steps + report.records, self.settings));
+        let (has_failed, cost) = self.trials.try_out(steps, results.len() as u64);
+        results.push(has_failed);
+        self.budget = self.budget.saturating_sub(cost);
         Some(())
     }
 }
 
-/// The share of the budget that a run takes. `work` counts its steps and records.
-fn cost(subject: &Subject<'_>, work: u64, settings: Settings<'_>) -> u64 {
-    if settings.is_costly {
-        return COST_OF_PROCESSES;
+/// The continuations of a run whose steps are those of its executor.
+pub(super) struct OfExecutor<'a> {
+    pub(super) subject: &'a Subject<'a>,
+    pub(super) settings: Settings<'a>,
+}
+
+impl OfExecutor<'_> {
+    /// `work` counts the steps and records of a run.
+    fn cost(&self, work: u64) -> u64 {
+        if self.settings.is_costly {
+            return COST_OF_PROCESSES;
+        }
+        let has_processes = !self.subject.report.findings.hosts.programs.is_empty();
+        work + if has_processes { COST_OF_PROCESSES } else { COST_OF_START }
     }
-    let has_processes = !subject.report.findings.hosts.programs.is_empty();
-    work + if has_processes { COST_OF_PROCESSES } else { COST_OF_START }
+}
+
+impl Trials for OfExecutor<'_> {
+    fn last_step(&self) -> u64 {
+        self.subject.last_step()
+    }
+
+    fn usual_cost(&self) -> u64 {
+        // Most continuations end at about the time of the symptom.
+        let Subject { failure, report, .. } = self.subject;
+        self.cost(self.last_step() + failure.record.min(report.records))
+    }
+
+    fn try_out(&self, steps: u64, number: u64) -> (bool, u64) {
+        let outcome = self.subject.try_out(Continuation { steps, number });
+        let report = outcome.as_ref().map_or(&self.subject.report, |(_, report)| report);
+        (
+            outcome.as_ref().is_some_and(|(has_failed, _)| *has_failed),
+            self.cost(report.steps + report.records),
+        )
+    }
+
+    fn time_ns(&self, steps: u64) -> u64 {
+        self.subject.time_ns(steps)
+    }
 }

@@ -108,9 +108,11 @@ fn observe<O: RunObserver + 'static, T: Send>(
     as_repeat(|| isolated(observed))
 }
 
+/// Whether a continuation has failed in the `wanted` way.
+///
 /// The shape of a failure tells where it was noticed, which varies among continuations. Only panics need it, since they all have one
 /// property.
-fn has_failure_like(findings: &Findings, wanted: &Failure) -> bool {
+pub fn has_failure_like(findings: &Findings, wanted: &Failure) -> bool {
     // A broken rule becomes a failure only at the end of a run.
     if wanted.is_of_premise() {
         return findings.premise.get(wanted.property.as_str()).is_some_and(|times| *times > 0);

@@ -53,7 +53,10 @@ pub(super) unsafe fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> 
         libc::SYS_membarrier => real(),
         libc::SYS_mmap if fourth as c_int & libc::MAP_ANONYMOUS != 0 => real(),
         libc::SYS_prctl if first as c_int == libc::PR_SET_VMA => real(),
-        libc::SYS_futex if is_wake(second as c_int) => real(),
+        libc::SYS_futex if is_wake(second as c_int) => {
+            let wake = || with_current(|_, kernel| kernel.wake(first, third as u32));
+            i64::from(sim_guard::unwatched(wake).unwrap_or(0)) + real()
+        }
         libc::SYS_openat if is_of_malloc(second) => -i64::from(libc::ENOENT),
         // SAFETY: these arguments are the parts of the text, and their number.
         libc::SYS_writev if first == 2 && third > 0 && unsafe { tells_of_damaged_heap(second) } => {

@@ -13,6 +13,7 @@
 //! |---|---|
 //! | `switch` | the assembly, for each processor |
 //! | `trap` | intercepts the system calls of fibers, for each processor |
+//! | `points` | intercepts their atomic operations, on x86-64 |
 //! | `dispatch` | decides who answers them |
 //! | `housekeeping` | the calls with which glibc and allocators manage memory and threads |
 //! | `arguments` | the memory that a call names |
@@ -26,6 +27,9 @@ mod switch;
 #[cfg_attr(target_arch = "x86_64", path = "x86_64/trap.rs")]
 #[cfg_attr(target_arch = "aarch64", path = "aarch64/trap.rs")]
 mod trap;
+#[cfg_attr(target_arch = "x86_64", path = "x86_64/points/mod.rs")]
+#[cfg_attr(target_arch = "aarch64", path = "aarch64/points.rs")]
+pub(crate) mod points;
 mod dispatch;
 mod housekeeping;
 mod arguments;
@@ -56,6 +60,25 @@ static STACK_BYTES: LazyLock<usize> = LazyLock::new(|| {
     wanted.unwrap_or(DEFAULT_OF_STD).saturating_add(FOR_HANDLERS)
 });
 
+/// The operation that a fiber is about to make at a point.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "only x86-64 has points"))]
+pub(crate) enum Access {
+    Read(u64),
+    Write(u64),
+    /// The hint of a loop that spins.
+    Pause,
+}
+
+/// Which atomic operations of the executable are points.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Visibility {
+    /// Also loads and stores.
+    All,
+    /// Optimised code has plain instructions for loads, and for most stores.
+    OnlyUpdates,
+}
+
 /// What a fiber takes for Linux. All methods are called on the fiber, and may [suspend](Fiber::suspend) it.
 pub(crate) trait Kernel {
     /// Before anything else.
@@ -63,6 +86,13 @@ pub(crate) trait Kernel {
 
     /// Answers a system call. An error is its negated number.
     fn call(&self, number: c_long, arguments: [u64; 6]) -> i64;
+
+    /// Wakes at most so many fibers that wait on the futex at `address`, and returns their number. The caller may be `malloc`.
+    fn wake(&self, address: u64, most: u32) -> u32;
+
+    /// The fiber, whose [gate](points::set_gate) is open, is about to make an atomic operation.
+    #[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "only x86-64 has points"))]
+    fn point(&self, access: Access);
 
     /// The fiber wants to start the thread that `make` returns. False if it may not.
     fn start_thread(&self, make: &dyn Fn() -> Rc<Fiber>) -> bool;
@@ -199,6 +229,16 @@ impl Fiber {
         self.kernel.get_or_init(|| kernel);
     }
 
+    /// 0 if its thread was started in an old way, which does not say.
+    pub(crate) fn stack_bytes(&self) -> u64 {
+        self.stack.end - self.stack.start
+    }
+
+    /// The futex on which `pthread_join` waits for it.
+    pub(crate) fn futex_of_end(&self) -> u64 {
+        self.id_word as u64
+    }
+
     pub(crate) fn has_ended(&self) -> bool {
         self.has_ended.get()
     }
@@ -310,6 +350,14 @@ mod tests {
 
         fn call(&self, _: c_long, _: [u64; 6]) -> i64 {
             unreachable!("the fiber is not watched")
+        }
+
+        fn wake(&self, _: u64, _: u32) -> u32 {
+            0
+        }
+
+        fn point(&self, _: Access) {
+            unreachable!("its gate is closed")
         }
 
         fn start_thread(&self, _: &dyn Fn() -> Rc<Fiber>) -> bool {

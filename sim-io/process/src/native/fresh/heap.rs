@@ -6,9 +6,12 @@
 use std::ffi::{CStr, c_int, c_long};
 use std::ptr::null_mut;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, PoisonError};
+
+use sim_guard::watch::if_watched;
 
 use super::size_classes::{Heap, SPAN_BYTES, usable_bytes};
+use crate::native::fiber::points::{replace_gate, set_gate};
 
 const PAGE_BYTES: usize = 4_096;
 
@@ -18,7 +21,8 @@ const INHERITED_START: usize = PROGRAM_START + SPAN_BYTES;
 const MAPPINGS_START: usize = INHERITED_START + SPAN_BYTES;
 
 static PROGRAM: Mutex<Heap> = Mutex::new(Heap::at(PROGRAM_START));
-/// For allocations that depend on the test process: those before the program begins, and inherited blocks that grow.
+/// For allocations that depend on the test process: those before the program begins, inherited blocks that grow, and those of a
+/// simulator that shares the process with a task node.
 static INHERITED: Mutex<Heap> = Mutex::new(Heap::at(INHERITED_START));
 static HAS_BEGUN: AtomicBool = AtomicBool::new(false);
 
@@ -42,12 +46,21 @@ pub(super) fn begin_program() {
     HAS_BEGUN.store(true, Ordering::Relaxed);
 }
 
-fn lock(heap: &Mutex<Heap>) -> MutexGuard<'_, Heap> {
-    heap.lock().unwrap_or_else(PoisonError::into_inner)
+/// No fiber is suspended meanwhile.
+#[inline(always)]
+fn with_heap<R>(heap: &Mutex<Heap>, change: impl FnOnce(&mut Heap) -> R) -> R {
+    let has_points = replace_gate(false);
+    let result = change(&mut heap.lock().unwrap_or_else(PoisonError::into_inner));
+    set_gate(has_points);
+    result
 }
 
 fn current_heap() -> &'static Mutex<Heap> {
-    if HAS_BEGUN.load(Ordering::Relaxed) { &PROGRAM } else { &INHERITED }
+    let has_points = replace_gate(false);
+    let is_of_program =
+        if has_points { if_watched(|| ()).is_some() } else { HAS_BEGUN.load(Ordering::Relaxed) };
+    set_gate(has_points);
+    if is_of_program { &PROGRAM } else { &INHERITED }
 }
 
 /// `None` for a block of glibc, and for null.
@@ -60,7 +73,7 @@ fn heap_of(block: *mut u8) -> Option<&'static Mutex<Heap>> {
 }
 
 fn allocate(heap: &Mutex<Heap>, len: usize, is_zeroed: bool) -> *mut u8 {
-    let block = lock(heap).allocate(len, is_zeroed);
+    let block = with_heap(heap, |heap| heap.allocate(len, is_zeroed));
     if block.is_null() {
         // SAFETY: every thread has its `errno`.
         unsafe { *libc::__errno_location() = libc::ENOMEM };
@@ -120,7 +133,7 @@ unsafe extern "C" fn realloc(block: *mut u8, len: usize) -> *mut u8 {
 unsafe extern "C" fn free(block: *mut u8) {
     if let Some(heap) = heap_of(block) {
         // SAFETY: as in `realloc`.
-        unsafe { lock(heap).free(block) };
+        with_heap(heap, |heap| unsafe { heap.free(block) });
     }
 }
 

@@ -20,7 +20,7 @@ mod redirect;
 use std::ffi::{c_int, c_void};
 use std::mem::zeroed;
 use std::ptr::null_mut;
-use std::sync::OnceLock;
+use std::sync::{Once, OnceLock};
 use std::{fs, io};
 
 use super::exec::AuxiliaryVector;
@@ -46,11 +46,7 @@ pub(super) struct Prepared {
 pub(super) fn prepare() -> io::Result<&'static Prepared> {
     static PREPARED: OnceLock<Result<Prepared>> = OnceLock::new();
     let prepared = PREPARED.get_or_init(|| {
-        thread_id::find_counter();
-        #[cfg(target_arch = "x86_64")]
-        redirect::find_functions();
-        // The first use probes for `statx`, which a node would repeat or not, depending on the test.
-        let _ = fs::metadata("/");
+        prepare_for_task_node();
         let mut vector = AuxiliaryVector::read(Memory(std::process::id() as c_int), __libc_stack_end)?;
         vector.virtualise(&Credentials::default());
         vdso::map_here(&vector.entries)?;
@@ -60,6 +56,33 @@ pub(super) fn prepare() -> io::Result<&'static Prepared> {
         Ok(Prepared { vector, rseq_offset: rseq_offset.copied() })
     });
     prepared.as_ref().map_err(|errno| (*errno).into())
+}
+
+/// The part of [`prepare`] that the fork for a task node needs.
+pub(super) fn prepare_for_task_node() {
+    static PREPARED: Once = Once::new();
+    PREPARED.call_once(|| {
+        thread_id::find_counter();
+        #[cfg(target_arch = "x86_64")]
+        redirect::find_functions();
+        // The first use probes for `statx`, which a node would repeat or not, depending on the test.
+        let _ = fs::metadata("/");
+    });
+}
+
+/// In that fork. The simulator runs there too, and allocates apart from the node's threads.
+///
+/// # Safety
+/// The process is a new fork with one thread, which uses nothing on the stacks of the others.
+pub(super) unsafe fn reset_for_task_node() {
+    thread_id::reset_counter();
+    // SAFETY: says the caller.
+    unsafe {
+        // Where the system forbids it, addresses differ.
+        #[cfg(target_arch = "x86_64")]
+        let _ = redirect::apply();
+        reset_stacks();
+    }
 }
 
 impl Prepared {

@@ -1,5 +1,4 @@
 //! Hangs in which an experiment lets the test go on, or a future keeps a permit, although the reason is another one.
-#![expect(clippy::disallowed_methods, reason = "the threads and sleeps of a node are simulated")]
 
 use std::sync::atomic::{AtomicBool, Ordering};
 

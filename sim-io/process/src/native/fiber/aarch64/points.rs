@@ -1,0 +1,10 @@
+//! The code of AArch64 is not decoded, so its atomic operations are no points. A test with threads runs as a process there.
+
+use super::Visibility;
+
+/// It always fails.
+pub fn install() -> Result<Visibility, &'static str> {
+    Err("threads in a task node need an x86-64 processor")
+}
+
+pub(crate) fn set_gate(_is_open: bool) {}

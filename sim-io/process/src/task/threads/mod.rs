@@ -1,0 +1,459 @@
+//! The threads of a task node that is the body of a test: all its fibers within one task, and a switch possible at each point.
+//!
+//! ```text
+//!   task of the simulator ──poll──► the ready thread with the highest rank ──point or wait──► the next one ── ..
+//!            ▲                                                                                       │ none is ready, or time must pass
+//!            └───────────────────────────────────────Pending─────────────────────────────────────────┘
+//! ```
+//!
+//! | module | contents |
+//! |---|---|
+//! | `schedule` | ranks and policies, as a pure state machine |
+//! | `futexes` | waits for locks |
+//! | `forks` | gives each run a process of its own, and asks it for continuations and stacks |
+//! | `stacks` | where threads and tasks stand |
+//!
+//! Invariants: no switch falls within the simulator's code; the threads end with their node, and none runs again.
+//! Not here: the system calls of a thread, which are those of any task node.
+
+mod schedule;
+mod futexes;
+mod forks;
+mod stacks;
+
+use std::cell::{Cell, RefCell};
+use std::pin::Pin;
+use std::rc::Rc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll, Wake, Waker};
+use std::time::Duration;
+
+use sim_runtime::device::DeviceApi;
+use sim_runtime::external::needs_process;
+use sim_runtime::guest::uses_of_world;
+use sim_runtime::rng::{hash_name, mix};
+use sim_runtime::time::{Sleep, sleep};
+use sim_runtime::{Handle, work};
+
+pub use self::forks::{Course, Ending, Inquiry, Moment, report_in_fork, run_in_fork};
+use self::futexes::Futexes;
+pub use self::schedule::Continuation;
+use self::schedule::Schedule;
+use self::stacks::Stacks;
+pub use self::stacks::{DROP, Frame, Stand};
+use super::thread::{TaskThread, Wait, with_current};
+pub use crate::native::fiber::Visibility;
+pub use crate::native::fiber::points::install;
+use crate::native::fiber::{Access, Fiber, points};
+use crate::native::fork::{self, Progress};
+
+/// One seed in so many has no switches at points. It takes tokio's other freedoms instead, so that a failure needs only one kind, and
+/// its report can say which: with both, any change of the one would move the other.
+const CALM_EVERY: u64 = 4;
+
+/// The virtual time of a point, of the start of a poll, and of a wait. They are about as long as in an optimised build, so no timeout is due to them.
+const POINT_NS: u64 = 20;
+const POLL_NS: u64 = 200;
+const WAIT_NS: u64 = 1_000;
+/// Threads run for so long before the simulation's timers and sockets have a turn.
+const SLICE_NS: u64 = 50_000;
+/// In a calm run, only a thread that has made so many points without a wait takes time for them. The first use of a static makes
+/// further points, which would otherwise keep the run from repeating within one process.
+const POINTS_OF_STRETCH: u64 = 10_000;
+/// A process makes its atomic operations a hundred times as fast, and can prove that a loop waits.
+const MOST_POINTS_WITHOUT_WAIT: u64 = 1_000_000;
+/// Locks spin for fewer rounds before they wait. A longer spin may wait for a timer.
+const PAUSES_OF_SPIN: u32 = 1_000;
+
+/// The simulator's handlers use the stack of the thread that calls them.
+const LEAST_STACK_BYTES: u64 = 256 << 10;
+
+const SWITCHES: &str = "switches of threads at atomic operations";
+sim_runtime::declare_counters!(Nodes: SWITCHES);
+
+/// What the threads of a node know of one of them.
+#[derive(Default)]
+pub(super) struct Member {
+    number: Cell<usize>,
+    /// Its points, and its pauses without a write, since it has last waited or begun a poll.
+    points: Cell<u64>,
+    pauses: Cell<u32>,
+}
+
+/// The threads whose wakers were called.
+#[derive(Default)]
+struct Wakes {
+    threads: Vec<usize>,
+    /// That of the node's task, while no thread is ready.
+    task: Option<Waker>,
+}
+
+struct ThreadWaker {
+    thread: usize,
+    wakes: Arc<Mutex<Wakes>>,
+}
+
+impl Wake for ThreadWaker {
+    fn wake(self: Arc<Self>) {
+        let mut wakes = lock(&self.wakes);
+        wakes.threads.push(self.thread);
+        if let Some(task) = wakes.task.take() {
+            drop(wakes);
+            task.wake();
+        }
+    }
+}
+
+fn lock(wakes: &Mutex<Wakes>) -> MutexGuard<'_, Wakes> {
+    wakes.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// What each point changes.
+struct State {
+    schedule: Schedule,
+    /// The virtual time that the threads have used, and that has not passed yet.
+    owed_ns: u64,
+    /// The points that are not counted as work yet.
+    points: u64,
+    /// [`uses_of_world`] while the running thread is not within the simulator.
+    uses_of_world: usize,
+}
+
+pub(super) struct Threads {
+    state: RefCell<State>,
+    pub(super) futexes: Futexes,
+    /// By their numbers. `None` once one has ended.
+    all: RefCell<Vec<Option<Rc<TaskThread>>>>,
+    wakes: Arc<Mutex<Wakes>>,
+    /// No thread runs until it is over.
+    pause: RefCell<Option<Sleep>>,
+    progress: Option<&'static Progress>,
+    is_continuation: bool,
+    /// The step at which the run ends for its stacks, or 0.
+    last_step: u64,
+    stacks: Stacks,
+}
+
+impl Threads {
+    pub(super) fn new(world: &Handle) -> Self {
+        let seed = mix(world.seed(), hash_name("threads of a task node"));
+        let has_switches = !seed.is_multiple_of(CALM_EVERY) && world.takes_switches();
+        let progress = fork::progress();
+        progress.inspect(|progress| progress.has_switches.set(has_switches));
+
+        let Inquiry { continuation, stacks } = forks::inquiry();
+        let schedule = Schedule::new(seed, has_switches, continuation);
+        Self {
+            state: RefCell::new(State { schedule, owed_ns: 0, points: 0, uses_of_world: 0 }),
+            futexes: Futexes::default(),
+            all: RefCell::default(),
+            wakes: Arc::default(),
+            pause: RefCell::new(None),
+            progress,
+            is_continuation: continuation.is_some(),
+            last_step: if let Some(Moment::Step(step)) = stacks { step } else { 0 },
+            stacks: Stacks::new(stacks),
+        }
+    }
+
+    /// Returns the waker of the new thread.
+    pub(super) fn add(&self, thread: Rc<TaskThread>) -> Waker {
+        let number = self.state.borrow_mut().schedule.add();
+        thread.member.number.set(number);
+        self.all.borrow_mut().push(Some(thread));
+        Arc::new(ThreadWaker { thread: number, wakes: self.wakes.clone() }).into()
+    }
+
+    /// Runs the threads. It is ready when the first one has ended.
+    pub(super) fn poll(&self, world: &Handle, cx: &mut Context<'_>) -> Poll<()> {
+        lock(&self.wakes).task = None;
+        let (mut switches, mut choices) = (0, 0);
+        let result = loop {
+            if self.poll_pause(cx).is_pending() {
+                break Poll::Pending;
+            }
+            self.take_wakes();
+            let (best, steps) = {
+                let schedule = &self.state.borrow().schedule;
+                (schedule.best(), schedule.steps)
+            };
+            let Some(number) = best else {
+                lock(&self.wakes).task = Some(cx.waker().clone());
+                world.note_wait(cx.waker(), "its threads, all of which wait");
+                break Poll::Pending;
+            };
+            if self.last_step != 0 && steps >= self.last_step {
+                self.take_stacks(Some(number));
+                world.end_run();
+                break Poll::Pending;
+            }
+
+            choices = mix(choices, mix(steps, number as u64));
+            match self.run(number) {
+                Turn::Switches => switches += 1,
+                Turn::Waits => {}
+                Turn::Ends if number == 0 => break Poll::Ready(()),
+                Turn::Ends => {}
+                Turn::EndsRun => break Poll::Pending,
+            }
+        };
+
+        let state = &mut *self.state.borrow_mut();
+        work::add(std::mem::take(&mut state.points));
+        if state.schedule.has_switches() {
+            world.count(SWITCHES, switches);
+            world.note_choice_of_guest(choices);
+        }
+        result
+    }
+
+    /// Lets the time pass that the threads have used.
+    fn poll_pause(&self, cx: &mut Context<'_>) -> Poll<()> {
+        let pause = &mut *self.pause.borrow_mut();
+        let owed_ns = &mut self.state.borrow_mut().owed_ns;
+        if *owed_ns >= SLICE_NS {
+            *pause = Some(sleep(Duration::from_nanos(std::mem::take(owed_ns))));
+        }
+        if let Some(timer) = pause {
+            std::task::ready!(Pin::new(timer).poll(cx));
+            *pause = None;
+        }
+        Poll::Ready(())
+    }
+
+    /// After anything that may have called the waker of a thread.
+    pub(super) fn take_wakes(&self) {
+        let woken = std::mem::take(&mut lock(&self.wakes).threads);
+        for number in woken {
+            if self.all.borrow()[number].is_some() {
+                self.state.borrow_mut().schedule.wake(number);
+            }
+        }
+    }
+
+    fn run(&self, number: usize) -> Turn {
+        let thread = self.all.borrow()[number].clone().expect("a ready thread has not ended");
+        if let Err(error) = thread.fiber.resume() {
+            needs_process(&format!("cannot go on, because {error}"));
+            return Turn::EndsRun;
+        }
+        if thread.is_abandoned.get() {
+            return Turn::EndsRun;
+        }
+        if !thread.fiber.has_ended() && thread.wait.get().is_none() {
+            return Turn::Switches;
+        }
+
+        let mut state = self.state.borrow_mut();
+        state.schedule.block(number);
+        state.owed_ns += WAIT_NS;
+        self.note_progress(&state);
+        drop(state);
+        thread.member.begin_stretch();
+        if !thread.fiber.has_ended() {
+            return Turn::Waits;
+        }
+
+        self.all.borrow_mut()[number] = None;
+        self.futexes.wake(thread.fiber.futex_of_end(), u32::MAX);
+        Turn::Ends
+    }
+
+    #[inline(always)]
+    fn note_progress(&self, state: &State) {
+        if let Some(progress) = self.progress {
+            progress.steps.set(state.schedule.steps);
+        }
+    }
+
+    /// On a thread: calls `code`, which may suspend it, or add and remove the handles that a socket or a timer has.
+    pub(super) fn within_simulator<R>(&self, code: impl FnOnce() -> R) -> R {
+        let own_uses = uses_of_world().wrapping_sub(self.state.borrow().uses_of_world);
+        let result = code();
+        self.state.borrow_mut().uses_of_world = uses_of_world().wrapping_sub(own_uses);
+        result
+    }
+
+    /// On a thread, before its first instruction.
+    pub(super) fn begin(&self) {
+        self.state.borrow_mut().uses_of_world = uses_of_world();
+        sim_runtime::guest::report_needs();
+        points::set_gate(true);
+    }
+
+    /// On `thread`, which is about to make an operation.
+    pub(super) fn point(&self, thread: &TaskThread, access: Access) {
+        let member = &thread.member;
+        let mut state = self.state.borrow_mut();
+        if uses_of_world() > state.uses_of_world {
+            return;
+        }
+
+        let (number, stretch) = (member.number.get(), member.points.get() + 1);
+        member.points.set(stretch);
+        let has_switches = state.schedule.has_switches();
+        state.points += 1;
+        if has_switches || stretch > POINTS_OF_STRETCH {
+            state.owed_ns += POINT_NS;
+        }
+
+        let goes_on = state.schedule.goes_on_at(number, access);
+        self.note_progress(&state);
+        if !goes_on || state.owed_ns >= SLICE_NS || state.schedule.steps == self.last_step {
+            drop(state);
+            self.suspend_ready();
+            state = self.state.borrow_mut();
+        }
+        state.schedule.note_operation(number);
+        drop(state);
+
+        match access {
+            Access::Pause if member.pauses.get() >= PAUSES_OF_SPIN => {
+                self.within_simulator(|| thread.count_yield());
+            }
+            Access::Pause => member.pauses.set(member.pauses.get() + 1),
+            Access::Write(_) => member.pauses.set(0),
+            Access::Read(_) => {}
+        }
+        if stretch > MOST_POINTS_WITHOUT_WAIT && !has_switches {
+            thread.refuse("makes a million atomic operations without a wait");
+        }
+    }
+
+    /// On `thread`, which has called `sched_yield`.
+    pub(super) fn give_way(&self, thread: &TaskThread) {
+        if !self.state.borrow_mut().schedule.goes_on_after_yield(thread.member.number.get()) {
+            self.suspend();
+        }
+    }
+
+    /// On a thread that is not within the simulator.
+    fn suspend_ready(&self) {
+        self.suspend();
+        self.state.borrow_mut().uses_of_world = uses_of_world();
+    }
+
+    /// On a thread: returns when it is to run again.
+    pub(super) fn suspend(&self) {
+        Fiber::suspend();
+        while self.stacks.take_if_asked() {
+            Fiber::suspend();
+        }
+    }
+
+    /// `next` is the thread that would run.
+    fn take_stacks(&self, next: Option<usize>) {
+        let threads = Vec::from_iter(self.all.borrow().iter().flatten().cloned());
+        let next_address = |number| self.state.borrow().schedule.next_address(number);
+        forks::answer(self.stacks.take(&threads, next, &next_address));
+    }
+
+    /// On `starter`, which has made `fiber`.
+    pub(super) fn check_stack(starter: &TaskThread, fiber: &Fiber) {
+        if (1..LEAST_STACK_BYTES).contains(&fiber.stack_bytes()) {
+            starter.refuse("starts a thread with a small stack");
+        }
+    }
+
+    /// The node is over. Threads that have not ended keep their memory.
+    pub(super) fn end(&self) {
+        if self.stacks.is_due_at_end() {
+            self.take_stacks(None);
+        }
+        self.pause.take();
+        lock(&self.wakes).task = None;
+        self.all.take().into_iter().flatten().for_each(std::mem::forget);
+    }
+}
+
+/// How the turn of a thread has ended.
+enum Turn {
+    Switches,
+    Waits,
+    Ends,
+    EndsRun,
+}
+
+impl Member {
+    fn begin_stretch(&self) {
+        self.points.set(0);
+        self.pauses.set(0);
+    }
+}
+
+/// Calls `use_them` as code of the simulator, if the caller is a thread of a node with threads.
+#[inline]
+fn with_threads<R>(use_them: impl FnOnce(&Threads, &TaskThread) -> R) -> Option<R> {
+    with_current(|thread| {
+        let threads = thread.node.threads.as_ref()?;
+        Some(sim_guard::unwatched(|| use_them(threads, thread)))
+    })?
+}
+
+/// Whether the caller is a thread of a node with threads.
+pub fn is_inside() -> bool {
+    with_current(|thread| thread.node.threads.is_some()) == Some(true)
+}
+
+/// Whether the threads of the calling node switch at atomic operations in this run.
+pub fn has_switches() -> bool {
+    with_threads(|threads, _| threads.state.borrow().schedule.has_switches()) == Some(true)
+}
+
+/// Whether the caller's run is a continuation, of which only the kind of failure matters.
+pub(super) fn is_continuation() -> bool {
+    with_threads(|threads, _| threads.is_continuation) == Some(true)
+}
+
+/// From now on, a thread of the calling node runs until it waits.
+pub fn end_switches() {
+    with_threads(|threads, _| {
+        threads.state.borrow_mut().schedule.end_switches();
+        threads.progress.inspect(|progress| progress.has_switches.set(false));
+    });
+}
+
+/// Lets any ready thread of the calling node run next.
+pub fn offer_switch() {
+    with_threads(|threads, thread| {
+        if !threads.state.borrow_mut().schedule.goes_on_by_chance(thread.member.number.get()) {
+            threads.within_simulator(|| threads.suspend());
+        }
+    });
+}
+
+/// All threads of the calling node so far are those of its runtime.
+pub fn note_runtime() {
+    with_threads(|threads, _| threads.state.borrow_mut().schedule.note_runtime());
+}
+
+/// Calls `poll`, which polls the task that `task` names and returns whether it has ended. The main future has the name 0.
+pub fn poll_task(task: usize, poll: impl FnOnce() -> bool) {
+    let before = with_threads(|threads, thread| {
+        thread.member.begin_stretch();
+        let state = &mut *threads.state.borrow_mut();
+        // Tasks that only yield would otherwise keep the timers and the limit of work from their turn.
+        state.owed_ns += POLL_NS;
+        (state.schedule.set_between_polls(thread.member.number.get(), false), threads.stacks.begin_poll(task))
+    });
+    let has_ended = poll();
+
+    let Some((was_between_polls, outer)) = before else { return };
+    with_threads(|threads, thread| {
+        threads.state.borrow_mut().schedule.set_between_polls(thread.member.number.get(), was_between_polls);
+        threads.stacks.end_poll(outer, has_ended);
+    });
+}
+
+/// The waker of the task that the caller polls is being cloned.
+#[inline]
+pub fn note_wait() {
+    with_threads(|threads, _| threads.stacks.note_wait());
+}
+
+impl TaskThread {
+    /// Lets time pass for a long spin.
+    fn count_yield(&self) {
+        _ = self.count_towards_spin(&self.pace.yields, Wait::Call);
+    }
+}

@@ -3,6 +3,8 @@
 use std::panic::resume_unwind;
 use std::time::Duration;
 
+use crate::step::CallId;
+
 /// A check that needs no model, and is on by default. [`Search::without`](crate::Search::without) switches one off.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -99,6 +101,10 @@ impl Alarm {
 
     pub(crate) fn invalid(evidence: String) -> Self {
         Self::new(Rule::Invalid, "", evidence)
+    }
+
+    pub(crate) fn unwoken(operation: &str, id: CallId) -> Self {
+        Self::new(Rule::LostWakeUp, operation, format!("nothing has woken {id}, but one more poll ends it"))
     }
 
     pub(crate) fn note_shortened_rest(&mut self, waited: Duration) {

@@ -24,8 +24,8 @@
 //! Search::new(channel).sequences(1_000).run();
 //! ```
 //!
-//! An object that uses tokio's timers or spawns tasks needs the feature `tokio`. The manual has a tutorial (`start/calls.md`), and a
-//! reference with each step and oracle (`reference/calls.md`).
+//! An object that uses tokio's timers or spawns tasks needs the feature `tokio`. With [`Operations::on_threads`], calls can overlap on
+//! threads. The manual has a tutorial (`start/calls.md`), and a reference with each step and oracle (`reference/calls.md`).
 
 // For contributors, the modules:
 //
@@ -53,5 +53,6 @@ pub use self::alarm::Oracle;
 pub use self::declare::call::Call;
 pub use self::declare::object::Object;
 pub use self::declare::operations::Operations;
+pub use self::declare::thread_operations::ThreadOperations;
 pub use self::declare::token::Token;
 pub use self::search::Search;

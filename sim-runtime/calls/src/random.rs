@@ -15,6 +15,11 @@ impl Random {
         ((bits ^ (bits >> 31)) % end as u64) as usize
     }
 
+    /// Another generator, whose draws do not move those of this one.
+    pub(crate) fn split(&mut self) -> Self {
+        Self(self.below(usize::MAX) as u64)
+    }
+
     pub(crate) fn pick<T: Copy>(&mut self, values: &[T]) -> Option<T> {
         if values.is_empty() { None } else { Some(values[self.below(values.len())]) }
     }

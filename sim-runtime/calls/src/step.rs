@@ -49,6 +49,18 @@ pub(crate) struct CallStep {
     pub(crate) arguments: String,
 }
 
+/// A thread that runs calls. It has a letter, since the simulator's reports number all threads.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Thread {
+    A,
+    B,
+    C,
+}
+
+impl Thread {
+    pub(crate) const ALL: [Self; 3] = [Self::A, Self::B, Self::C];
+}
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Step {
     /// A choice of the declaration. It takes effect before all other steps.
@@ -70,9 +82,26 @@ pub(crate) enum Step {
     RunAll,
     /// Time passes, in which tasks run, but no call is polled.
     Wait(Duration),
+    /// The steps that follow run on this thread, while no other runs a call.
+    OnThread(Thread),
+    /// The steps that follow run on this thread, and overlap those of its neighbours of this form.
+    InParallel(Thread),
 }
 
 impl Step {
+    /// Whether it runs the code of a call or a handle.
+    pub(crate) fn needs_thread(&self) -> bool {
+        matches!(self, Self::Call(_) | Self::Drop(_)) || self.call().is_some()
+    }
+
+    /// The open call that it acts on.
+    pub(crate) fn call(&self) -> Option<CallId> {
+        match self {
+            Self::Poll(id) | Self::PollWithNewWaker(id) | Self::Cancel(id) | Self::Release(id) => Some(*id),
+            _ => None,
+        }
+    }
+
     /// The call that it starts or acts on.
     pub(crate) fn call_mut(&mut self) -> Option<&mut CallId> {
         match self {
@@ -129,7 +158,9 @@ impl Step {
             let time = Duration::from_millis(u64::from(digits.parse::<u32>().ok()?) * unit_ms);
             (time <= LONGEST_WAIT).then_some(Self::Wait(time))
         } else {
-            [Self::RunTasks, Self::RunAll].into_iter().find(|step| step.to_string() == text)
+            let of_threads =
+                Thread::ALL.into_iter().flat_map(|it| [Self::OnThread(it), Self::InParallel(it)]);
+            [Self::RunTasks, Self::RunAll].into_iter().chain(of_threads).find(|step| step.to_string() == text)
         }
     }
 }
@@ -187,6 +218,12 @@ impl fmt::Display for CallId {
     }
 }
 
+impl fmt::Display for Thread {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{self:?}")
+    }
+}
+
 impl fmt::Display for Origin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (self.call, self.earlier) {
@@ -219,6 +256,8 @@ impl fmt::Display for Step {
             Self::RunAll => f.write_str("let tasks and woken calls run"),
             Self::Wait(time) if time.subsec_millis() == 0 => write!(f, "wait {} s", time.as_secs()),
             Self::Wait(time) => write!(f, "wait {} ms", time.as_millis()),
+            Self::OnThread(thread) => write!(f, "on thread {thread}:"),
+            Self::InParallel(thread) => write!(f, "in parallel, on thread {thread}:"),
         }
     }
 }
@@ -240,7 +279,9 @@ drop tx@0+2
 let tasks run
 let tasks and woken calls run
 wait 10 s
-wait 1 ms"#;
+wait 1 ms
+on thread A:
+in parallel, on thread C:"#;
 
     #[test]
     fn each_form_is_read_and_written_alike() {

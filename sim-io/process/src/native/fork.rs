@@ -218,7 +218,6 @@ impl Fork<'_> {
         }
     }
 
-    #[expect(clippy::disallowed_methods, reason = "the fork is a real process")]
     fn is_debugged(&self) -> bool {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.id)).unwrap_or_default();
         status.lines().any(|line| line.strip_prefix("TracerPid:").is_some_and(|id| id.trim() != "0"))

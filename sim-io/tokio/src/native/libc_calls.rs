@@ -94,6 +94,7 @@ system_calls! {
     truncate64(path, len) = SYS_truncate[path, len, 0, 0, 0, 0];
     epoll_wait(fd, events, most, timeout) = SYS_epoll_wait[fd, events, most, timeout, 0, 0] | SYS_epoll_pwait[fd, events, most, timeout, 0, 8]
         after (timeout as c_int > 0).then(note_use_of_runtime),;
+    sched_yield() = SYS_sched_yield[0, 0, 0, 0, 0, 0];
     epoll_create1(flags) = SYS_epoll_create1[flags, 0, 0, 0, 0, 0];
     eventfd(count, flags) = SYS_eventfd2[count, flags, 0, 0, 0, 0];
     bind(fd, address, len) = SYS_bind[fd, address, len, 0, 0, 0];

@@ -4,6 +4,7 @@
 mod attribute;
 mod busy;
 mod calls;
+mod calls_on_threads;
 mod freedoms;
 mod hangs;
 mod late_code;

@@ -1,4 +1,8 @@
 //! Bodies with threads, whose seeds are forks in which a thread can be suspended at each atomic operation.
+#![expect(
+    clippy::disallowed_methods,
+    reason = "those of a node are simulated, and a test looks at real files"
+)]
 
 use std::path::Path;
 
@@ -137,7 +141,6 @@ fn an_optimised_build_says_what_it_hides() {
     assert_has(&text, &["not covered: switches of threads at atomic loads and stores", "opt-level = 0"]);
 }
 
-#[expect(clippy::disallowed_methods, reason = "the threads, sleeps and files of a node are simulated")]
 mod bodies {
     use std::sync::atomic::Ordering::SeqCst;
     use std::sync::atomic::{AtomicBool, AtomicU32};

@@ -1,9 +1,10 @@
 //! The argument of an operation.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::fmt::Debug;
 use std::future::poll_fn;
 use std::rc::Rc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::task::Poll;
 
 use super::choice::{self, SEPARATOR};
@@ -13,6 +14,20 @@ use crate::step::{CallId, HandleName, Origin, Step};
 
 /// One call of an operation. It gives the call its arguments, and takes its new handles and its guards.
 pub struct Call(pub(crate) Rc<CallState>);
+
+/// The arguments that a call has chosen so far. Another thread can read them also if the call's poll never returns.
+#[derive(Clone, Default)]
+pub(crate) struct Chosen(Arc<Mutex<String>>);
+
+impl Chosen {
+    pub(crate) fn text(&self) -> String {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    fn set(&self, text: &str) {
+        text.clone_into(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner));
+    }
+}
 
 pub(crate) struct CallState {
     shared: Rc<Shared>,
@@ -25,6 +40,8 @@ pub(crate) struct CallState {
     pub(crate) kept: RefCell<Vec<HandleName>>,
     /// While it holds a guard.
     pub(crate) held_units: Cell<Option<usize>>,
+    /// Only under `multi_thread`.
+    pub(crate) chosen: OnceCell<Chosen>,
 }
 
 impl CallState {
@@ -37,6 +54,7 @@ impl CallState {
             tokens: Cell::new(0),
             kept: RefCell::default(),
             held_units: Cell::new(None),
+            chosen: OnceCell::new(),
         })
     }
 
@@ -50,6 +68,9 @@ impl CallState {
                 call.arguments.push_str(SEPARATOR);
             }
             call.arguments.push_str(text);
+            if let Some(chosen) = self.chosen.get() {
+                chosen.set(&call.arguments);
+            }
         });
     }
 }

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `object` | [`Object`], the argument of a declaration |
 //! | `operations` | [`Operations`], which adds operations to a kind of handle |
+//! | `thread_operations` | [`ThreadOperations`], the same with the bounds that threads need |
 //! | `call` | [`Call`], the argument of an operation |
 //! | `token` | [`Token`], a value that counts its copies |
 //! | `shared` | the handles, the story and the random numbers, which all of these change |
@@ -11,6 +12,7 @@
 
 pub(crate) mod object;
 pub(crate) mod operations;
+pub(crate) mod thread_operations;
 pub(crate) mod call;
 pub(crate) mod token;
 pub(crate) mod shared;

@@ -13,12 +13,13 @@ use std::rc::Rc;
 use super::call::Call;
 use super::object::Object;
 use super::shared::{Slot, check_name};
+use super::thread_operations::StartOnThread;
 use crate::alarm::Alarm;
 use crate::counts::Calls;
 
-const CLONE: &str = "clone";
+pub(super) const CLONE: &str = "clone";
 
-const HAS_TYPE: &str = "a kind has one type, and a call starts only on a handle that is there";
+pub(super) const HAS_TYPE: &str = "a kind has one type, and a call starts only on a handle that is there";
 
 /// Its output is the `Debug` text of the result.
 pub(crate) type CallFuture = Pin<Box<dyn Future<Output = String>>>;
@@ -48,6 +49,7 @@ pub(crate) struct Operation {
     pub(crate) access: Access,
     pub(crate) role: Role,
     pub(crate) start: Box<dyn Fn(Slot, Call) -> CallFuture>,
+    pub(crate) start_on_thread: Option<StartOnThread>,
     pub(crate) calls: Calls,
 }
 
@@ -55,9 +57,9 @@ pub(crate) struct Operation {
 ///
 /// An operation is an async closure, also if it never waits. Stories show its `name`, its line and its result.
 pub struct Operations<'a, T> {
-    object: &'a mut Object,
-    kind: usize,
-    kind_name: &'static str,
+    pub(super) object: &'a mut Object,
+    pub(super) kind: usize,
+    pub(super) kind_name: &'static str,
     handle_type: PhantomData<fn(T)>,
 }
 
@@ -148,9 +150,12 @@ impl<'a, T: 'static> Operations<'a, T> {
     /// Calls that wait for ever are still open then. A handle that such a call uses with `&mut T` is not checked.
     #[track_caller]
     pub fn check(self, name: &'static str, holds: impl AsyncFn(&T) -> bool + 'static) -> Self {
-        let this = self.op(name, async move |handle, _| holds(handle).await);
-        this.object.operations.last_mut().expect("it was just added").role = Role::Check;
-        this
+        self.op(name, async move |handle, _| holds(handle).await).last_as_check()
+    }
+
+    pub(super) fn last_as_check(self) -> Self {
+        self.object.operations.last_mut().expect("it was just added").role = Role::Check;
+        self
     }
 
     #[track_caller]
@@ -166,6 +171,7 @@ impl<'a, T: 'static> Operations<'a, T> {
             access,
             role: Role::MayWait,
             start,
+            start_on_thread: None,
             calls,
         });
         self

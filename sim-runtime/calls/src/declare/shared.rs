@@ -6,6 +6,7 @@ use std::any::{Any, TypeId, type_name};
 use std::cell::RefCell;
 use std::rc::Rc;
 
+use super::thread_operations::{Share, ThreadSlot};
 use super::token::Ledger;
 use crate::alarm::Alarm;
 use crate::random::Random;
@@ -19,15 +20,31 @@ pub(crate) type Slot = Rc<RefCell<Option<Box<dyn Any>>>>;
 pub(crate) struct Handle {
     pub(crate) name: HandleName,
     pub(crate) slot: Slot,
+    /// Under `multi_thread`, it has the value, and `slot` is empty.
+    pub(crate) thread_slot: Option<ThreadSlot>,
 }
 
 /// The handles of one name.
 pub(crate) struct Kind {
+    pub(crate) description: Description,
+    pub(crate) handles: Vec<Handle>,
+}
+
+impl Kind {
+    pub(crate) fn new(description: Description) -> Self {
+        Self { description, handles: Vec::new() }
+    }
+}
+
+/// A kind without its handles, which other threads can have too.
+#[derive(Copy, Clone)]
+pub(crate) struct Description {
     pub(crate) name: &'static str,
     type_id: TypeId,
     type_name: &'static str,
     is_declared: bool,
-    pub(crate) handles: Vec<Handle>,
+    /// Only after `on_threads`.
+    pub(crate) share: Option<Share>,
 }
 
 pub(crate) struct Shared {
@@ -44,16 +61,17 @@ impl Shared {
     /// Returns the index of the kind, which is new unless it has been named before.
     pub(super) fn kind<T: 'static>(&self, name: &'static str) -> usize {
         let index = self.kind_of_type(name, TypeId::of::<T>(), type_name::<T>());
-        self.kinds.borrow_mut()[index].is_declared = true;
+        self.kinds.borrow_mut()[index].description.is_declared = true;
         index
     }
 
     /// The same for a handle that a call keeps. Its kind needs no declaration, unless its name looks like a mistake.
     pub(super) fn kind_of_kept<T: 'static>(&self, name: &'static str) -> usize {
         let kinds = self.kinds.borrow();
-        let of_type = kinds.iter().find(|kind| kind.is_declared && kind.type_id == TypeId::of::<T>());
-        if let Some(Kind { name: declared, .. }) =
-            of_type.filter(|_| kinds.iter().all(|kind| kind.name != name))
+        let descriptions = || kinds.iter().map(|kind| kind.description);
+        let of_type = descriptions().find(|kind| kind.is_declared && kind.type_id == TypeId::of::<T>());
+        if let Some(Description { name: declared, .. }) =
+            of_type.filter(|_| descriptions().all(|kind| kind.name != name))
         {
             let name = excerpt(name, 100);
             Alarm::invalid(format!(
@@ -67,16 +85,16 @@ impl Shared {
 
     fn kind_of_type(&self, name: &'static str, type_id: TypeId, type_name: &'static str) -> usize {
         let mut kinds = self.kinds.borrow_mut();
-        let Some(index) = kinds.iter().position(|kind| kind.name == name) else {
+        let Some(index) = kinds.iter().position(|kind| kind.description.name == name) else {
             if self.checks_names {
                 check_name(name, ".@(/");
             }
-            kinds.push(Kind { name, type_id, type_name, is_declared: false, handles: Vec::new() });
+            kinds.push(Kind::new(Description { name, type_id, type_name, is_declared: false, share: None }));
             return kinds.len() - 1;
         };
 
-        if kinds[index].type_id != type_id {
-            let declared = kinds[index].type_name;
+        if kinds[index].description.type_id != type_id {
+            let declared = kinds[index].description.type_name;
             Alarm::invalid(format!("a handle `{name}` has the type `{type_name}`: expected `{declared}`"))
                 .raise();
         }
@@ -92,9 +110,10 @@ impl Shared {
         kept: &mut Vec<HandleName>,
     ) {
         let kind = &mut self.kinds.borrow_mut()[kind];
-        let earlier = kept.iter().filter(|handle| handle.kind == kind.name).count() as u32;
-        let name = HandleName { kind: kind.name.into(), origin: Origin { call, earlier } };
-        kind.handles.push(Handle { name: name.clone(), slot: Rc::new(RefCell::new(Some(value))) });
+        let earlier = kept.iter().filter(|handle| handle.kind == kind.description.name).count() as u32;
+        let name = HandleName { kind: kind.description.name.into(), origin: Origin { call, earlier } };
+        let slot = Rc::new(RefCell::new(Some(value)));
+        kind.handles.push(Handle { name: name.clone(), slot, thread_slot: None });
         kept.push(name);
     }
 }

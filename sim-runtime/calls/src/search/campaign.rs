@@ -1,7 +1,7 @@
 //! Runs the seeds of a search or its replay, and shrinks, confirms and groups their failures.
 //!
 //! Invariant: a failing sequence counts as known only if it has the steps of a known story and passes without its trigger, or has
-//! been shrunk to a known kind.
+//! been shrunk to a known kind. On threads nothing is shrunk, and a kind has no trigger.
 
 use std::ops::RangeInclusive;
 use std::time::{Duration, Instant};
@@ -22,7 +22,7 @@ const MOST_SHRUNK_OF_ALARM: usize = 12;
 /// The search ends when the [`expense`] of its new failures has reached this sum.
 const MOST_EXPENSE: u64 = 1_000;
 
-/// An object with `select!` can need several runs of a replay to fail.
+/// An object with `select!` or a race can need several runs of a replay to fail.
 const REPLAYS: usize = 20;
 
 /// The time between two lines of progress, which `--nocapture` shows.
@@ -98,7 +98,7 @@ impl<'a> Campaign<'a> {
         valid(&first)?;
 
         let mut attempt = first.clone();
-        let replays = if self.runner.is_simulated() { 1 } else { REPLAYS };
+        let replays = if self.runner.is_simulated() && !self.runner.has_threads() { 1 } else { REPLAYS };
         for _ in 1..replays {
             if attempt.alarm.is_none() {
                 attempt = self.runner.replay(steps).await;
@@ -108,7 +108,7 @@ impl<'a> Campaign<'a> {
         if let Some(alarm) = attempt.alarm.clone().filter(|alarm| !alarm.is_hasty || first.alarm.is_some()) {
             let (confirmed, certainty) = self.confirm(attempt, &alarm).await;
             let was_only_slow =
-                first.alarm.is_none() && alarm.rule == Rule::Hung && certainty != Certainty::Confirmed;
+                first.alarm.is_none() && alarm.rule == Rule::Hung && certainty == Certainty::NotRepeated;
             if !was_only_slow {
                 self.failures.push(Failure::new(None, confirmed, certainty));
             }
@@ -122,6 +122,10 @@ impl<'a> Campaign<'a> {
             let Some(alarm) = attempt.alarm.clone() else { return Ok(()) };
             if alarm.rule == Rule::Hung && !self.checks_hangs {
                 self.counts.cut_short += 1;
+                return Ok(());
+            }
+            if self.runner.has_threads() {
+                self.merge(Failure::new(Some(seed), attempt, Certainty::NotReplayed));
                 return Ok(());
             }
             if let Some(index) = self.failure_for(&mut attempt, &alarm).await {
@@ -145,11 +149,15 @@ impl<'a> Campaign<'a> {
                 continue;
             }
 
-            match self.failures.iter_mut().find(|old| old.kind == failure.kind) {
-                Some(old) => old.merge(failure),
-                None => self.failures.push(failure),
-            }
+            self.merge(failure);
             return Ok(());
+        }
+    }
+
+    fn merge(&mut self, failure: Failure) {
+        match self.failures.iter_mut().find(|old| old.kind == failure.kind) {
+            Some(old) => old.merge(failure),
+            None => self.failures.push(failure),
         }
     }
 
@@ -209,6 +217,9 @@ impl<'a> Campaign<'a> {
     }
 
     async fn confirm(&mut self, attempt: Attempt, alarm: &Alarm) -> (Attempt, Certainty) {
+        if self.runner.has_threads() {
+            return (attempt, Certainty::NotReplayed);
+        }
         if self.runner.is_simulated() {
             return (attempt, Certainty::Confirmed);
         }

@@ -15,6 +15,8 @@ use crate::text::Name;
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Certainty {
     Confirmed,
+    /// It has happened on threads, where a replay would have other switches.
+    NotReplayed,
     /// It has happened, but no replay has failed.
     NotRepeated,
     /// It says that something never happens, and replays with more real time have passed.

@@ -46,7 +46,8 @@ const MOST_PARKS: u64 = 30_000;
 /// Runs generated sequences of calls against the object of a declaration, and fails the test if one breaks a rule.
 ///
 /// In a plain test, call [`run`](Self::run). In an async test, await the search instead, which needs the feature `tokio`. Under
-/// `#[sim_tokio::test]`, it then runs in the simulator.
+/// `#[sim_tokio::test]`, it then runs in the simulator. With `flavor = "multi_thread"`, its calls
+/// [overlap on threads](crate::Operations::on_threads).
 #[must_use = "a search does nothing until you run or await it"]
 pub struct Search {
     setup: Setup,
@@ -89,13 +90,16 @@ impl Search {
         }
     }
 
-    /// Sets the number of sequences. A plain test has 10,000, one for each seed. Under `#[sim_tokio::test]`, each seed has 100.
+    /// Sets the number of sequences. A plain test has 10,000, one for each seed. Under `#[sim_tokio::test]`, each seed has 100,
+    /// or 10 with `multi_thread`.
     pub fn sequences(mut self, count: u64) -> Self {
         self.options.sequences = Some(count);
         self
     }
 
     /// Sets the most steps of a sequence. The default is 11 to 42, and grows with the number of operations.
+    ///
+    /// With `multi_thread`, it sets the most steps before those in parallel, and the default is 6.
     pub fn steps(mut self, most: usize) -> Self {
         self.setup.most_steps = Some(most);
         self

@@ -190,7 +190,7 @@ fn write_failure(text: &mut String, failure: &Failure, test: Option<&Test>) {
     }
 
     match failure.certainty {
-        Certainty::Confirmed => {}
+        Certainty::Confirmed | Certainty::NotReplayed => {}
         Certainty::NotRepeated => {
             text.push_str("  note: replays pass, so chance or an earlier sequence has a part in it\n")
         }

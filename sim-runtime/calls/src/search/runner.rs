@@ -1,9 +1,11 @@
 //! Where sequences run.
 
 use std::ops::RangeInclusive;
+use std::rc::Rc;
 
 use super::parent::Workers;
 use crate::counts::Counts;
+use crate::sequence::threads::crew::Crew;
 use crate::sequence::{Attempt, Care, Plan, Sequence, Setup, clock};
 use crate::step::Step;
 use crate::story::Listener;
@@ -13,9 +15,9 @@ pub(super) enum Runner<'a> {
     Workers(Box<Workers>),
     /// On this thread, each on a runtime of its own.
     Here(&'a Setup),
-    /// On the runtime of a simulated node.
-    #[cfg(feature = "tokio")]
-    Node(&'a Setup, Option<Listener>),
+    /// On the runtime of a simulated node. Under `multi_thread`, a crew runs the calls.
+    #[cfg_attr(not(feature = "tokio"), expect(dead_code, reason = "a node needs tokio"))]
+    Node(&'a Setup, Option<Listener>, Option<Rc<Crew>>),
 }
 
 /// The simulator limits the work of a test. So each part of a search begins no sequence after so many parks of its runtime.
@@ -56,15 +58,20 @@ impl Runner<'_> {
         match self {
             Self::Workers(workers) => workers.run(plan, counts),
             Self::Here(setup) => run_here(setup, plan, counts, None),
-            #[cfg(feature = "tokio")]
-            Self::Node(setup, listener) => {
-                Sequence { setup, counts, listener: *listener, shows_waits: false }.run(plan).await
+            Self::Node(setup, listener, crew) => {
+                Sequence { setup, counts, listener: *listener, shows_waits: false, crew: crew.clone() }
+                    .run(plan)
+                    .await
             }
         }
     }
 
     pub(super) fn is_simulated(&self) -> bool {
         !matches!(self, Self::Workers(_) | Self::Here(_))
+    }
+
+    pub(super) fn has_threads(&self) -> bool {
+        matches!(self, Self::Node(.., Some(_)))
     }
 
     pub(super) fn has(&self, budget: Budget) -> bool {
@@ -86,7 +93,7 @@ pub(super) fn run_here(
     counts: &mut Counts,
     listener: Option<Listener>,
 ) -> Attempt {
-    let mut sequence = Sequence { setup, counts, listener, shows_waits: false };
+    let mut sequence = Sequence { setup, counts, listener, shows_waits: false, crew: None };
     // Without the box, an unoptimised build copies the future at each function that it passes through.
     clock::block_on(Box::pin(sequence.run(plan)))
 }

@@ -6,6 +6,7 @@
 use std::env;
 use std::hash::{BuildHasher, RandomState};
 use std::pin::Pin;
+use std::rc::Rc;
 
 use tokio::runtime::{Handle, RuntimeFlavor};
 
@@ -28,6 +29,20 @@ const SEQUENCES: u64 = 100;
 
 /// One seed in a hundred can check too little by chance, which would fail the test. So such a seed goes on, up to this number.
 const SEQUENCES_FOR_GAP: u64 = 3_000;
+
+/// A seed has one policy for its switches, and the search for a race runs it some hundred times. So with threads, many short seeds are best.
+const SEQUENCES_ON_THREADS: u64 = 10;
+
+/// The oracles that hold whatever the switches were. The others need to know the order of calls.
+const RULES_ON_THREADS: [Rule; 7] = [
+    Rule::LostWakeUp,
+    Rule::SecondCall,
+    Rule::NoRest,
+    Rule::Hung,
+    Rule::Panic,
+    Rule::DroppedTwice,
+    Rule::Leaked,
+];
 
 impl IntoFuture for Search {
     type Output = ();
@@ -56,22 +71,41 @@ impl IntoFuture for Search {
 
 async fn run(search: &Search) -> Result<Report, String> {
     let stories = search.check()?;
-    if Handle::current().runtime_flavor() != RuntimeFlavor::CurrentThread {
-        return Err("a search needs a runtime with one thread: remove `flavor = \"multi_thread\"`".to_owned());
-    }
+    let has_threads = Handle::current().runtime_flavor() != RuntimeFlavor::CurrentThread;
+    let (crew, sequences) =
+        if has_threads { (Some(Rc::default()), SEQUENCES_ON_THREADS) } else { (None, SEQUENCES) };
 
     let known = if stories.is_empty() { &search.options.known } else { &[][..] };
-    let mut campaign = Campaign::new(Runner::Node(&search.setup, listener()), known, true);
-    let report = if stories.is_empty() {
-        search_seed(&mut campaign, search.options.sequences.unwrap_or(SEQUENCES)).await?
+    let mut campaign = Campaign::new(Runner::Node(&search.setup, listener(), crew), known, true);
+    let mut report = if stories.is_empty() {
+        search_seed(&mut campaign, search.options.sequences.unwrap_or(sequences)).await?
     } else {
         super::replay(&mut campaign, &stories).await?
     };
 
-    if let Some(failure) = campaign.new_failures().next() {
+    if has_threads {
+        report.summary += &oracles_on_threads(search);
+        // The simulator finds a race by comparing panics. With its story, a panic would also depend on switches that are harmless.
+        if let Some(failure) = campaign.new_failures().next() {
+            report.error.iter().for_each(|error| eprintln!("{error}"));
+            report.error = Some(format!("failure: {}: {}", failure.kind, failure.alarm.evidence));
+        }
+    } else if let Some(failure) = campaign.new_failures().next() {
         wait_as_in(failure, search).await;
     }
     Ok(report)
+}
+
+fn oracles_on_threads(search: &Search) -> String {
+    let applied = Vec::from_iter(
+        RULES_ON_THREADS.into_iter().filter(|rule| search.setup.checks(*rule)).map(Rule::name),
+    );
+    format!(
+        "  oracles on threads: {}\n  not on threads: {}, {}\n",
+        [&applied[..], &["and your own `must_end`, checks and limit"]].concat().join(", "),
+        Rule::LostToken.name(),
+        Rule::Order.name()
+    )
 }
 
 async fn search_seed(campaign: &mut Campaign<'_>, sequences: u64) -> Result<Report, String> {
@@ -98,7 +132,8 @@ async fn wait_as_in(failure: &Failure, search: &Search) {
     let steps = failure.attempt.steps();
     for _ in 0..3 * MOST_TRIES {
         let counts = &mut Counts::default();
-        let mut sequence = Sequence { setup: &search.setup, counts, listener: None, shows_waits: true };
+        let mut sequence =
+            Sequence { setup: &search.setup, counts, listener: None, shows_waits: true, crew: None };
         if sequence.run(Plan::Steps(&steps, Care::AllTimers)).await.alarm.is_some() {
             return;
         }

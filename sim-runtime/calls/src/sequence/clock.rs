@@ -32,7 +32,25 @@ pub(crate) fn has_tasks() -> bool {
 
 /// How often the runtime has waited for a timer. That measures the cost of time that passes.
 pub(crate) fn parks() -> u64 {
-    Handle::current().metrics().worker_park_count(0)
+    let metrics = Handle::current().metrics();
+    (0..metrics.num_workers()).map(|worker| metrics.worker_park_count(worker)).sum()
+}
+
+/// A number that changes before any worker runs a task. `None` while one is awake.
+pub(crate) fn idle_since() -> Option<u64> {
+    let metrics = Handle::current().metrics();
+    // The count of a parked worker is odd.
+    let counts = (0..metrics.num_workers()).map(|worker| metrics.worker_park_unpark_count(worker));
+    counts.map(|count| Some(count).filter(|count| count % 2 == 1)).sum()
+}
+
+/// Lets `code` use the caller's runtime from another thread.
+pub(crate) fn within_runtime(code: impl FnOnce() + Send) -> impl FnOnce() + Send {
+    let runtime = Handle::current();
+    move || {
+        let _entered = runtime.enter();
+        code();
+    }
 }
 
 pub(crate) async fn run_tasks() {

@@ -39,18 +39,18 @@ enum StepKind {
     Wait,
 }
 
-struct Mix {
+pub(super) struct Mix {
     steps: usize,
     most_waiting: usize,
     /// Indexes into the operations of the object.
-    operations: Vec<usize>,
+    pub(super) operations: Vec<usize>,
     /// The kinds of step with their weights.
     weights: [(StepKind, usize); 11],
     total_weight: usize,
 }
 
 impl Mix {
-    fn draw(world: &World<'_>, random: &mut Random) -> Self {
+    pub(super) fn draw(world: &World<'_>, random: &mut Random) -> Self {
         let declared = &world.object.operations;
         let quarters_left_out = if declared.len() < 3 { 0 } else { random.below(3) };
         let mut operations = Vec::with_capacity(declared.len());
@@ -125,7 +125,12 @@ pub(super) async fn apply_steps(world: &mut World<'_>) -> Result<(), Alarm> {
     Ok(())
 }
 
-fn draw_step(world: &World<'_>, mix: &Mix, are_tasks_idle: bool, random: &mut Random) -> Option<Step> {
+pub(super) fn draw_step(
+    world: &World<'_>,
+    mix: &Mix,
+    are_tasks_idle: bool,
+    random: &mut Random,
+) -> Option<Step> {
     let kind = mix.draw_kind(random);
     let mut call = |holds: bool, must_be_woken: bool| {
         let mut candidates = Vec::new();

@@ -13,6 +13,7 @@
 //! | `generate` | draws steps |
 //! | `oracles` | judges it after the last step |
 //! | `order` | looks for a sequential order of its calls |
+//! | `threads` | runs its calls on threads, under `multi_thread` |
 //! | `panics` | notices the panics of calls and tasks |
 
 #[cfg_attr(not(feature = "tokio"), path = "no_clock.rs")]
@@ -23,6 +24,7 @@ mod rest;
 mod generate;
 mod oracles;
 mod order;
+pub(crate) mod threads;
 pub(crate) mod panics;
 
 use std::mem::ManuallyDrop;
@@ -30,6 +32,9 @@ use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use self::panics::WatchOfAll;
+use self::threads::crew::Crew;
+use self::threads::parts::Threads;
 use self::world::World;
 use crate::alarm::{Alarm, Oracle, Rule};
 use crate::counts::{CheckRow, Counts};
@@ -127,6 +132,8 @@ pub(crate) struct Sequence<'a> {
     pub(crate) listener: Option<Listener>,
     /// After a failure, the object stays, and the caller's own task waits for the call that has failed.
     pub(crate) shows_waits: bool,
+    /// Only under `multi_thread`.
+    pub(crate) crew: Option<Rc<Crew>>,
 }
 
 impl Sequence<'_> {
@@ -135,7 +142,7 @@ impl Sequence<'_> {
         let Plan::Seed(seed) = plan else { return self.run_both_ways(plan).await.attempt };
 
         let mut run = self.run_once(plan, seed % SEEDS_PER_REPLACING == 0).await;
-        if run.is_suspicion {
+        if run.is_suspicion && self.crew.is_none() {
             run = self.run_both_ways(Plan::Steps(&run.attempt.steps(), Care::AllTimers)).await;
         }
 
@@ -154,10 +161,16 @@ impl Sequence<'_> {
     }
 
     async fn run_once(&mut self, plan: Plan<'_>, replaces_calls: bool) -> Run {
+        let _watch = self.crew.as_ref().map(|_| WatchOfAll::begin());
         let shared = new_shared(plan, self.listener);
         // After a panic or a double drop, destructors could abort the process, and so hide the first failure.
         let mut world = ManuallyDrop::new(World::new(self.setup, shared.clone(), plan));
         world.replaces_calls = replaces_calls;
+        if let Some(crew) = &self.crew {
+            world.threads = Some(Threads::new(crew.clone()));
+            // No second run can confirm a suspicion.
+            world.care = world.care.max(Care::AllTimers);
+        }
         let mut of_replay = Counts::default();
         let counts = if matches!(plan, Plan::Seed(_)) { &mut *self.counts } else { &mut of_replay };
         let result = panics::catch(Box::pin(run_and_judge(&mut world, plan, counts))).await;
@@ -180,6 +193,10 @@ impl Sequence<'_> {
                 world.drop_object();
                 drop(ManuallyDrop::into_inner(world));
             });
+        }
+
+        if let Some(crew) = self.crew.as_ref().filter(|_| alarm.is_some() || is_cut_short) {
+            crew.dismiss();
         }
 
         let story = std::mem::take(&mut shared.story.borrow_mut().lines);
@@ -208,6 +225,8 @@ async fn run_and_judge(world: &mut World<'_>, plan: Plan<'_>, counts: &mut Count
     let result = async {
         world.declare().await?;
         match plan {
+            Plan::Seed(_) if world.threads.is_some() => threads::generate::apply_steps(world).await?,
+            Plan::Steps(steps, _) if world.threads.is_some() => world.replay_on_threads(steps).await?,
             Plan::Seed(_) => generate::apply_steps(world).await?,
             Plan::Steps(steps, _) => {
                 for step in steps {

@@ -15,6 +15,14 @@ pub(crate) fn parks() -> u64 {
     0
 }
 
+pub(crate) fn idle_since() -> Option<u64> {
+    Some(0)
+}
+
+pub(crate) fn within_runtime(code: impl FnOnce() + Send) -> impl FnOnce() + Send {
+    code
+}
+
 pub(crate) async fn run_tasks() {}
 
 pub(crate) async fn sleep(time: Duration, _: &mut dyn FnMut(&mut Context<'_>) -> bool) -> Duration {

@@ -13,6 +13,7 @@
 //! Not here: the rules that hold after every poll (`world.rs`).
 
 use super::rest::Quiet;
+use super::threads::wake_ups;
 use super::world::{Polled, World, allows};
 use super::{Care, clock, order};
 use crate::alarm::{Alarm, Rule};
@@ -41,6 +42,9 @@ pub(super) async fn judge(world: &mut World<'_>, counts: &mut Counts) -> Result<
     if world.object.most_units.is_some() {
         count(world, "the limit on holders".into(), true, world.has_had_holder);
     }
+    if let Some(threads) = &world.threads {
+        count(world, "steps in parallel".into(), false, threads.has_overlapped);
+    }
     let is_sequential = world.object.is_sequential;
     let lines_before_end = drop_everything(world, counts).await?;
 
@@ -50,7 +54,7 @@ pub(super) async fn judge(world: &mut World<'_>, counts: &mut Counts) -> Result<
             Some(history) => order::expect_order(world, &history).await?,
             None => false,
         };
-        count(world, "the sequential order".into(), true, is_judged);
+        count(world, "the sequential order".into(), world.threads.is_none(), is_judged);
     }
     Ok(())
 }
@@ -75,6 +79,10 @@ async fn rest_and_poll(world: &mut World<'_>, quiet: Quiet) -> Result<(), Alarm>
         return Ok(());
     }
 
+    if world.threads.is_some() {
+        return wake_ups::poll_once_more(world, waiting_calls(world)).await;
+    }
+
     let mut polled = Vec::new();
     for id in waiting_calls(world) {
         // The poll of an earlier call may have woken this one.
@@ -84,8 +92,7 @@ async fn rest_and_poll(world: &mut World<'_>, quiet: Quiet) -> Result<(), Alarm>
         let name = world.name_of(index);
         if world.poll_quietly(index) != Polled::Waits {
             world.check_invariants()?;
-            let evidence = format!("nothing has woken {id}, but one more poll ends it");
-            return Err(Alarm::new(Rule::LostWakeUp, name, evidence));
+            return Err(Alarm::unwoken(name, id));
         }
         polled.push((id, name));
     }
@@ -147,7 +154,9 @@ async fn expect_ends(world: &mut World<'_>) -> Result<(), Alarm> {
 }
 
 async fn run_checks(world: &mut World<'_>) -> Result<(), Alarm> {
-    if world.care > Care::Quick && world.object.operations.iter().any(|it| it.role == Role::Check) {
+    let has_checks = world.object.operations.iter().any(|it| it.role == Role::Check);
+    let spares_timers = has_checks && is_ticking_on_threads(world).await?;
+    if world.care > Care::Quick && has_checks && !spares_timers {
         rest_without_guards(world).await?;
     }
 
@@ -165,8 +174,13 @@ async fn run_checks(world: &mut World<'_>) -> Result<(), Alarm> {
         count(world, format!("the check `{name}`").into(), true, !handles.is_empty());
 
         for handle in handles {
-            if !holds(world, index, &handle).await? {
-                // A check can change the object, so it is not simply tried again later.
+            let mut has_held = holds(world, index, &handle).await?;
+            if !has_held && spares_timers {
+                rest_without_guards(world).await?;
+                has_held = holds(world, index, &handle).await?;
+            }
+            if !has_held {
+                // A check can change the object, so where a second run is possible, it is not simply tried again later.
                 world.is_suspicion = true;
                 let evidence =
                     format!("the check returns false for {handle}, at rest and with no guard held");
@@ -175,6 +189,16 @@ async fn run_checks(world: &mut World<'_>) -> Result<(), Alarm> {
         }
     }
     Ok(())
+}
+
+/// Whether timers still fire at rest. On threads no sequence runs twice, so each would wait for all of them, and use up its seed's budget.
+async fn is_ticking_on_threads(world: &mut World<'_>) -> Result<bool, Alarm> {
+    if world.threads.is_none() || !clock::has_tasks() {
+        return Ok(false);
+    }
+    let parks_before = clock::parks();
+    world.rest(Quiet::SECOND).await?;
+    Ok(clock::parks() > parks_before)
 }
 
 /// Runs a check on a handle.
@@ -210,6 +234,10 @@ async fn holds(world: &mut World<'_>, check: usize, handle: &HandleName) -> Resu
 /// sets the queue moving, and waits in its place. In a fair queue it does neither, unless the first call is cancelled.
 async fn call_anew(world: &mut World<'_>) -> Result<(), Alarm> {
     if !world.setup.checks(Rule::SecondCall) || !world.has_waiting_call() {
+        return Ok(());
+    }
+    if is_ticking_on_threads(world).await? {
+        count(world, "the second call beside a periodic task".into(), false, false);
         return Ok(());
     }
     if world.care > Care::Quick {

@@ -1,4 +1,4 @@
-//! Notices the panics of the thread that runs a sequence. A runtime catches those of its tasks, so only the hook sees them.
+//! Notices the panics of the threads that run a sequence. A runtime catches those of its tasks, so only the hook sees them.
 //!
 //! Invariant: outside sequences, the hook does what the previous one did.
 
@@ -6,8 +6,8 @@ use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
 use std::panic::{self, AssertUnwindSafe, PanicHookInfo, catch_unwind};
 use std::pin::Pin;
-use std::sync::Once;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, MutexGuard, Once, PoisonError};
 use std::task::Poll;
 
 use crate::alarm::{Alarm, Rule};
@@ -19,11 +19,39 @@ thread_local! {
     static FIRST: RefCell<Option<Alarm>> = const { RefCell::new(None) };
 }
 
+static WATCHES_ALL: AtomicBool = AtomicBool::new(false);
+/// It takes the place of `FIRST` while all threads are watched.
+static FIRST_OF_ALL: Mutex<Option<Alarm>> = Mutex::new(None);
+
 static PRINTS_ALL: AtomicBool = AtomicBool::new(false);
 
 /// For a worker, whose output is shown with a story. The unwinding of a panic can hang or abort before that panic becomes an alarm.
 pub(crate) fn print_all() {
     PRINTS_ALL.store(true, Ordering::Relaxed);
+}
+
+/// Watches all threads for as long as it lives. That is for `multi_thread`, where the process has no other test.
+pub(super) struct WatchOfAll(());
+
+impl WatchOfAll {
+    pub(super) fn begin() -> Self {
+        WATCHES_ALL.store(true, Ordering::Relaxed);
+        Self(())
+    }
+}
+
+impl Drop for WatchOfAll {
+    fn drop(&mut self) {
+        WATCHES_ALL.store(false, Ordering::Relaxed);
+    }
+}
+
+/// `None` unless all threads are watched.
+fn first_of_all() -> Option<MutexGuard<'static, Option<Alarm>>> {
+    if !WATCHES_ALL.load(Ordering::Relaxed) {
+        return None;
+    }
+    Some(FIRST_OF_ALL.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
 /// Watches this thread for as long as it lives.
@@ -36,7 +64,13 @@ impl Watch {
         static HOOK: Once = Once::new();
         HOOK.call_once(|| {
             let previous = panic::take_hook();
-            panic::set_hook(Box::new(move |info| if IS_WATCHED.get() { note(info) } else { previous(info) }));
+            panic::set_hook(Box::new(move |info| {
+                if IS_WATCHED.get() || WATCHES_ALL.load(Ordering::Relaxed) {
+                    note(info)
+                } else {
+                    previous(info)
+                }
+            }));
         });
         Self { was_watched: IS_WATCHED.replace(true) }
     }
@@ -58,8 +92,7 @@ fn note(info: &PanicHookInfo<'_>) {
 
     // std ends the process after a panic of its own, such as that for a panic within a destructor.
     let ends_process = cfg!(panic = "abort") || file.replace('\\', "/").ends_with("core/src/panicking.rs");
-    let _ = FIRST.try_with(|first| {
-        let mut first = first.borrow_mut();
+    let keep = |first: &mut Option<Alarm>| {
         if PRINTS_ALL.load(Ordering::Relaxed) {
             eprintln!("{evidence}");
         } else if ends_process {
@@ -67,7 +100,11 @@ fn note(info: &PanicHookInfo<'_>) {
             eprintln!("{evidence}");
         }
         first.get_or_insert(Alarm::new(Rule::Panic, &place, evidence));
-    });
+    };
+    match first_of_all() {
+        Some(mut first) => keep(&mut first),
+        None => _ = FIRST.try_with(|first| keep(&mut first.borrow_mut())),
+    }
 }
 
 /// A file of a dependency, from the folder of its crate on: the rest differs between machines, and would spoil a known failure.
@@ -78,7 +115,7 @@ fn short_path(file: &str) -> String {
 }
 
 pub(super) fn take() -> Option<Alarm> {
-    FIRST.take()
+    first_of_all().map_or_else(|| FIRST.take(), |mut first| first.take())
 }
 
 pub(super) fn ignore(code: impl FnOnce()) {

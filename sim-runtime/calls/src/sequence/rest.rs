@@ -4,9 +4,10 @@ use std::future::poll_fn;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use super::world::{Polled, TASKS, World};
+use super::world::{Home, Polled, TASKS, World};
 use super::{Care, clock, note_progress};
 use crate::alarm::{Alarm, Rule};
+use crate::park;
 use crate::text::grouped;
 
 /// So many rounds of polls without an end or a timer are no rest. A call that moves a byte in each round can still fill a small buffer.
@@ -16,6 +17,9 @@ const MOST_TOLD_ROUNDS: u32 = 8;
 
 /// The resolution of tokio's timers.
 const TICK: Duration = Duration::from_millis(1);
+
+/// In this simulated time, workers run the tasks that are ready.
+const TURN_OF_WORKERS: Duration = Duration::from_micros(100);
 
 /// A thread that has work for a call is expected to do it within this time.
 const REAL_TIME: Duration = Duration::from_millis(50);
@@ -92,10 +96,10 @@ impl World<'_> {
                 if self.poll_woken_calls(rounds)? {
                     left = quiet.time;
                     rounds = 0;
-                } else if rounds > 1 && clock::has_tasks() {
+                } else if rounds > 1 && (self.threads.is_some() || clock::has_tasks()) {
                     // A call may wake itself until a task has done something.
                     self.enter(TASKS);
-                    clock::run_tasks().await;
+                    self.run_tasks().await;
                 }
                 continue;
             }
@@ -104,7 +108,9 @@ impl World<'_> {
             if parks > quiet.most_parks && !left.is_zero() && quiet.is_for_all_timers() {
                 self.shortened_rest = Some(quiet.time - left);
             }
-            if left.is_zero() || parks > quiet.most_parks || (!has_tasks && !self.has_waiting_call()) {
+            // Under `multi_thread`, the object may also have threads of its own.
+            let may_change = has_tasks || self.threads.is_some() || self.has_waiting_call();
+            if left.is_zero() || parks > quiet.most_parks || !may_change {
                 return self.check_invariants();
             }
 
@@ -121,6 +127,25 @@ impl World<'_> {
                     longest_sleep = (16 * longest_sleep).min(quiet.time);
                 }
             }
+        }
+    }
+
+    pub(super) async fn run_tasks(&self) {
+        match self.threads {
+            Some(_) => _ = park::sleep(TURN_OF_WORKERS, &mut |_| false),
+            None => clock::run_tasks().await,
+        }
+    }
+
+    /// Under `multi_thread`, a timer of tokio would wake a worker, and would fire together with those of the object.
+    async fn sleep(
+        &self,
+        time: Duration,
+        is_interrupted: &mut dyn FnMut(&mut Context<'_>) -> bool,
+    ) -> Duration {
+        match self.threads {
+            Some(_) => park::sleep(time, is_interrupted),
+            None => clock::sleep(time, is_interrupted).await,
         }
     }
 
@@ -159,7 +184,7 @@ impl World<'_> {
         let mut left = time;
         while !left.is_zero() {
             let part = left.min(Quiet::SECOND.time);
-            clock::sleep(part, &mut |_| false).await;
+            self.sleep(part, &mut |_| false).await;
             note_progress();
             left -= part;
         }
@@ -171,7 +196,7 @@ impl World<'_> {
             self.sleeper.replace(Some(cx.waker().clone()));
             self.first_woken_call().is_some()
         };
-        let slept = clock::sleep(time, &mut is_woken).await;
+        let slept = self.sleep(time, &mut is_woken).await;
         self.sleeper.replace(None);
         slept
     }
@@ -189,7 +214,8 @@ impl World<'_> {
     /// timer with the line at which each task waits.
     pub(super) async fn wait_for_failed_call(&mut self) {
         let Some(index) = self.failed_call.and_then(|id| self.waiting_call(id)) else { return };
-        let _ = poll_fn(|cx| Poll::Ready(self.calls[index].future.as_mut().poll(cx))).await;
+        let Home::Here(future) = &mut self.calls[index].home else { return };
+        let _ = poll_fn(|cx| Poll::Ready(future.as_mut().poll(cx))).await;
         clock::sleep(TICK, &mut |_| false).await;
     }
 }

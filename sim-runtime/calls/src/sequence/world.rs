@@ -12,15 +12,16 @@ use std::time::Duration;
 
 use super::order::History;
 use super::rest::Quiet;
+use super::threads::parts::Threads;
 use super::wakers::{CallWaker, Sleeper};
-use super::{Care, Plan, Setup, clock, note_progress, panics};
+use super::{Care, Plan, Setup, note_progress, panics};
 use crate::alarm::{Alarm, Rule};
 use crate::counts::{CheckRow, Counts, OperationRow};
 use crate::declare::call::{Call, CallState};
 use crate::declare::object::Object;
 use crate::declare::operations::{Access, CallFuture, Operation, Role};
 use crate::declare::shared::{Handle, Shared};
-use crate::step::{CallId, CallStep, HandleName, Step};
+use crate::step::{CallId, CallStep, HandleName, Step, Thread};
 use crate::story::{Change, Line};
 use crate::text::start_of;
 
@@ -28,12 +29,18 @@ const MOST_RESULT_LETTERS: usize = 100;
 
 pub(super) const TASKS: &str = "background tasks";
 
+/// Where the future of a call is.
+pub(super) enum Home {
+    Here(CallFuture),
+    Thread(Thread),
+}
+
 pub(super) struct OpenCall {
     pub(super) id: CallId,
     /// Its index in [`Object::operations`].
     pub(super) operation: usize,
     pub(super) state: Rc<CallState>,
-    pub(super) future: CallFuture,
+    pub(super) home: Home,
     pub(super) waker: CallWaker,
     /// It has gone on after a guard.
     pub(super) was_released: bool,
@@ -84,6 +91,8 @@ pub(super) struct World<'a> {
     /// It must not be dropped.
     pub(super) is_broken: bool,
     pub(super) has_had_holder: bool,
+    /// Only under `multi_thread`.
+    pub(super) threads: Option<Threads>,
 }
 
 impl<'a> World<'a> {
@@ -118,6 +127,7 @@ impl<'a> World<'a> {
             checks: Vec::new(),
             is_broken: false,
             has_had_holder: false,
+            threads: None,
         }
     }
 
@@ -128,7 +138,9 @@ impl<'a> World<'a> {
         if let Some((name, _)) = self.object.wanted.get_mut().first() {
             return Err(Alarm::invalid(format!("the declaration has no choice `{name}`")));
         }
-        if self.object.is_sequential {
+        if self.threads.is_some() {
+            self.share_handles()?;
+        } else if self.object.is_sequential {
             self.history = Some(History::default());
         }
         self.check_invariants()
@@ -138,6 +150,11 @@ impl<'a> World<'a> {
     pub(super) async fn apply(&mut self, step: &Step) -> Result<bool, Alarm> {
         let is_possible = match step {
             Step::Choose { .. } => true,
+            Step::OnThread(_) | Step::InParallel(_) => {
+                return Err(Alarm::invalid(format!(
+                    "`{step}` needs a test with `#[sim_tokio::test(flavor = \"multi_thread\")]`"
+                )));
+            }
             Step::Call(call) => self.start(self.operation_of(call)?, call),
             Step::Poll(id) | Step::PollWithNewWaker(id) => self.poll_as_step(*id, step).is_some(),
             Step::Cancel(id) => self.cancel(*id)?,
@@ -145,7 +162,7 @@ impl<'a> World<'a> {
             Step::Drop(handle) => self.drop_handle(handle)?,
             Step::RunTasks => {
                 self.tell(step.clone(), TASKS);
-                clock::run_tasks().await;
+                self.run_tasks().await;
                 true
             }
             Step::RunAll => {
@@ -164,7 +181,7 @@ impl<'a> World<'a> {
         Ok(is_possible)
     }
 
-    fn operation_of(&self, call: &CallStep) -> Result<usize, Alarm> {
+    pub(super) fn operation_of(&self, call: &CallStep) -> Result<usize, Alarm> {
         let CallStep { handle: HandleName { kind, .. }, operation: name, .. } = call;
         let is_named = |it: &Operation| it.name == name && it.kind_name == kind && it.role != Role::Check;
         let index = self.object.operations.iter().position(is_named);
@@ -172,7 +189,11 @@ impl<'a> World<'a> {
     }
 
     pub(super) fn start(&mut self, operation: usize, step: &CallStep) -> bool {
-        let Operation { kind, access, name, place, .. } = self.object.operations[operation];
+        if self.threads.is_some() {
+            return self.step_on_thread(Step::Call(step.clone()), Some(operation));
+        }
+
+        let Operation { kind, access, .. } = self.object.operations[operation];
         let slot = {
             let handles = &mut self.shared.kinds.borrow_mut()[kind].handles;
             let is_target =
@@ -181,6 +202,22 @@ impl<'a> World<'a> {
             if access == Access::Consuming { handles.remove(index).slot } else { handles[index].slot.clone() }
         };
 
+        let home = |operation: &Operation, call| Home::Here((operation.start)(slot, call));
+        let line = self.open(operation, step, CallWaker::new(&self.sleeper), home);
+        let polled = self.poll(self.calls.len() - 1, Some(line));
+        self.count_start(operation, &polled);
+        true
+    }
+
+    /// Adds a call before its first poll, and returns its line.
+    pub(super) fn open(
+        &mut self,
+        operation: usize,
+        step: &CallStep,
+        waker: CallWaker,
+        home: impl FnOnce(&Operation, Call) -> Home,
+    ) -> usize {
+        let Operation { name, place, .. } = self.object.operations[operation];
         let id = step.id;
         self.last_call = self.last_call.max(id);
         // The call adds the arguments that it really chooses.
@@ -193,16 +230,18 @@ impl<'a> World<'a> {
         }
 
         let state = CallState::new(self.shared.clone(), id, line, step.arguments.clone());
-        let future = (self.object.operations[operation].start)(slot, Call(state.clone()));
-        let waker = CallWaker::new(&self.sleeper);
+        let home = home(&self.object.operations[operation], Call(state.clone()));
         let is_added = self.is_judging;
-        self.calls.push(OpenCall { id, operation, state, future, waker, was_released: false, is_added });
+        self.calls.push(OpenCall { id, operation, state, home, waker, was_released: false, is_added });
 
         self.shared.story.borrow_mut().edit(line, |line| line.place = Some(place));
         self.object.operations[operation].calls.started += u64::from(!is_added);
-        let waits = self.poll(self.calls.len() - 1, Some(line)) == Polled::Waits;
-        self.object.operations[operation].calls.waited += u64::from(waits && !is_added);
-        true
+        line
+    }
+
+    pub(super) fn count_start(&mut self, operation: usize, first: &Polled) {
+        self.object.operations[operation].calls.waited +=
+            u64::from(*first == Polled::Waits && !self.is_judging);
     }
 
     pub(super) fn waiting_call(&self, id: CallId) -> Option<usize> {
@@ -248,10 +287,28 @@ impl<'a> World<'a> {
     /// `line` gets the result.
     fn poll(&mut self, index: usize, line: Option<usize>) -> Polled {
         let call = &mut self.calls[index];
-        let id = call.id;
         let kept_before = call.state.kept.borrow().len();
-        call.waker.clear();
-        let polled = match call.future.as_mut().poll(&mut Context::from_waker(&call.waker.waker)) {
+        let poll = match call.home {
+            Home::Here(ref mut future) => {
+                call.waker.clear();
+                future.as_mut().poll(&mut Context::from_waker(&call.waker.waker))
+            }
+            Home::Thread(thread) => self.poll_on(thread, index),
+        };
+        self.tell_poll(index, poll, line, kept_before)
+    }
+
+    /// Before that poll, the call had kept so many handles.
+    pub(super) fn tell_poll(
+        &mut self,
+        index: usize,
+        poll: Poll<String>,
+        line: Option<usize>,
+        kept_before: usize,
+    ) -> Polled {
+        let call = &self.calls[index];
+        let id = call.id;
+        let polled = match poll {
             Poll::Ready(result) => Polled::Returns(result),
             Poll::Pending if call.holds() => Polled::Holds,
             Poll::Pending => Polled::Waits,
@@ -299,12 +356,15 @@ impl<'a> World<'a> {
 
     pub(super) fn cancel(&mut self, id: CallId) -> Result<bool, Alarm> {
         let Some(index) = self.waiting_call(id) else { return Ok(false) };
+        if self.threads.is_some() {
+            // Tasks may drop tokens at the same time, so no loss is blamed on the cancellation.
+            return Ok(self.step_on_thread(Step::Cancel(id), None));
+        }
         let name = self.name_of(index);
         self.tell(Step::Cancel(id), name);
 
-        let call = self.calls.remove(index);
-        let operation = &mut self.object.operations[call.operation];
-        operation.calls.cancelled += u64::from(!call.is_added);
+        let call = self.remove_cancelled(index);
+        let operation = &self.object.operations[call.operation];
         // Such a call may own a receiver with its messages, or a value that it has received.
         let may_own_tokens = operation.access == Access::Consuming || call.was_released;
         match &mut self.history {
@@ -325,7 +385,16 @@ impl<'a> World<'a> {
         }
     }
 
+    pub(super) fn remove_cancelled(&mut self, index: usize) -> OpenCall {
+        let call = self.calls.remove(index);
+        self.object.operations[call.operation].calls.cancelled += u64::from(!call.is_added);
+        call
+    }
+
     pub(super) fn release(&mut self, id: CallId) -> bool {
+        if self.threads.is_some() {
+            return self.step_on_thread(Step::Release(id), None);
+        }
         let Some(index) = self.calls.iter().position(|call| call.id == id && call.holds()) else {
             return false;
         };
@@ -343,7 +412,7 @@ impl<'a> World<'a> {
     fn drop_handle(&mut self, name: &HandleName) -> Result<bool, Alarm> {
         let handle = {
             let mut kinds = self.shared.kinds.borrow_mut();
-            let Some(kind) = kinds.iter_mut().find(|kind| kind.name == name.kind) else {
+            let Some(kind) = kinds.iter_mut().find(|kind| kind.description.name == name.kind) else {
                 // A call would have made it, with its kind.
                 if name.origin.call != CallId::DECLARATION {
                     return Ok(false);
@@ -365,7 +434,7 @@ impl<'a> World<'a> {
     }
 
     /// Adds the line of a step that is about to run the code of `subject`.
-    fn tell(&self, step: Step, subject: &str) -> usize {
+    pub(super) fn tell(&self, step: Step, subject: &str) -> usize {
         self.enter(subject);
         self.shared.story.borrow_mut().add(Line {
             step: Some(step),
@@ -428,6 +497,9 @@ impl<'a> World<'a> {
         self.enter("the end");
         // One by one: after a panic of one destructor, that of another could abort the process.
         while let Some(call) = self.calls.pop() {
+            if let Home::Thread(thread) = call.home {
+                self.close_on(thread, call.id, self.object.operations[call.operation].name);
+            }
             drop(call);
         }
         while let Some(handle) = self.take_any_handle() {
@@ -443,8 +515,10 @@ impl<'a> World<'a> {
 
 /// Whether the open calls of `handle` leave it free for one with this `access`.
 pub(super) fn allows(handle: &Handle, access: Access) -> bool {
-    match access {
-        Access::Shared => handle.slot.try_borrow().is_ok(),
-        Access::Exclusive | Access::Consuming => handle.slot.try_borrow_mut().is_ok(),
+    match (access, &handle.thread_slot) {
+        (Access::Shared, None) => handle.slot.try_borrow().is_ok(),
+        (Access::Shared, Some(slot)) => slot.try_read().is_ok(),
+        (Access::Exclusive | Access::Consuming, None) => handle.slot.try_borrow_mut().is_ok(),
+        (Access::Exclusive | Access::Consuming, Some(slot)) => slot.try_write().is_ok(),
     }
 }

@@ -10,6 +10,8 @@
 //! |---|---|
 //! | `schedule` | ranks and policies, as a pure state machine |
 //! | `futexes` | waits for locks |
+//! | `wakes` | the wakers of threads |
+//! | `runtime` | what the code around a runtime tells them |
 //! | `forks` | gives each run a process of its own, and asks it for continuations and stacks |
 //! | `stacks` | where threads and tasks stand |
 //!
@@ -18,14 +20,15 @@
 
 mod schedule;
 mod futexes;
+mod wakes;
+mod runtime;
 mod forks;
 mod stacks;
 
 use std::cell::{Cell, RefCell};
 use std::pin::Pin;
 use std::rc::Rc;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::task::{Context, Poll, Wake, Waker};
+use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use sim_runtime::device::DeviceApi;
@@ -37,11 +40,16 @@ use sim_runtime::{Handle, work};
 
 pub use self::forks::{Course, Ending, Inquiry, Moment, report_in_fork, run_in_fork};
 use self::futexes::Futexes;
+pub(super) use self::runtime::is_continuation;
+pub use self::runtime::{
+    end_switches, has_switches, is_inside, note_runtime, note_wait, offer_switch, poll_task,
+};
 pub use self::schedule::Continuation;
 use self::schedule::Schedule;
 use self::stacks::Stacks;
 pub use self::stacks::{DROP, Frame, Stand};
-use super::thread::{TaskThread, Wait, with_current};
+use self::wakes::Wakes;
+use super::thread::{TaskThread, Wait};
 pub use crate::native::fiber::Visibility;
 pub use crate::native::fiber::points::install;
 use crate::native::fiber::{Access, Fiber, points};
@@ -65,6 +73,9 @@ const MOST_POINTS_WITHOUT_WAIT: u64 = 1_000_000;
 /// Locks spin for fewer rounds before they wait. A longer spin may wait for a timer.
 const PAUSES_OF_SPIN: u32 = 1_000;
 
+/// Also that of a yield. Any other point costs 1. An endless spin then reaches the limit of work within seconds, and one that waits for a timer does not.
+const WORK_OF_PAUSE: u64 = 8;
+
 /// The simulator's handlers use the stack of the thread that calls them.
 const LEAST_STACK_BYTES: u64 = 256 << 10;
 
@@ -80,41 +91,13 @@ pub(super) struct Member {
     pauses: Cell<u32>,
 }
 
-/// The threads whose wakers were called.
-#[derive(Default)]
-struct Wakes {
-    threads: Vec<usize>,
-    /// That of the node's task, while no thread is ready.
-    task: Option<Waker>,
-}
-
-struct ThreadWaker {
-    thread: usize,
-    wakes: Arc<Mutex<Wakes>>,
-}
-
-impl Wake for ThreadWaker {
-    fn wake(self: Arc<Self>) {
-        let mut wakes = lock(&self.wakes);
-        wakes.threads.push(self.thread);
-        if let Some(task) = wakes.task.take() {
-            drop(wakes);
-            task.wake();
-        }
-    }
-}
-
-fn lock(wakes: &Mutex<Wakes>) -> MutexGuard<'_, Wakes> {
-    wakes.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 /// What each point changes.
 struct State {
     schedule: Schedule,
     /// The virtual time that the threads have used, and that has not passed yet.
     owed_ns: u64,
-    /// The points that are not counted as work yet.
-    points: u64,
+    /// That of the points which are not counted yet. See `work` in crate `sim-runtime`.
+    work: u64,
     /// [`uses_of_world`] while the running thread is not within the simulator.
     uses_of_world: usize,
 }
@@ -124,7 +107,7 @@ pub(super) struct Threads {
     pub(super) futexes: Futexes,
     /// By their numbers. `None` once one has ended.
     all: RefCell<Vec<Option<Rc<TaskThread>>>>,
-    wakes: Arc<Mutex<Wakes>>,
+    wakes: Wakes,
     /// No thread runs until it is over.
     pause: RefCell<Option<Sleep>>,
     progress: Option<&'static Progress>,
@@ -144,10 +127,10 @@ impl Threads {
         let Inquiry { continuation, stacks } = forks::inquiry();
         let schedule = Schedule::new(seed, has_switches, continuation);
         Self {
-            state: RefCell::new(State { schedule, owed_ns: 0, points: 0, uses_of_world: 0 }),
+            state: RefCell::new(State { schedule, owed_ns: 0, work: 0, uses_of_world: 0 }),
             futexes: Futexes::default(),
             all: RefCell::default(),
-            wakes: Arc::default(),
+            wakes: Wakes::default(),
             pause: RefCell::new(None),
             progress,
             is_continuation: continuation.is_some(),
@@ -161,12 +144,12 @@ impl Threads {
         let number = self.state.borrow_mut().schedule.add();
         thread.member.number.set(number);
         self.all.borrow_mut().push(Some(thread));
-        Arc::new(ThreadWaker { thread: number, wakes: self.wakes.clone() }).into()
+        self.wakes.waker_of(number)
     }
 
     /// Runs the threads. It is ready when the first one has ended.
     pub(super) fn poll(&self, world: &Handle, cx: &mut Context<'_>) -> Poll<()> {
-        lock(&self.wakes).task = None;
+        self.wakes.pass_to(None);
         let (mut switches, mut choices) = (0, 0);
         let result = loop {
             if self.poll_pause(cx).is_pending() {
@@ -178,7 +161,7 @@ impl Threads {
                 (schedule.best(), schedule.steps)
             };
             let Some(number) = best else {
-                lock(&self.wakes).task = Some(cx.waker().clone());
+                self.wakes.pass_to(Some(cx.waker()));
                 world.note_wait(cx.waker(), "its threads, all of which wait");
                 break Poll::Pending;
             };
@@ -199,7 +182,7 @@ impl Threads {
         };
 
         let state = &mut *self.state.borrow_mut();
-        work::add(std::mem::take(&mut state.points));
+        work::add(std::mem::take(&mut state.work));
         if state.schedule.has_switches() {
             world.count(SWITCHES, switches);
             world.note_choice_of_guest(choices);
@@ -223,8 +206,7 @@ impl Threads {
 
     /// After anything that may have called the waker of a thread.
     pub(super) fn take_wakes(&self) {
-        let woken = std::mem::take(&mut lock(&self.wakes).threads);
-        for number in woken {
+        for number in self.wakes.take() {
             if self.all.borrow()[number].is_some() {
                 self.state.borrow_mut().schedule.wake(number);
             }
@@ -292,7 +274,7 @@ impl Threads {
         let (number, stretch) = (member.number.get(), member.points.get() + 1);
         member.points.set(stretch);
         let has_switches = state.schedule.has_switches();
-        state.points += 1;
+        state.work += if matches!(access, Access::Pause) { WORK_OF_PAUSE } else { 1 };
         if has_switches || stretch > POINTS_OF_STRETCH {
             state.owed_ns += POINT_NS;
         }
@@ -322,6 +304,7 @@ impl Threads {
 
     /// On `thread`, which has called `sched_yield`.
     pub(super) fn give_way(&self, thread: &TaskThread) {
+        self.state.borrow_mut().work += WORK_OF_PAUSE;
         if !self.state.borrow_mut().schedule.goes_on_after_yield(thread.member.number.get()) {
             self.suspend();
         }
@@ -361,7 +344,7 @@ impl Threads {
             self.take_stacks(None);
         }
         self.pause.take();
-        lock(&self.wakes).task = None;
+        self.wakes.pass_to(None);
         self.all.take().into_iter().flatten().for_each(std::mem::forget);
     }
 }
@@ -379,76 +362,6 @@ impl Member {
         self.points.set(0);
         self.pauses.set(0);
     }
-}
-
-/// Calls `use_them` as code of the simulator, if the caller is a thread of a node with threads.
-#[inline]
-fn with_threads<R>(use_them: impl FnOnce(&Threads, &TaskThread) -> R) -> Option<R> {
-    with_current(|thread| {
-        let threads = thread.node.threads.as_ref()?;
-        Some(sim_guard::unwatched(|| use_them(threads, thread)))
-    })?
-}
-
-/// Whether the caller is a thread of a node with threads.
-pub fn is_inside() -> bool {
-    with_current(|thread| thread.node.threads.is_some()) == Some(true)
-}
-
-/// Whether the threads of the calling node switch at atomic operations in this run.
-pub fn has_switches() -> bool {
-    with_threads(|threads, _| threads.state.borrow().schedule.has_switches()) == Some(true)
-}
-
-/// Whether the caller's run is a continuation, of which only the kind of failure matters.
-pub(super) fn is_continuation() -> bool {
-    with_threads(|threads, _| threads.is_continuation) == Some(true)
-}
-
-/// From now on, a thread of the calling node runs until it waits.
-pub fn end_switches() {
-    with_threads(|threads, _| {
-        threads.state.borrow_mut().schedule.end_switches();
-        threads.progress.inspect(|progress| progress.has_switches.set(false));
-    });
-}
-
-/// Lets any ready thread of the calling node run next.
-pub fn offer_switch() {
-    with_threads(|threads, thread| {
-        if !threads.state.borrow_mut().schedule.goes_on_by_chance(thread.member.number.get()) {
-            threads.within_simulator(|| threads.suspend());
-        }
-    });
-}
-
-/// All threads of the calling node so far are those of its runtime.
-pub fn note_runtime() {
-    with_threads(|threads, _| threads.state.borrow_mut().schedule.note_runtime());
-}
-
-/// Calls `poll`, which polls the task that `task` names and returns whether it has ended. The main future has the name 0.
-pub fn poll_task(task: usize, poll: impl FnOnce() -> bool) {
-    let before = with_threads(|threads, thread| {
-        thread.member.begin_stretch();
-        let state = &mut *threads.state.borrow_mut();
-        // Tasks that only yield would otherwise keep the timers and the limit of work from their turn.
-        state.owed_ns += POLL_NS;
-        (state.schedule.set_between_polls(thread.member.number.get(), false), threads.stacks.begin_poll(task))
-    });
-    let has_ended = poll();
-
-    let Some((was_between_polls, outer)) = before else { return };
-    with_threads(|threads, thread| {
-        threads.state.borrow_mut().schedule.set_between_polls(thread.member.number.get(), was_between_polls);
-        threads.stacks.end_poll(outer, has_ended);
-    });
-}
-
-/// The waker of the task that the caller polls is being cloned.
-#[inline]
-pub fn note_wait() {
-    with_threads(|threads, _| threads.stacks.note_wait());
 }
 
 impl TaskThread {

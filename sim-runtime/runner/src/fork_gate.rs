@@ -66,6 +66,12 @@ impl Running {
         Self(run)
     }
 
+    /// One more for the same run. No fork can be under way, so it need not wait.
+    pub(crate) fn another(&self) -> Self {
+        gate().running.push(self.0.clone());
+        Self(self.0.clone())
+    }
+
     /// The same until this thread ends.
     pub(crate) fn begin_on_this_thread(run: Run) {
         CURRENT.set(Some(Self::begin(run)));

@@ -118,15 +118,17 @@ fn run_on_new_thread(
     outside(|| {
         let end = &End { has_come: AtomicBool::new(false), caller: thread::current() };
         thread::scope(|scope| {
+            // The process is not forked meanwhile: starting a thread takes locks, too, on both sides.
+            let starting = Running::begin(progress.clone());
+            let being_started = starting.another();
             let work = move || {
+                drop(being_started);
                 let _running = EndOnDrop(end);
                 Running::begin_on_this_thread(progress.clone());
                 IS_REPEAT.set(is_repeat);
                 run(RunContext::default().with_progress(progress.clone()))
             };
             let builder = thread::Builder::new().name("simulation".to_owned()).stack_size(STACK_BYTES);
-            // The process is not forked meanwhile: starting a thread takes locks, too.
-            let starting = Running::begin(progress.clone());
             let thread = builder.spawn_scoped(scope, work).expect("the system can start a thread");
             drop(starting);
             watch(end);

@@ -49,6 +49,7 @@ use crate::conclusion::{Ending, Evidence, HALF_PER_MILLION};
 use crate::determinism::{self, Fresh, Novelty};
 use crate::empty_budget::{Kind, Review};
 use crate::exercised::{blind_invariants, print_if_asked};
+use crate::fork_gate::Running;
 use crate::hang::{Examiner, before_stacks};
 use crate::isolation::as_repeat;
 use crate::known::{self, KnownFailures};
@@ -336,6 +337,8 @@ where
         report
     };
     let summary = campaign::run_confirmed(run_one, seeds, &settings, |report, summary| {
+        // It takes locks that the body of a test needs too, such as that of the standard error.
+        let _no_forks = Running::begin_at_once();
         let ends_test = |report: &&RunReport| report.findings.has_new_failure() || is_out_of_work(report);
         if let Some(report) = report.filter(|report| !ends_test(report)) {
             printed.note_pass(report.seed);

@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 use sim_runtime::monitor::RunMonitor;
 use sim_runtime::words::panic_message;
 
-use crate::fork_gate;
+use crate::fork_gate::{self, Running};
 use crate::isolation::STACK_BYTES;
 use crate::overrun::{Cutoff, Limit};
 
@@ -132,7 +132,10 @@ impl<T: Send + 'static> Workers<T> {
         let (shared, tell) = (self.shared.clone(), self.tell.clone());
         let progress = Arc::new(RunMonitor::with_limit(shared.work.hung_after));
         let builder = thread::Builder::new().name(format!("worker {place}")).stack_size(STACK_BYTES);
+        // std takes a lock when a thread starts and when it ends, which a fork of another worker must not inherit.
+        let starting = Running::begin_at_once();
         let work = move || {
+            drop(starting);
             while let Some(number) = shared.take(place, &progress) {
                 let result = catch_unwind(AssertUnwindSafe(|| (shared.work.run)(number, &progress)));
                 if !shared.done(place, &progress) {
@@ -149,6 +152,7 @@ impl<T: Send + 'static> Workers<T> {
             }
             // The caller may be gone already.
             let _ = tell.send(None);
+            Running::begin_on_this_thread(progress);
         };
         builder.spawn(work).expect("the system can start a thread");
     }

@@ -63,11 +63,10 @@ enum Mode {
 impl Mode {
     /// Known differences: names of tests, and reasons.
     fn exceptions(self) -> BTreeMap<&'static str, &'static str> {
-        let of_tasks = include_str!("../task_exceptions.txt");
         let files: &[&str] = match self {
             Self::Processes => &[include_str!("../exceptions.txt")],
-            Self::Tasks => &[of_tasks],
-            Self::Seeds => &[of_tasks, include_str!("../seed_exceptions.txt")],
+            Self::Tasks => &[],
+            Self::Seeds => &[include_str!("../seed_exceptions.txt")],
             Self::Crates => &[include_str!("../crate_exceptions.txt")],
         };
 

@@ -12,7 +12,7 @@ use sim_runtime::Handle;
 use sim_runtime::time::sleep;
 
 use super::escaped;
-use super::node::{FIRST_DESCRIPTOR, TaskNode};
+use super::node::{FIRST_DESCRIPTOR, SIGNAL_PIPE, TaskNode};
 use super::support::{self, EPOLL_WAIT, Support};
 use super::thread::{Killed, TaskThread, Wait};
 use crate::abi::{Errno, Fd, Result};
@@ -289,7 +289,7 @@ impl TaskThread {
 
             // Each runtime of tokio listens to a copy of one pipe, for signals. No signal comes here.
             (libc::SYS_fcntl, _)
-                if command == libc::F_DUPFD_CLOEXEC && self.node.event_loop.get().is_none() =>
+                if command == libc::F_DUPFD_CLOEXEC && self.may_be_signal_pipe(descriptor) =>
             {
                 let silent = self.node.context.open(Rc::new(EventFd::new(0, false)), libc::O_NONBLOCK);
                 silent.map_or_else(|Errno(number)| error(number), |descriptor| descriptor.0.into())
@@ -300,6 +300,12 @@ impl TaskThread {
             (libc::SYS_close, FIRST_DESCRIPTOR..) => 0,
             _ => self.refuse(FOREIGN_DESCRIPTOR),
         }
+    }
+
+    /// The node's own runtime is built before any code of the program runs. A thread can build further ones.
+    fn may_be_signal_pipe(&self, descriptor: c_int) -> bool {
+        self.node.event_loop.get().is_none()
+            || self.node.threads.is_some() && (SIGNAL_PIPE..=SIGNAL_PIPE + 1).contains(&descriptor)
     }
 
     /// `None` unless the call writes to the standard output or error.

@@ -41,7 +41,7 @@ use sim_runtime::Handle;
 use sim_runtime::external::needs_process;
 
 pub use self::escaped::note_exit;
-pub use self::node::FIRST_DESCRIPTOR;
+pub use self::node::{FIRST_DESCRIPTOR, SIGNAL_PIPE};
 use self::node::{TaskNode, TaskNodes};
 use self::thread::{TaskThread, Wait, with_current};
 pub use crate::native::confinement::{answer_confined, check_confinement, confine, has_confined_thread};

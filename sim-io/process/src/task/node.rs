@@ -33,6 +33,9 @@ use crate::vfs::{self, FileSettings};
 pub const FIRST_DESCRIPTOR: c_int = 1 << 24;
 const DESCRIPTORS_EACH: c_int = 1 << 16;
 
+/// tokio's real pipe for signals has this descriptor and the next. They are above those that a test has by chance, and below the usual limit.
+pub const SIGNAL_PIPE: c_int = 1_000;
+
 /// One start of a task node.
 pub(super) struct TaskNode {
     pub(super) world: Handle,

@@ -29,6 +29,9 @@ use super::threads::{self, Member, Threads};
 use super::watcher::TaskWatcher;
 use crate::native::fiber::{Access, Fiber, Kernel, points};
 
+/// All system calls count as uses of this, which is no address of a program.
+const ADDRESS_OF_KERNEL: u64 = 1;
+
 static HOOKS: GuestHooks =
     GuestHooks { call_outside: Fiber::call_outside, is_over: super::is_killed, on_need };
 
@@ -233,7 +236,13 @@ impl Kernel for TaskThread {
 
     fn call(&self, number: c_long, arguments: [u64; 6]) -> i64 {
         match &self.node.threads {
-            Some(_) => self.as_simulator(|| self.answer(number, arguments)),
+            Some(threads) => {
+                // The order of two calls matters as that of two atomic operations does, for example for one file.
+                if !matches!(number, libc::SYS_futex | libc::SYS_sched_yield) {
+                    threads.point(self, Access::Write(ADDRESS_OF_KERNEL));
+                }
+                self.as_simulator(|| self.answer(number, arguments))
+            }
             None => self.answer(number, arguments),
         }
     }

@@ -10,13 +10,10 @@ use std::ffi::{CStr, CString, c_char, c_int, c_long};
 use libc::addrinfo;
 use sim_guard::{Real, c_name};
 use sim_io::net::ToSocketAddrs;
-use sim_process::task::{self, FIRST_DESCRIPTOR};
+use sim_process::task::{self, FIRST_DESCRIPTOR, SIGNAL_PIPE};
 use sim_process::task::{answer_confined, has_confined_thread};
 
 use super::note_use_of_runtime;
-
-/// Above the descriptors that a test has by chance, and below the usual limit.
-const HIGH_DESCRIPTOR: c_int = 1_000;
 
 /// Defines `real::$name` for each function.
 macro_rules! real_functions {
@@ -303,7 +300,7 @@ unsafe extern "C" fn socketpair(family: c_int, kind: c_int, protocol: c_int, pai
         let result = real::socketpair.get::<Function>()(family, kind, protocol, pair);
         if result == 0 && matches!(HIGH_PAIR.get(), HighPair::Wanted) {
             for end in &mut *pair {
-                if let high @ 0.. = libc::fcntl(*end, libc::F_DUPFD_CLOEXEC, HIGH_DESCRIPTOR) {
+                if let high @ 0.. = libc::fcntl(*end, libc::F_DUPFD_CLOEXEC, SIGNAL_PIPE) {
                     libc::close(std::mem::replace(end, high));
                 }
             }

@@ -48,6 +48,7 @@ fn correct_bodies_with_threads_pass_in_task_nodes() {
         "counter_under_a_lock",
         "thread_that_never_ends",
         "spin_for_a_timer",
+        "second_runtime",
     ] {
         assert_lacks(&output_of(test, &[("SIM_SEEDS", "24")], true), &[AS_PROCESS]);
     }
@@ -63,6 +64,10 @@ fn a_race_names_both_sides_and_has_the_same_report_alone() {
     );
     assert_has(race_of(&text), &["thread 2", "thread 3", &line_of("*stock.lock().unwrap() -= 1")]);
     assert_eq!(text.matches("printed once").count(), 1, "{text}");
+
+    let shrunk =
+        output_of("check_and_update", &[("SIM_SEED", failing_seed(&text)), ("SIM_SHRINK", "1")], false);
+    assert_has(&shrunk, &["this failure is not shrunk"]);
 
     let page = tempfile::NamedTempFile::new().unwrap();
     let variables =
@@ -89,7 +94,21 @@ fn a_message_is_left_in_a_channel_of_tokio_whose_receiver_is_dropped_meanwhile()
 fn a_deadlock_that_needs_a_switch_names_the_lock_of_each_thread() {
     let text = output_of("locks_in_two_orders", &[], false);
     let waits = text.split_once("\n  race: ").unwrap().0;
-    assert_has(waits, &["every thread waits", &line_of("first_then_second"), &line_of("second_then_first")]);
+    assert_has(
+        waits,
+        &["every thread waits", "Mutex::lock", &line_of("first_then_second"), &line_of("second_then_first")],
+    );
+}
+
+#[test]
+fn races_within_the_slow_paths_of_std_and_between_system_calls_are_found() {
+    for (test, line) in [
+        ("notify_without_the_lock", "is_set.wait(guard)"),
+        ("read_twice_beside_a_writer", "_both_reads"),
+        ("check_and_create", "two threads have created it"),
+    ] {
+        assert_has(&output_of(test, &[], false), &[&line_of(line), "race: "]);
+    }
 }
 
 #[test]
@@ -144,7 +163,7 @@ fn an_optimised_build_says_what_it_hides() {
 mod bodies {
     use std::sync::atomic::Ordering::SeqCst;
     use std::sync::atomic::{AtomicBool, AtomicU32};
-    use std::sync::{Arc, LazyLock, Mutex, mpsc};
+    use std::sync::{Arc, Condvar, LazyLock, Mutex, RwLock, mpsc};
     use std::thread;
     use std::time::Duration;
 
@@ -257,6 +276,56 @@ mod bodies {
         while !is_due.load(SeqCst) {
             tokio::task::yield_now().await;
         }
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "another test runs it"]
+    async fn second_runtime() {
+        let sleep = || {
+            let runtime =
+                tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+            runtime
+                .block_on(runtime.spawn(async { tokio::time::sleep(Duration::from_secs(1)).await }))
+                .unwrap();
+        };
+        thread::spawn(sleep).join().unwrap();
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "another test runs it"]
+    async fn notify_without_the_lock() {
+        let (flag, lock, is_set) = (AtomicBool::new(false), Mutex::new(()), Condvar::new());
+        thread::scope(|scope| {
+            scope.spawn(|| {
+                let mut guard = lock.lock().unwrap();
+                while !flag.fetch_or(false, SeqCst) {
+                    guard = is_set.wait(guard).unwrap();
+                }
+            });
+            flag.swap(true, SeqCst);
+            is_set.notify_one();
+        });
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "another test runs it"]
+    async fn read_twice_beside_a_writer() {
+        let lock = RwLock::new(());
+        thread::scope(|scope| {
+            scope.spawn(|| drop(lock.write()));
+            let _both_reads = (lock.read(), lock.read());
+        });
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "another test runs it"]
+    async fn check_and_create() {
+        let create = || {
+            if !std::fs::exists("folder").unwrap() {
+                std::fs::create_dir("folder").expect("two threads have created it");
+            }
+        };
+        thread::scope(|scope| drop([scope.spawn(create), scope.spawn(create)]));
     }
 
     async fn take_the_last_item_twice() {

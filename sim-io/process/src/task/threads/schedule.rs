@@ -11,6 +11,10 @@ use crate::native::fiber::Access;
 
 /// A thread that uses one address so often in a row waits for another thread to change it.
 const REPEATS_OF_SPIN: u32 = 16;
+/// Locks spin for about a hundred rounds before they wait. In half of the seeds, a thread goes on for this long before it gives way, so
+/// that the code after the spin runs too, while the owner of the lock is held. A yield counts as several rounds.
+const PATIENCE: u32 = 400;
+const ROUNDS_OF_YIELD: u32 = 25;
 /// After so many points in a row, a thread lets the others run.
 const LONGEST_TURN: u32 = 10_000;
 
@@ -93,6 +97,9 @@ pub(super) struct Schedule {
     /// The points of the running thread since another has run, and how many of the latest were at one address.
     turn: u32,
     repeats: u32,
+    /// The rounds for which it has spun, and after how many it gives way.
+    spins: u32,
+    patience: u32,
     pub(super) steps: u64,
 }
 
@@ -112,6 +119,8 @@ impl Schedule {
             has_changed: false,
             turn: 0,
             repeats: 0,
+            spins: 0,
+            patience: if has_switches && mix(seed, u64::MAX - 1).is_multiple_of(2) { PATIENCE } else { 0 },
             steps: 0,
         }
     }
@@ -122,7 +131,7 @@ impl Schedule {
 
     pub(super) fn end_switches(&mut self) {
         self.policy = Policy::Calm;
-        self.hurries_runtime = false;
+        (self.hurries_runtime, self.patience) = (false, 0);
         self.seats.iter_mut().for_each(|seat| seat.is_hurried = false);
     }
 
@@ -174,7 +183,7 @@ impl Schedule {
         let is_between_polls = self.seats[thread].is_between_polls;
         self.seats[thread] = Seat { rank, ..Seat::default() };
         self.set_between_polls(thread, is_between_polls);
-        (self.turn, self.repeats, self.is_hold_due) = (0, 0, false);
+        (self.turn, self.repeats, self.spins, self.is_hold_due) = (0, 0, 0, false);
     }
 
     /// The running `thread` is about to make an operation. Returns whether it still runs.
@@ -183,7 +192,7 @@ impl Schedule {
         let (address, writes) = match access {
             Access::Read(address) => (address, false),
             Access::Write(address) => (address, true),
-            Access::Pause => return self.goes_on_after_yield(thread),
+            Access::Pause => return self.goes_on_spinning(thread, 1),
         };
         let seat = &mut self.seats.as_mut_slice()[thread];
         self.repeats = if seat.address == address { self.repeats + 1 } else { 0 };
@@ -194,7 +203,9 @@ impl Schedule {
         match policy {
             _ if self.turn > LONGEST_TURN => self.give_way(thread),
             Policy::Calm => return true,
-            _ if self.repeats > REPEATS_OF_SPIN => self.give_way(thread),
+            _ if self.repeats > REPEATS_OF_SPIN || self.spins > 0 && self.repeats > 0 && !writes => {
+                return self.goes_on_spinning(thread, 1);
+            }
             _ if is_hurried => {}
             Policy::Operations { .. } => self.redraw(thread),
             Policy::Walk { one_in } if self.draw().is_multiple_of(one_in) => self.redraw_all(),
@@ -212,7 +223,14 @@ impl Schedule {
 
     /// The running `thread` has nothing to do until another has run.
     pub(super) fn goes_on_after_yield(&mut self, thread: usize) -> bool {
-        self.give_way(thread);
+        self.goes_on_spinning(thread, ROUNDS_OF_YIELD)
+    }
+
+    fn goes_on_spinning(&mut self, thread: usize, rounds: u32) -> bool {
+        self.spins += rounds;
+        if self.spins > self.patience {
+            self.give_way(thread);
+        }
         self.goes_on(thread)
     }
 
@@ -280,7 +298,7 @@ impl Schedule {
         self.has_changed = false;
         let goes_on = matches!(self.best(), Some(best) if best == thread);
         if !goes_on {
-            (self.turn, self.repeats) = (0, 0);
+            (self.turn, self.repeats, self.spins) = (0, 0, 0);
         }
         goes_on
     }
@@ -306,7 +324,7 @@ impl Schedule {
         let seat = &mut self.seats.as_mut_slice()[thread];
         (seat.rank, seat.is_hurried) = (self.lowest, false);
         self.has_changed = true;
-        (self.turn, self.repeats) = (0, 0);
+        (self.turn, self.repeats, self.spins) = (0, 0, 0);
     }
 
     fn redraw(&mut self, thread: usize) {

@@ -195,6 +195,12 @@ fn frames_of(stack: &Backtrace) -> Vec<Frame> {
         {
             Some(Frame { function, place: None, is_of_program: false })
         }
+        // It says for which kind of lock a thread waits. An inlined function has only its last name.
+        Some((Owner::Std, file, _)) if file.contains("/std/src/sync/") => {
+            let is_whole = function.trim_start_matches('<').starts_with("std::");
+            let function = if is_whole { function } else { format!("std::{function}") };
+            Some(Frame { function, place: None, is_of_program: false })
+        }
         Some((Owner::Std | Owner::Simulator, ..)) => None,
         Some((_, file, _)) if FOLDERS_OF_GENERATED_CALLS.iter().any(|it| file.contains(it)) => None,
         Some((owner, file, line)) => Some(Frame {

@@ -26,7 +26,6 @@ use sim_io::runtime::observer::RunContext;
 use sim_io::runtime::verdict::{Failure, RunReport, UNFIT_MACHINE};
 use sim_io::runtime::work;
 use sim_io::simulation::{Core, CoreTimeline};
-use sim_io::story::{Limit, Style};
 use sim_io::{Category, Scenario};
 use sim_process::task::threads::{self, Course, Ending, Inquiry, Moment, Visibility};
 use sim_runner::campaign::{FailedRun, Settings};
@@ -289,17 +288,16 @@ impl Scenario for Forked {
     }
 
     fn explain(&self, timeline: &CoreTimeline) -> (RunReport, Vec<String>) {
-        let Some(core) = self.in_forks() else { return self.0.core.explain(timeline) };
-        let tell = || core.tell_once(timeline).1.lines(Limit::default(), Style::default());
-        (self.replay(timeline), threads::report_in_fork(&tell).unwrap_or_default())
+        // A story needs further runs. The report has the race, and `SIM_LOGS` the events.
+        self.here().map_or_else(|| (self.replay(timeline), Vec::new()), |core| core.explain(timeline))
     }
 
     fn explain_shrunk(&self, timeline: CoreTimeline) -> (CoreTimeline, Vec<String>) {
         if let Some(core) = self.here() {
             return core.explain_shrunk(timeline);
         }
-        let lines = self.explain(&timeline).1;
-        (timeline, lines)
+        println!("note: this failure is not shrunk: it depends on switches of threads, or on fresh statics");
+        (timeline, Vec::new())
     }
 
     fn page(&self, timeline: &CoreTimeline) -> Option<String> {

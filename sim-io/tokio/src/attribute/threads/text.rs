@@ -7,7 +7,8 @@ use sim_process::task::threads::{DROP, Frame, Stand};
 use sim_runner::certainty::Rise;
 
 /// Of these, only the function that was called says something about a race or a hang of the program.
-const PLUMBING: [&str; 8] = [
+const PLUMBING: [&str; 9] = [
+    "std",
     "tokio",
     "parking_lot",
     "parking_lot_core",

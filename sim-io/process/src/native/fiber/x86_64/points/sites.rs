@@ -3,6 +3,7 @@
 //! | code | its sites |
 //! |---|---|
 //! | a function of `core::sync::atomic` that is not optimised | its entry. Only there can a plain load or store be told from others |
+//! | a slow path of std's locks and condition variables | its entry too. std is always optimised, so nothing else precedes the loads at its start |
 //! | any other function | each `lock`, each `xchg` with memory, and each `pause` |
 //!
 //! To decode all code would take seconds in a user's build, so a look at its bytes chooses the functions.
@@ -21,6 +22,8 @@ pub(super) const JUMP_BYTES: u64 = 5;
 
 /// Both of Rust's manglings have this in the name of such a function.
 const MODULE_OF_ATOMICS: &CStr = c"4core4sync6atomic";
+
+const MODULE_OF_LOCKS: &CStr = c"3std3sys4sync";
 
 const LOCK: u8 = 0xf0;
 const EXCHANGE_BYTE: u8 = 0x86;
@@ -52,23 +55,30 @@ enum Name {
     Store,
     /// Another one of `core::sync::atomic`.
     OfAtomics,
+    /// One of `std::sys::sync`.
+    OfLocks,
     Other,
 }
 
 impl Name {
     fn of(symbol: &CStr) -> Self {
-        let Some(at) = find_text(symbol, MODULE_OF_ATOMICS) else { return Self::Other };
-        let (before, rest) = symbol.to_bytes().split_at(at);
-        // The newer mangling also names the module in the arguments of other generic functions.
-        if before.iter().filter(|byte| **byte == b'_').count() > 2 {
-            return Self::Other;
-        }
-        match &rest[MODULE_OF_ATOMICS.count_bytes()..] {
-            name if name.starts_with(b"11atomic_load") => Self::Load,
-            name if name.starts_with(b"12atomic_store") => Self::Store,
-            _ => Self::OfAtomics,
+        match after_module(symbol, MODULE_OF_ATOMICS) {
+            Some(name) if name.starts_with(b"11atomic_load") => Self::Load,
+            Some(name) if name.starts_with(b"12atomic_store") => Self::Store,
+            Some(_) => Self::OfAtomics,
+            None if after_module(symbol, MODULE_OF_LOCKS).is_some() => Self::OfLocks,
+            None => Self::Other,
         }
     }
+}
+
+/// The rest of the name, if it is that of a function of `module`.
+#[inline(always)]
+fn after_module<'a>(symbol: &'a CStr, module: &CStr) -> Option<&'a [u8]> {
+    let (before, rest) = symbol.to_bytes().split_at(find_text(symbol, module)?);
+    // The newer mangling also names the module in the arguments of other generic functions, after the hash of their own crate.
+    let hashes = before.windows(2).filter(|pair| pair == b"Cs").count();
+    if hashes > 1 { None } else { Some(&rest[module.count_bytes()..]) }
 }
 
 /// # Safety
@@ -91,7 +101,9 @@ pub(super) unsafe fn find(symbols: &SymbolTable, base: u64, text: &Range<u64>) -
         };
 
         let name = Name::of(symbols.name(&symbol));
-        if (matches!(name, Name::Load | Name::Store) || may_have_site(code)) && seen.insert(start) {
+        if (matches!(name, Name::Load | Name::Store | Name::OfLocks) || may_have_site(code))
+            && seen.insert(start)
+        {
             sites.extend(Function::decode(code, start, after).map(|it| it.sites(name)).unwrap_or_default());
         }
     }
@@ -217,14 +229,21 @@ impl Function {
             Name::Load => Some(Kind::EntryOfLoad),
             Name::Store => Some(Kind::EntryOfUpdate),
             Name::OfAtomics if kinds.contains(&Some(Kind::Update)) => Some(Kind::EntryOfUpdate),
-            Name::OfAtomics | Name::Other => None,
+            Name::OfAtomics | Name::OfLocks | Name::Other => None,
         };
         if let Some(kind) = at_entry
             && self.stores_first_argument()
         {
             return Vec::from_iter(self.site(0, kind));
         }
-        kinds.iter().enumerate().filter_map(|(at, kind)| self.site(at, (*kind)?)).collect()
+
+        let mut sites =
+            Vec::from_iter(kinds.iter().enumerate().filter_map(|(at, kind)| self.site(at, (*kind)?)));
+        // Code that is not optimised calls the functions of `core`.
+        if name == Name::OfLocks && kinds[0].is_none() && !self.stores_first_argument() {
+            sites.extend(self.site(0, Kind::EntryOfUpdate));
+        }
+        sites
     }
 
     /// Code that is not optimised does that at once. An optimiser may remove or reorder the arguments.
@@ -331,6 +350,13 @@ mod tests {
         assert_eq!(sites(&[STORE_ARGUMENT, RETURN], &[], Name::Load), [(0, Kind::EntryOfLoad, 1)]);
         assert_eq!(sites(&[COMPARE, COMPARE, RETURN], &[], Name::Load), []);
         assert_eq!(sites(&[COMPARE, LOCK_DEC, RETURN], &[], Name::OfAtomics), [(3, Kind::Update, 2)]);
+    }
+
+    #[test]
+    fn a_slow_path_of_a_lock_has_a_site_at_its_entry_too() {
+        let wait = c"_RNvMNtNtNtNtCsjrHSEGnQ3l9_3std3sys4sync7condvar5futexNtB2_7Condvar4wait";
+        let found = sites(&[COMPARE, COMPARE, EXCHANGE_EAX, COMPARE, RETURN], &[], Name::of(wait));
+        assert_eq!(found, [(6, Kind::Update, 2), (0, Kind::EntryOfUpdate, 2)]);
     }
 
     #[test]

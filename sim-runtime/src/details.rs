@@ -65,6 +65,11 @@ pub struct Details {
     /// If some nodes have not advanced their work.
     #[doc(hidden)]
     pub stall: Option<Stall>,
+    /// For a failed test: one line with its name and the way in which it fails, which other seeds and unrelated edits leave alone.
+    /// Patterns of known failures match it.
+    pub signature: Option<String>,
+    /// Whether its run has made all its other checks in spite of it.
+    pub spares_other_checks: bool,
 }
 
 /// Two periods of a run with very different throughput.

@@ -411,7 +411,7 @@ impl Activity {
 pub mod tokio_tasks {
     use std::path::{Path, PathBuf};
 
-    pub use crate::tokio_report::{Report, Test, is_tool};
+    pub use crate::tokio_report::{Report, RunningTests, Test, is_tool};
 
     /// It sees nothing.
     #[derive(Clone)]
@@ -430,6 +430,12 @@ pub mod tokio_tasks {
 
         /// Has no effect.
         pub fn skip_time(&self, _is_wanted: bool) {}
+
+        /// Has no effect.
+        pub fn tell(&self, _running: RunningTests) {}
+
+        /// Has no effect.
+        pub fn spare_lone_threads(&self) {}
 
         /// Has no effect.
         pub fn look_for_recurrence(&self) {}

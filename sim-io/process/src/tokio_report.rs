@@ -1,6 +1,7 @@
 //! What a watch of tokio's tasks has seen. These types exist on all systems.
 
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// The programs and tests of one command.
 #[derive(Default)]
@@ -26,6 +27,8 @@ pub struct Test {
     pub program: PathBuf,
     /// Whether it has started a task, a thread or a process.
     pub is_concurrent: bool,
+    /// Whether it has started a thread or a process.
+    pub has_threads: bool,
     /// Whether tokio has offered one of its tasks. That is seen only while their order is varied.
     pub has_tasks: bool,
     /// Whether its thread has not ended yet.
@@ -34,6 +37,17 @@ pub struct Test {
     pub work_left: u64,
     /// Whether it has used up its work, and was then seen to return to the same state.
     pub is_endless: bool,
+}
+
+/// The tests of Rust that a run has begun and not ended, with or without tokio. Another thread can read them while the run is stuck.
+#[derive(Clone, Default)]
+pub struct RunningTests(Arc<Mutex<Vec<String>>>);
+
+impl RunningTests {
+    /// Their names, in the order of their starts.
+    pub fn lock(&self) -> MutexGuard<'_, Vec<String>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 /// Whether `program` only builds or starts tests, although it can contain tokio.

@@ -108,7 +108,8 @@ impl KnownFailures {
         findings.mark_known(&|failure| known.contains(&failure.fingerprint()));
 
         let is_inconclusive = findings.failures.iter().any(|failure| !failure.category.is_failure());
-        if findings.are_all_known() && (!is_complete || is_inconclusive) {
+        let has_gone_on = || findings.failures.iter().all(|it| findings.details(it).spares_other_checks);
+        if findings.are_all_known() && (is_inconclusive || !is_complete && !has_gone_on()) {
             coverage.add(CUT_SHORT, 1);
         }
     }
@@ -136,8 +137,13 @@ fn pair_key(pattern: &str, failure: &Failure) -> u64 {
     hash_bytes(hash_bytes(key, failure.evidence.as_bytes()), pattern.as_bytes())
 }
 
-/// Whether `failure` contains `pattern` outside its stacks, as this release masks it or as an earlier one did.
+/// Whether `failure` contains `pattern` in its signature or outside its stacks, as this release masks it or as an earlier one did.
 fn matches_in_run(pattern: &str, failure: &Failure, findings: &Findings) -> bool {
+    let signature = findings.details(failure).signature;
+    if kind_of(failure).is_some() && signature.is_some_and(|signature| signature.contains(pattern)) {
+        return true;
+    }
+
     let failure = findings.without_stacks(failure);
     let masked = findings.secrets().masked(pattern);
     // A mask alone would match every failure that has any secret.

@@ -27,7 +27,7 @@ use std::process::ExitCode;
 
 use clap::{Arg, ArgMatches};
 
-pub use crate::command::campaign::repetition::{Kept, KeptFlags, Repetition, Roster};
+pub use crate::command::campaign::repetition::{Kept, KeptFlags, OwnLine, Repetition, Roster};
 pub use crate::conventions::Conventions;
 pub use crate::forecast::Forecast;
 pub use own_command::OwnCommand;

@@ -5,6 +5,7 @@
 //!
 //! Not here: when each kind of work ends (`sim_runner::overrun`).
 
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::thread::{self, JoinHandle};
@@ -18,6 +19,9 @@ use crate::status::{Diagnostic, Error, Status};
 use crate::watch;
 
 static HAS_FIND: AtomicBool = AtomicBool::new(false);
+
+type Remark = Box<dyn Fn() -> Option<String> + Send + Sync>;
+static LAST_REMARK: OnceLock<Remark> = OnceLock::new();
 
 /// Limits the command on this thread until it is dropped.
 #[derive(Default)]
@@ -67,6 +71,11 @@ pub(super) fn note_find() {
     HAS_FIND.store(true, Ordering::Relaxed);
 }
 
+/// If the time runs out before the search, the line of `remark` says what has taken it.
+pub(super) fn explain_late_start(remark: Remark) {
+    LAST_REMARK.get_or_init(|| remark);
+}
+
 fn end_process() -> ! {
     let (cause, status) = if HAS_FIND.load(Ordering::Relaxed) {
         let cause = "a run has failed, but `--time` ran out before the report was complete".to_owned();
@@ -75,6 +84,9 @@ fn end_process() -> ! {
     } else {
         let step = watch::current_step().unwrap_or_else(|| watch::PREPARING.to_owned());
         let cause = format!("`--time` ran out before the search began, while {step}");
+        if let Some(remark) = LAST_REMARK.get().and_then(|remark| remark()) {
+            print_news(&remark);
+        }
         print_news(&format!(
             "not a pass: {cause}\nhelp: if the program is only slow to start, raise `--time`"
         ));

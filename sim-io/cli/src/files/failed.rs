@@ -124,6 +124,21 @@ pub(crate) struct FailedTest {
     /// Only for a test with tokio.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) can_happen: Option<Occurrence>,
+    /// The runs that have had this test, unless all have.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) runs: Option<u64>,
+    /// The line of the user's code that its evidence names.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) line: Option<String>,
+    /// Whether its runs are no pass and no failure.
+    #[serde(rename = "undecided", default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_undecided: bool,
+    /// The pattern that marks it as known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) known: Option<String>,
+    /// Otherwise, the patterns that would.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) to_mark_as_known: Vec<String>,
 }
 
 /// A failure of such a test that today's tokio cannot produce.

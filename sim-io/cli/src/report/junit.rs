@@ -71,7 +71,11 @@ pub(crate) fn of_tests(outcome: &Outcome, verdict: &Verdict, named: &[NamedResul
     let mut cases = Vec::from_iter(outcome.tests.iter().map(|test| failed_test(test, outcome.runs, ending)));
     cases.extend(outcome.corpus.iter().flat_map(|corpus| &corpus.failures).map(|failed| Case {
         name: failed.file.display().to_string(),
-        ending: if failed.verdict.is_failure() { Ending::Failure } else { Ending::Error },
+        ending: match failed.known {
+            Some(_) => Ending::Skipped,
+            None if failed.verdict.is_failure() => Ending::Failure,
+            None => Ending::Error,
+        },
         message: failed.evidence.lines().next().unwrap_or_default().to_owned(),
         details: format!("{}\n\nreproduce: {}", failed.evidence, failed.reproduce),
     }));
@@ -95,8 +99,14 @@ fn failed_test(test: &FailedTest, runs: u64, ending: Ending) -> Case {
     let reproduce = test.timeline.as_deref().map(|file| format!("\n\nreproduce: {}", reproduce_file(file)));
     Case {
         name: if test.name.is_empty() { "the command".to_owned() } else { test.name.clone() },
-        ending,
-        message: format!("fails in {} of {}; class: {}", test.seeds.len(), counted(runs, "run"), test.class),
+        ending: if test.known.is_some() { Ending::Skipped } else { ending },
+        message: format!(
+            "{}fails in {} of {}; class: {}",
+            failures::known_mark(test.known.as_deref()),
+            test.seeds.len(),
+            counted(test.runs.unwrap_or(runs), "run"),
+            test.class
+        ),
         details: test.evidence.clone() + &reproduce.unwrap_or_default(),
     }
 }

@@ -16,16 +16,17 @@ use sim_process::tokio_tasks::Test;
 use sim_runner::hang::{Examiner, View};
 use sim_runner::scenario::run_in;
 use sim_runtime::rng::hash_name;
+use sim_runtime::secrets::Secrets;
 use sim_runtime::verdict::RunReport;
 use sim_runtime::work::{WORK_LIMIT, WorkLimit};
 
 use super::builds::Step;
 use super::harness::{self, Harness, target_of};
-use super::rust_tests;
 use super::seeds::UNDISTURBED;
 use super::simulation::TestCommand;
 use super::suite::Survey;
 use super::verdict::Verdict;
+use super::{known, rust_tests};
 
 /// What is known of such tests.
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
@@ -86,10 +87,11 @@ impl BusyTests {
     }
 
     /// One for each test that is left out.
-    pub(super) fn verdicts(&self, limit: WorkLimit) -> impl Iterator<Item = Verdict> {
+    pub(super) fn verdicts(&self, limit: WorkLimit, secrets: &Secrets) -> impl Iterator<Item = Verdict> {
         self.left_out.values().flatten().map(move |name| {
             let mut verdict =
                 if self.endless.contains(name) { of_endless_test(name) } else { of_busy_test(name, limit) };
+            known::sign(&mut verdict, Path::new(""), secrets);
             let view = self.views.get(name).map(|view| view.replace('\n', "\n  "));
             let note = "the seeds have run without this test".to_owned();
             verdict.details = verdict.details.notes(view.into_iter().chain([note]));

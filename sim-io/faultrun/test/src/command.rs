@@ -8,18 +8,19 @@ use std::time::Duration;
 use sim_cli::native;
 use sim_io::Scenario;
 use sim_io::fs::Side;
-use sim_runtime::verdict::Failure;
+use sim_runtime::verdict::{Category, Failure, RunReport};
 
 use super::builds::{self, Products, Step, is_build_tool, may_compile, without_cached_results};
 use super::busy::BusyTests;
-use super::file_times;
 use super::harness::Harness;
 use super::recording::{Recording, find_program};
+use super::roster::{self, Collected};
 use super::seeds::{Seeds, UNDISTURBED};
 use super::simulation::TestCommand;
 use super::suite::{Suite, Survey};
 use super::tokio_tasks::TaskOrder;
 use super::view::View;
+use super::{file_times, known};
 use faultrun_common::secrets_of;
 use faultrun_common::{Environment, Words};
 
@@ -29,6 +30,9 @@ type Key = (PathBuf, Words, Duration, Option<Environment>);
 
 /// The latest suite that a run has listed, with the folder and the words of its command.
 static SURVEYED: Mutex<Option<((PathBuf, Words), Suite)>> = Mutex::new(None);
+
+/// That run, if it was the same as that of the first seed and has passed. A failure needs the second run that confirms it.
+static FIRST_RUN: Mutex<Option<(RunReport, Collected)>> = Mutex::new(None);
 
 /// `typed` is the command as the user has given it, and `reads` are the further paths that it may read.
 pub(super) fn prepare(
@@ -47,6 +51,7 @@ pub(super) fn prepare(
     };
     let mut view = View::new(recording, &program, typed, reads)?;
     let work_limit = sim_runner::variables::work_limit()?;
+    let known = known::patterns(recording)?;
     let command = |steps: Vec<Step>, view, seeds| TestCommand {
         is_built: steps[0].words != typed.words,
         steps,
@@ -61,6 +66,7 @@ pub(super) fn prepare(
         suite: Suite::default(),
         survey: None,
         work_limit,
+        known: known.clone(),
     };
 
     // A timeline of an earlier release has no date, and runs as it did then.
@@ -87,9 +93,9 @@ pub(super) fn prepare(
     if !is_compiled && may_compile(&program) {
         let mut compiled = COMPILED.lock().unwrap_or_else(PoisonError::into_inner);
         let key = |environment| (typed.folder.clone(), typed.words.clone(), date, environment);
-        let known = compiled.get(&key(None)).or(compiled.get(&key(Some(typed.environment.clone()))));
+        let earlier = compiled.get(&key(None)).or(compiled.get(&key(Some(typed.environment.clone()))));
 
-        let products = known.cloned().unwrap_or_else(|| {
+        let products = earlier.cloned().unwrap_or_else(|| {
             let mut first = typed.clone();
             // The caches stay in memory.
             first.environment.remove("PYTHONDONTWRITEBYTECODE");
@@ -131,7 +137,8 @@ fn suite_of(typed: &Step, command: &dyn Fn() -> TestCommand) -> Suite {
             let survey = Arc::<Mutex<Survey>>::default();
             let suite = Suite::default().with_busy(busy.clone());
             let listing = TestCommand { survey: Some(survey.clone()), focus: None, suite, ..command() };
-            let report = listing.simulation().run_seed(UNDISTURBED);
+            let has_all_steps = listing.harnesses.iter().all(Option::is_some);
+            let (report, collected) = roster::apart(|| listing.simulation().run_seed(UNDISTURBED));
 
             let survey = std::mem::take(&mut *survey.lock().unwrap_or_else(PoisonError::into_inner));
             let mut has_news = false;
@@ -141,7 +148,12 @@ fn suite_of(typed: &Step, command: &dyn Fn() -> TestCommand) -> Suite {
             }
             if !has_news {
                 let failures = &report.findings.failures;
-                break survey.into_suite(&|test| failures.iter().any(|failure| failure.shape == test));
+                let suite = survey.into_suite(&|test| failures.iter().any(|failure| failure.shape == test));
+
+                let is_first_run = has_all_steps && report.findings.category() == Category::Pass;
+                *FIRST_RUN.lock().unwrap_or_else(PoisonError::into_inner) =
+                    if is_first_run { Some((report, collected)) } else { None };
+                break suite;
             }
         }
     });
@@ -152,6 +164,14 @@ fn suite_of(typed: &Step, command: &dyn Fn() -> TestCommand) -> Suite {
 /// The tests of the command that this process searches, if they can be selected.
 pub(super) fn latest_suite() -> Option<Suite> {
     SURVEYED.lock().unwrap_or_else(PoisonError::into_inner).as_ref().map(|(_, suite)| suite.clone())
+}
+
+/// The report of `seed`, if the run that has listed the tests stands for it. That serves once.
+pub(super) fn finished_run(seed: u64) -> Option<RunReport> {
+    let mut first = FIRST_RUN.lock().unwrap_or_else(PoisonError::into_inner);
+    let (report, collected) = first.take_if(|_| seed == UNDISTURBED)?;
+    roster::adopt(collected);
+    Some(report)
 }
 
 /// What one run has done.

@@ -76,6 +76,16 @@ pub(super) fn without(words: &[String], names: &BTreeSet<&str>) -> Option<Words>
     Some(others.into_iter().chain(exact).chain(skips).chain(filters).collect())
 }
 
+/// Lets nextest run the other tests after one has failed, unless the user has chosen. A test that always fails would starve those.
+pub(super) fn go_on_after_failures(words: &mut Words) {
+    const CHOICES: [&str; 6] = ["--fail-fast", "--no-fail-fast", "--ff", "--nff", "--max-fail", "--no-run"];
+
+    let has_chosen = words.iter().any(|word| CHOICES.contains(&word.split('=').next().unwrap_or(word)));
+    if words.starts_with(&["cargo", "nextest", "run"].map(str::to_owned)) && !has_chosen {
+        words.insert(3, "--no-fail-fast".to_owned());
+    }
+}
+
 /// For the output of a harness in which a test has failed. nextest may stop then, and counts as in "3/5 tests run".
 pub(super) fn has_run_all_tests(lines: &[&str]) -> bool {
     let is_of_nextest = |line: &str| {
@@ -188,6 +198,19 @@ mod tests {
             "    test result: FAILED. 0 passed; 1 failed",
             "     Summary [   0.012s] 3/5 tests run: 2 passed, 1 failed, 0 skipped"
         ]));
+    }
+
+    #[test]
+    fn nextest_goes_on_after_a_failure_unless_the_user_has_chosen() {
+        for (given, expected) in [
+            ("cargo nextest run -- a", "cargo nextest run --no-fail-fast -- a"),
+            ("cargo nextest run --max-fail=2", "cargo nextest run --max-fail=2"),
+            ("cargo test", "cargo test"),
+        ] {
+            let mut changed = words(given);
+            go_on_after_failures(&mut changed);
+            assert_eq!(changed, words(expected));
+        }
     }
 
     #[test]

@@ -15,10 +15,12 @@
 //! | `seeds` | what each seed contains |
 //! | `order` | how a runner can vary the order of its tests |
 //! | `harness` | how Rust's runners select tests |
+//! | `shares` | the turns of slow tests |
 //! | `suite` | the tests with tokio, and those that a run has |
 //! | `tokio_tasks` | the words about tokio's tasks at the end of a search |
 //! | `roster` | the tests that the runs of a search have named, and the programs that they have started |
 //! | `verdict` | the failures that an exit and its output show |
+//! | `known` | the failures that a project has accepted |
 //! | `rust_tests` | tests of Rust that hang, and panics of their tasks |
 //! | `busy` | the tests that use up their work before the search |
 //! | `unjudged` | the failures of runs that have not ended |
@@ -41,10 +43,12 @@ mod view;
 mod seeds;
 mod order;
 mod harness;
+mod shares;
 mod suite;
 mod tokio_tasks;
 mod roster;
 mod verdict;
+mod known;
 mod rust_tests;
 mod busy;
 mod unjudged;

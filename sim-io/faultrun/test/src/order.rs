@@ -94,6 +94,11 @@ impl TestOrder {
         }
     }
 
+    pub(super) fn merge(&mut self, other: Self) {
+        self.advice = self.advice.or(other.advice);
+        self.is_shuffled |= other.is_shuffled;
+    }
+
     /// `None` if `command` shuffles its tests.
     pub(super) fn note(&self, command: &[String]) -> Option<String> {
         // One word can be a whole script.

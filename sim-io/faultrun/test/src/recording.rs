@@ -8,6 +8,7 @@ use std::time::SystemTime;
 use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
+use sim_cli::app::Repetition;
 use sim_cli::files::is_output;
 use sim_cli::native::TrustedFolder;
 use sim_cli::out::print_error;
@@ -265,11 +266,13 @@ pub(super) fn is_of_go_test(program: &Path) -> bool {
     program.iter().nth_back(2).is_some_and(|name| name.as_encoded_bytes().starts_with(b"go-build"))
 }
 
-/// Whether faultrun has written it.
+/// Whether faultrun has written it, or only faultrun reads it.
 fn is_own(path: &Path) -> bool {
     let may_be_output = path.extension().is_some_and(|end| end == "json" || end == "html")
         && path.metadata().is_ok_and(|file| (1..16 << 20).contains(&file.len()));
-    path.ends_with(SAVED) || (may_be_output || path.is_dir()) && is_output(path)
+    path.ends_with(SAVED)
+        || path.ends_with(Repetition::KNOWN_FILE)
+        || (may_be_output || path.is_dir()) && is_output(path)
 }
 
 /// Puts the names of secret variables in place of their values, and returns those names.

@@ -16,8 +16,6 @@ use sim_io::holds::{HOLD_THREADS, LONGEST_US};
 use sim_io::nemesis::{PlannedCustomFault, Target, When};
 use sim_io::simulation::SimulationTimeline;
 
-use super::suite::SEEDS_PER_WHOLE_RUN;
-
 /// The seed that is most like a run on an idle machine.
 pub(super) const UNDISTURBED: u64 = 1;
 
@@ -52,7 +50,7 @@ impl Seeds {
         timeline: &mut SimulationTimeline<()>,
         node: NodeId,
         until: Duration,
-        has_selection: bool,
+        selection: Option<Selection>,
     ) {
         let seed = timeline.seed;
         let (is_held, circumstances) = match self {
@@ -80,8 +78,6 @@ impl Seeds {
             );
             holds.with(LONGEST_US, LONGEST_DELAY.as_micros() as u64).add_to(timeline);
         }
-        let selection =
-            (has_selection && seed % SEEDS_PER_WHOLE_RUN != UNDISTURBED).then_some(Selection::Concurrent);
         Circumstances { selection, ..circumstances }.put_in(&mut timeline.overrides);
     }
 }

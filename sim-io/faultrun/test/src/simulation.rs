@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use sim_cli::app::Repetition;
-use sim_io::circumstances::Current;
+use sim_io::circumstances::{Current, Selection};
 use sim_io::fs::DiskConfig;
 use sim_io::time::sleep;
 use sim_io::{Category, Findings, Invariant, Node, Simulation, View};
@@ -29,7 +29,7 @@ use super::suite::{Suite, Survey};
 use super::tokio_tasks::{TaskOrder, TokioUse};
 use super::verdict::{ENDLESS_TEST, TEST, Verdict, of_error, of_test};
 use super::waiting::{LONGEST_RUN, NODE, Output, Unfinished, Watched, wait_for};
-use super::{busy, roster, rust_tests, unjudged, view};
+use super::{busy, known, roster, rust_tests, unjudged, view};
 use faultrun_common::devices::{usual_disk, usual_network};
 use faultrun_common::test_output::TestTotals;
 use faultrun_common::test_output::pipelines::Pipelines;
@@ -57,6 +57,8 @@ pub(super) struct TestCommand {
     /// In the run that lists the tests. That has only the steps with a harness.
     pub(super) survey: Option<Arc<Mutex<Survey>>>,
     pub(super) work_limit: WorkLimit,
+    /// The patterns of known failures.
+    pub(super) known: Vec<String>,
 }
 
 /// What the steps of a run have shown so far, besides their verdicts.
@@ -65,6 +67,8 @@ struct Progress {
     of_passed_steps: Vec<String>,
     of_all_steps: Vec<String>,
     has_passed_test: bool,
+    /// Whether a failure has kept other tests from running.
+    is_cut_short: bool,
     hung_tests: Vec<String>,
     /// See `Report::left_out`.
     left_out: u64,
@@ -91,11 +95,15 @@ impl TestCommand {
         let seeds = self.seeds;
         let rules = self.view.rules();
         // The seeds that check a fix have all tests, as any may have a part in the failure.
-        let has_selection = self.suite.division().is_some() && self.focus.is_none();
+        let has_selection = self.focus.is_none();
         let command = Arc::new(self);
+        let searched = command.clone();
+        let selection = move |seed| if has_selection { searched.suite.selection(seed) } else { None };
+        let unmarked = Simulation::new("test");
+        let marked = command.known.iter().fold(unmarked, |it, pattern| it.known_failure(pattern));
         let mut network = usual_network().without_faults();
         (network.tcp.partial_read_per_million, network.tcp.partial_write_per_million) = (0, 0);
-        Simulation::new("test")
+        marked
             .workloads(1, move |me| command.clone().run(rules.clone(), me))
             .node_names(|_, _| "test".to_owned())
             .observe(|run, world| {
@@ -104,7 +112,9 @@ impl TestCommand {
                 world.attach(HangNotes(run.shared()));
             })
             .custom_fault(sim_process::hold_threads().weight(0))
-            .draw_any_faults(move |_, timeline| seeds.draw(timeline, NODE, LONGEST_RUN, has_selection))
+            .draw_any_faults(move |_, timeline| {
+                seeds.draw(timeline, NODE, LONGEST_RUN, selection(timeline.seed))
+            })
             .network(network)
             .disk(DiskConfig { journalled: true, ..usual_disk() })
             .configure(|config| (config.hold_per_million, config.long_hold_per_million) = (0, 0))
@@ -140,7 +150,7 @@ impl TestCommand {
         // A repeat can have other draws than its seed, and so other failures.
         let is_own_run = !sim_runner::isolation::is_repeat();
         if is_own_run {
-            unjudged::begin(world.seed(), &output.transcript, &self.secrets);
+            unjudged::begin(world.seed(), &output.transcript, &self.secrets, &self.known);
         }
         // The fault begins first.
         sleep(Duration::from_micros(1)).await;
@@ -159,10 +169,12 @@ impl TestCommand {
                         .interned(),
                     1,
                 );
+                roster::note_doc_tests_left_out();
                 continue;
             }
 
             if self.run_step(step, harness, &rules, &output, &mut progress).await.is_break() {
+                progress.is_cut_short = true;
                 break;
             }
         }
@@ -171,6 +183,7 @@ impl TestCommand {
             of_passed_steps,
             of_all_steps,
             has_passed_test,
+            is_cut_short,
             hung_tests,
             left_out,
             pipelines,
@@ -180,7 +193,7 @@ impl TestCommand {
         results::add_hung_tests(&hung_tests);
         let mut verdicts = output.transcript.lock().verdicts.clone();
         if self.focus.is_none() {
-            verdicts.extend(self.suite.busy.verdicts(self.work_limit));
+            verdicts.extend(self.suite.busy.verdicts(self.work_limit, &self.secrets));
         }
         if verdicts.is_empty() {
             if is_own_run {
@@ -196,7 +209,9 @@ impl TestCommand {
         if verdicts.iter().any(is_focus) {
             verdicts.retain(is_focus);
         }
-        for Verdict { category, property, shape, details } in verdicts {
+        for Verdict { category, property, shape, mut details } in verdicts {
+            // A crash, or a command that names no test, may have ended anywhere.
+            details.spares_other_checks = !is_cut_short && details.signature.is_some();
             world.fail_with(category, property, &shape, details.on(NODE));
         }
         world.count(Repetition::CONCURRENT, (Activity::threads_started(NODE) > 1).into());
@@ -218,12 +233,19 @@ impl TestCommand {
     ) -> ControlFlow<()> {
         let mut all = tokio_tasks::Report::default();
         let mut work = 0;
+        let work_of_each = self.limit_of_each_test().cost_in(&Handle::current());
+        let selection = Current::of(&Handle::current()).given.borrow().selection;
         let (flow, is_complete) = loop {
-            let work_of_each = self.limit_of_each_test().cost_in(&Handle::current());
             let watch = (self.order != TaskOrder::Unseen)
                 .then(|| TokioWatch::new(self.order == TaskOrder::Varied, self.focus, work_of_each));
-            if let Some(watch) = watch.as_ref().filter(|_| self.survey.is_some()) {
-                watch.look_for_recurrence();
+            if let Some(watch) = &watch {
+                watch.tell(output.transcript.lock().begin_process());
+                if self.survey.is_some() {
+                    watch.look_for_recurrence();
+                }
+                if let Some(Selection::Turn { is_narrow: true, .. }) = selection {
+                    watch.spare_lone_threads();
+                }
             }
             let ending = self.run_process(&step, watch.as_ref(), rules, output, progress).await;
             work += watch.as_ref().map_or(0, TokioWatch::work);
@@ -251,6 +273,7 @@ impl TestCommand {
             survey.lock().unwrap_or_else(PoisonError::into_inner).add(
                 all.tests,
                 work,
+                work_of_each,
                 is_complete && !all.has_unnamed_test,
             );
         }
@@ -262,7 +285,6 @@ impl TestCommand {
             programs: programs.collect(),
             has_tasks: all.has_tasks,
             left_out: all.left_out.into_iter().collect(),
-            division: self.suite.division(),
         });
         flow
     }
@@ -311,6 +333,7 @@ impl TestCommand {
             Ok(Err(error)) => {
                 let tests = failed_tests(&lines);
                 progress.has_passed_test |= !tests.is_empty() && !have_all_failed(&lines, tests.len());
+                progress.is_cut_short |= known::has_stopped_at_failure(&step.words, &lines);
                 let is_complete = harness::has_run_all_tests(&lines);
                 (of_error(&error, &lines, tests, self.earlier_focus()), Ending::Exit { is_complete })
             }
@@ -343,7 +366,10 @@ impl TestCommand {
             1 => rust_tests::with_first_panic(rust_tests::with_returned_error(verdict, &lines), &lines),
             _ => rust_tests::with_first_panic(verdict, &lines),
         };
-        transcript.verdicts.extend(verdicts.into_iter().map(with_details));
+        for mut verdict in verdicts.into_iter().map(with_details) {
+            known::sign(&mut verdict, &step.folder, &self.secrets);
+            transcript.verdicts.push(verdict);
+        }
         ending
     }
 

@@ -11,6 +11,7 @@ use sim_cli::out::{escaped, print_error};
 use sim_io::Simulation;
 use sim_io::circumstances::LONGEST_DELAY;
 use sim_io::holds::HOLD_THREADS;
+use sim_runtime::device::Coverage;
 use sim_runtime::rng::hash_name;
 use sim_runtime::tokio_order::NAME_OF_CODE;
 use sim_runtime::verdict::Failure;
@@ -20,7 +21,7 @@ use super::file_times::FileTimes;
 use super::recording::{Recording, SAVED, is_of_go_test};
 use super::tokio_tasks::TaskOrder;
 use super::verdict::{ENDLESS_TEST, TEST};
-use super::{checkout, command, roster, variables};
+use super::{checkout, command, harness, roster, variables};
 use faultrun_common::Words;
 use faultrun_common::opened_by;
 use faultrun_common::{assignment, combine_flags, secrets_of};
@@ -108,7 +109,10 @@ pub fn subject() -> Subject {
                 shown_arguments,
                 begin_roster: roster::begin,
                 finish_roster,
+                seeds_with_test,
+                finished_run: command::finished_run,
                 failures_so_far: super::unjudged::failures,
+                running_tests: super::unjudged::running_tests,
             },
         )
 }
@@ -213,6 +217,7 @@ fn record(matches: &ArgMatches) -> Result<Words, String> {
     if is_go_test {
         words.insert(1, "-test.v=true".to_owned());
     }
+    harness::go_on_after_failures(&mut words);
     flags(&words, &settings, &recording)
 }
 
@@ -235,8 +240,13 @@ fn shown_arguments(matches: &ArgMatches) -> Words {
     shown
 }
 
-fn finish_roster(matches: &ArgMatches) -> Roster {
-    roster::finish(&TestArgs::from_arg_matches(matches).expect("they were parsed").words)
+fn finish_roster(matches: &ArgMatches, seeds: &[u64], coverage: &Coverage) -> Roster {
+    let TestArgs { words, .. } = TestArgs::from_arg_matches(matches).expect("they were parsed");
+    roster::finish(&words, &command::latest_suite().unwrap_or_default(), seeds, coverage)
+}
+
+fn seeds_with_test(name: &str, seeds: &[u64]) -> Vec<u64> {
+    roster::seeds_with_test(&command::latest_suite().unwrap_or_default(), name, seeds)
 }
 
 fn keep(matches: &ArgMatches, failure: &Failure) -> Result<Kept, String> {

@@ -1,7 +1,8 @@
 //! The tests of a command with tokio, and which of them a run has.
 //!
 //! One run before the search shows which tests start tasks, threads or processes. Only those have orders to vary, so two seeds in three
-//! leave out the others.
+//! are *narrow*: they leave out the others, and hold only the threads of tests that have several. The third lets all tests disturb each
+//! other. In both, slow tests take turns.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -14,9 +15,11 @@ use sim_runtime::rng::hash_name;
 use super::builds::Step;
 use super::busy::BusyTests;
 use super::harness::{Harness, target_of};
+use super::seeds::UNDISTURBED;
+use super::shares;
 
-/// One seed in so many, from seed 1 on, runs all tests.
-pub(super) const SEEDS_PER_WHOLE_RUN: u64 = 3;
+/// One seed in so many, from seed 1 on, is not narrow.
+const SEEDS_PER_WHOLE_RUN: u64 = 3;
 
 /// It has only the targets all of whose tests are known. The others always run whole.
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
@@ -39,9 +42,12 @@ pub(super) struct Suite {
 #[serde(deny_unknown_fields)]
 struct Target {
     concurrent: BTreeSet<String>,
-    /// A timeline has at most its failed test here.
+    /// Unless some tests are slow, a timeline has at most its failed test here.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     others: BTreeSet<String>,
+    /// Those of both that run only in one seed of so many.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    slow: BTreeMap<String, u64>,
 }
 
 /// What the run before the search has shown.
@@ -49,13 +55,16 @@ struct Target {
 pub(super) struct Survey {
     tests: Vec<Test>,
     work: u64,
+    /// The [`Test::work_left`] with which each has begun.
+    work_of_each: u64,
     /// The targets whose tests have not all run.
     incomplete: BTreeSet<String>,
 }
 
 impl Survey {
     /// Adds the tests of one step, which has done so much `work`.
-    pub(super) fn add(&mut self, tests: Vec<Test>, work: u64, is_complete: bool) {
+    pub(super) fn add(&mut self, tests: Vec<Test>, work: u64, work_of_each: u64, is_complete: bool) {
+        self.work_of_each = work_of_each;
         self.work = self.work.max(work);
         self.incomplete.extend(tests.iter().filter(|_| !is_complete).map(|test| target_of(&test.program)));
         self.tests.extend(tests);
@@ -65,16 +74,25 @@ impl Survey {
         self.tests.iter().filter(|test| test.work_left == 0)
     }
 
-    /// A test that `has_failed` is in every run, or it would seem to be flaky.
+    /// A test that `has_failed` is also in the narrow runs, or it would seem to be flaky.
     pub(super) fn into_suite(self, has_failed: &dyn Fn(&str) -> bool) -> Suite {
         let failed =
             self.tests.iter().map(|test| test.name.clone()).filter(|name| has_failed(name)).collect();
         let mut targets = BTreeMap::<_, Target>::new();
-        for Test { name, program, is_concurrent, .. } in self.tests {
+        let mut work = BTreeMap::new();
+        for Test { name, program, is_concurrent, work_left, .. } in self.tests {
+            // A test runs again if another has hung beside it.
+            let most: &mut u64 = work.entry((target_of(&program), name.clone())).or_default();
+            *most = (self.work_of_each - work_left).max(*most);
+
             let target = targets.entry(target_of(&program)).or_default();
             let names =
                 if is_concurrent || has_failed(&name) { &mut target.concurrent } else { &mut target.others };
             names.insert(name);
+        }
+
+        for ((target, name), period) in shares::periods(work) {
+            targets.entry(target).or_default().slow.insert(name, period);
         }
 
         targets.retain(|name, _| !self.incomplete.contains(name));
@@ -113,8 +131,44 @@ impl Suite {
 
     /// Leaves only what the timeline of the failed `test` needs.
     pub(super) fn for_timeline_of(mut self, test: &str) -> Self {
-        self.targets.values_mut().for_each(|target| target.others.retain(|name| name == test));
+        // A run without a slow test names all the others.
+        if self.slow_tests().next().is_none() {
+            self.targets.values_mut().for_each(|target| target.others.retain(|name| name == test));
+        }
         self
+    }
+
+    /// The names of the tests that take turns.
+    pub(super) fn slow_tests(&self) -> impl Iterator<Item = &String> {
+        self.targets.values().flat_map(|target| target.slow.keys())
+    }
+
+    /// That of a seed of the search. `None` stands for all tests.
+    pub(super) fn selection(&self, seed: u64) -> Option<Selection> {
+        if seed == UNDISTURBED || !self.is_listed() {
+            return None;
+        }
+        Some(Selection::Turn { number: seed, is_narrow: seed % SEEDS_PER_WHOLE_RUN != UNDISTURBED })
+    }
+
+    /// Whether the run of `seed` has the test `name`. One that is not listed is in all.
+    pub(super) fn has_test(&self, name: &str, seed: u64) -> bool {
+        let Some(selection) = self.selection(seed) else { return true };
+        let has_others = self.has_others(selection);
+
+        let mut listing = self.targets.values().filter(|target| target.lists(name)).peekable();
+        listing.peek().is_none() || listing.any(|target| target.has(name, selection, has_others))
+    }
+
+    /// Whether a run with `selection` has tests that are not concurrent. It needs them if all others are waiting for their turns.
+    pub(super) fn has_others(&self, selection: Selection) -> bool {
+        match selection {
+            Selection::Concurrent => false,
+            Selection::One(_) | Selection::Turn { is_narrow: false, .. } => true,
+            Selection::Turn { is_narrow: true, .. } => {
+                self.targets.values().all(|target| target.names(selection, false).next().is_none())
+            }
+        }
     }
 
     /// What a run with `selection` starts in place of `step`, if anything.
@@ -124,38 +178,61 @@ impl Suite {
         harness: Option<Harness>,
         selection: Option<Selection>,
     ) -> Option<Step> {
-        let is_known =
-            |selection: &Selection| self.targets.values().any(|target| !target.names(*selection).is_empty());
-        let Some(selection) = selection.filter(is_known) else { return self.busy.remove_from(step, harness) };
+        let whole = || self.busy.remove_from(step, harness);
+        let Some(selection) = selection else { return whole() };
+        let has_others = self.has_others(selection);
+        if self.targets.values().all(|target| target.names(selection, has_others).next().is_none()) {
+            return whole();
+        }
 
         let of_step = target_of(Path::new(&step.words[0]));
         let is_of_step = |name: &&String| harness == Some(Harness::Nextest) || **name == of_step;
         let targets = Vec::from_iter(self.targets.keys().filter(is_of_step).map(String::as_str));
-        let is_concurrent = selection == Selection::Concurrent;
+        let is_alone = matches!(selection, Selection::One(_));
         let Some(harness) = harness.filter(|_| !targets.is_empty()) else {
-            return self.busy.remove_from(step, harness).filter(|_| is_concurrent);
+            return if is_alone { None } else { whole() };
         };
 
-        let names = BTreeSet::from_iter(targets.iter().flat_map(|name| self.targets[*name].names(selection)));
-        let mut words = harness.with_only(&step.words, &names, is_concurrent.then_some(&targets));
+        let listed = || targets.iter().map(|name| &self.targets[*name]);
+        if let Selection::Turn { number, .. } = selection {
+            let are_all_due = listed().all(|it| it.slow.keys().all(|name| it.is_due(name, number)));
+            if are_all_due && (has_others || self.others == 0) {
+                return whole();
+            }
+        }
+
+        let names = BTreeSet::from_iter(listed().flat_map(|target| target.names(selection, has_others)));
+        let mut words = harness.with_only(&step.words, &names, (!is_alone).then_some(&targets));
         // A test that hangs would keep the panics of its tasks to itself.
         let has_flag = words.iter().any(|word| word == "--nocapture" || word == "--no-capture");
-        words.extend(
-            (harness == Harness::Libtest && !is_concurrent && !has_flag).then(|| "--nocapture".to_owned()),
-        );
+        if harness == Harness::Libtest && is_alone && !has_flag {
+            words.push("--nocapture".to_owned());
+        }
         (!names.is_empty()).then(|| Step { words, ..step.clone() })
     }
 }
 
 impl Target {
-    fn names(&self, selection: Selection) -> Vec<&str> {
-        let names = self.concurrent.iter().map(String::as_str);
-        match selection {
-            Selection::Concurrent => names.collect(),
-            Selection::One(hash) => names
-                .chain(self.others.iter().map(String::as_str))
-                .filter(|name| hash_name(name) == hash)
-                .collect(),
-        }
+    fn lists(&self, name: &str) -> bool {
+        self.concurrent.contains(name) || self.others.contains(name)
+    }
+
+    fn is_due(&self, name: &str, turn: u64) -> bool {
+        self.slow.get(name).is_none_or(|period| shares::is_due(name, *period, turn))
+    }
+
+    /// For one of its tests. See [`Suite::has_others`].
+    fn has(&self, name: &str, selection: Selection, has_others: bool) -> bool {
+        let is_wanted = match selection {
+            Selection::Concurrent => true,
+            Selection::Turn { number, .. } => self.is_due(name, number),
+            Selection::One(hash) => hash_name(name) == hash,
+        };
+        is_wanted && (has_others || self.concurrent.contains(name))
+    }
+
+    fn names(&self, selection: Selection, has_others: bool) -> impl Iterator<Item = &str> {
+        let all = self.concurrent.iter().chain(&self.others).map(String::as_str);
+        all.filter(move |name| self.has(name, selection, has_others))
     }
 }

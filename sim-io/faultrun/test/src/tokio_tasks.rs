@@ -12,8 +12,6 @@ use sim_process::tokio_tasks::is_tool;
 use sim_runtime::marks::HELP;
 use sim_runtime::words::counted;
 
-use super::suite::SEEDS_PER_WHOLE_RUN;
-
 /// Each `block_on` of tokio can panic with this message. Unlike tokio's symbols, the message is also in a stripped executable.
 const TOKIO_MESSAGE: &str = "Cannot start a runtime from within a runtime.";
 
@@ -37,8 +35,6 @@ pub(super) struct TokioUse {
     pub(super) has_tasks: bool,
     /// See `Report::left_out`.
     pub(super) left_out: BTreeSet<String>,
-    /// See `Suite::division`.
-    pub(super) division: Option<(usize, usize)>,
 }
 
 impl TokioUse {
@@ -85,23 +81,19 @@ impl TokioUse {
         ))
     }
 
-    pub(super) fn notes(&self) -> Vec<String> {
-        let order = match self.order {
+    /// `has_changed_order` says whether a run that has ended has left tokio's usual order.
+    pub(super) fn note(&self, has_changed_order: bool) -> Option<&'static str> {
+        match self.order {
             _ if !self.programs.values().any(|is_known| *is_known) => None,
             TaskOrder::Varied if !self.has_tasks => {
                 Some("no seed has run a task of tokio, so there was no order to vary")
             }
-            TaskOrder::Varied => Some(
+            TaskOrder::Varied if has_changed_order => Some(
                 "tokio's tasks ran in other orders and with smaller budgets; only `#[sim_tokio::test]` also replaces wakers and \
                  cancels marked futures",
             ),
             _ => Some("tokio's tasks ran only in their usual order"),
-        };
-        let division = self.division.map(|(concurrent, others)| {
-            let all = counted((concurrent + others) as u64, "test");
-            format!("{others} of {all} start no task, thread or process, and ran only in one seed of {SEEDS_PER_WHOLE_RUN}")
-        });
-        order.map(str::to_owned).into_iter().chain(division).collect()
+        }
     }
 }
 

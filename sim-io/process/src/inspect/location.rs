@@ -1,6 +1,7 @@
 //! Tells the frames of a program's own code and its dependencies from those of its language.
 
-use sim_runtime::external;
+use sim_io::circumstances::PauseInDependency;
+use sim_runtime::{Handle, external};
 
 use super::{Caller, Location, ProcessView, ThreadView, crash};
 use crate::machine::Thread;
@@ -12,6 +13,9 @@ const RUNTIMES: [&str; 7] = ["libnio", "libnet", "node", "libnode", "libuv", "py
 const STANDARD_FILES: [&str; 3] = ["/rustc/", "library/", "/usr/include/c++/"];
 const STANDARD_FUNCTIONS: [&str; 9] =
     ["std::", "core::", "alloc::", "sync.", "sync/", "java.", "jdk.", "sun.", "sim_"];
+
+/// The folders of Rust's dependencies: those of a registry, of Git and of `cargo vendor`.
+const CRATES: [&str; 3] = ["/registry/src/", "/git/checkouts/", "/vendor/"];
 
 pub(crate) fn is_standard_python(path: &str) -> bool {
     path.starts_with("<frozen ") || path.contains("/lib/python3") && !path.contains("-packages/")
@@ -27,6 +31,21 @@ impl Location {
 
     pub(crate) fn own_callers(&self) -> impl Iterator<Item = &Caller> {
         self.callers.iter().filter(|caller| caller.is_own()).take(SHOWN_FRAMES)
+    }
+
+    /// For a thread that pauses here now. `None` unless it is within a dependency of a Rust program.
+    pub(crate) fn as_pause_in_dependency(&self) -> Option<PauseInDependency> {
+        let mut frames = self.callers.iter().filter(|caller| caller.is_own() && caller.line > 0).peekable();
+        if !frames.peek()?.is_of_crate() {
+            return None;
+        }
+
+        // Beyond `block_on` there is only the line that has started the runtime.
+        let mut within_poll = frames.take_while(|caller| !caller.function.contains("block_on"));
+        Some(match within_poll.find(|caller| !caller.is_of_crate()) {
+            Some(caller) => PauseInDependency::CalledAt(caller.line_with_folder()),
+            None => PauseInDependency::BetweenPolls { at_ns: Handle::current().now_ns() },
+        })
     }
 
     pub(crate) fn own_frames(&self) -> Vec<String> {
@@ -54,6 +73,16 @@ impl Location {
 }
 
 impl Caller {
+    fn is_of_crate(&self) -> bool {
+        self.file.ends_with(".rs") && CRATES.iter().any(|folder| self.file.contains(folder))
+    }
+
+    /// As in `pool/mod.rs:8`, since many files of Rust have the same name.
+    fn line_with_folder(&self) -> String {
+        let start = self.file.rmatch_indices('/').nth(1).map_or(0, |(slash, _)| slash + 1);
+        format!("{}:{}", &self.file[start..], self.line)
+    }
+
     fn is_own(&self) -> bool {
         let Self { function, file, binary, .. } = self;
         let is_of_go =

@@ -9,8 +9,8 @@ use std::time::Duration;
 use sim_io::holds::{Decision, FunctionSite};
 use sim_ordered::{OrderedMap, OrderedSet};
 
-use super::Process;
 use super::process::AddressSpace;
+use super::{Process, Thread};
 use crate::abi::Tid;
 use crate::native::code::{Breakpoints, CodeMemory};
 use crate::watchpoint::FunctionFinder;
@@ -112,6 +112,18 @@ pub(crate) struct ThreadHolds {
     pub(crate) is_parent: Cell<bool>,
     /// It was held in CPython, and has not passed the lock on yet.
     pub(crate) awaits_sequel: Cell<bool>,
+}
+
+impl Thread {
+    /// Whether it gets no holds, because no other thread of its test could overtake it.
+    pub(crate) fn is_spared(&self) -> bool {
+        self.process.launch.tokio.as_ref().is_some_and(|watch| watch.is_spared(self.id()))
+    }
+
+    /// Whether delays take the place of its holds.
+    pub(crate) fn has_no_rival(&self) -> bool {
+        self.process.thread_count() == 1 || self.is_spared()
+    }
 }
 
 impl Process {

@@ -109,7 +109,7 @@ impl Thread {
 
         let is_paid = current.watched_readings.get() < FREE_WATCHED + self.process.machine().calls.get() / 8;
         match lateness.style {
-            _ if !is_paid || !lateness.is_for_all_threads && self.process.thread_count() > 1 => &[],
+            _ if !is_paid || !lateness.is_for_all_threads && !self.has_no_rival() => &[],
             Style::WakeUps => &[],
             Style::Milliseconds | Style::Seconds => &[WatchedClock::Wall],
             Style::Readings => &[WatchedClock::Wall, WatchedClock::Monotonic],

@@ -56,8 +56,7 @@ pub(super) fn draw(machine: &Machine, thread: &Thread, call: &SystemCall, waited
 
     let current = Current::of(&Handle::current());
     let given = current.given.borrow();
-    let lateness =
-        given.lateness.as_ref().filter(|it| it.is_for_all_threads || thread.process.thread_count() == 1)?;
+    let lateness = given.lateness.as_ref().filter(|it| it.is_for_all_threads || thread.has_no_rival())?;
     let kind = match moment {
         Moment::WakeUp if lateness.style == Style::WakeUps => 0,
         Moment::WakeUp => return None,
@@ -125,6 +124,7 @@ pub(super) async fn delay(machine: &Machine, thread: &Thread, due: Due) {
     let line = of_project.or(own().next()).filter(|caller| caller.line > 0);
     let line = line.map(|caller| format!("{}:{}", file_name(&caller.file), caller.line));
     current.delays.borrow_mut().push(Delay { key, lasts, line });
+    current.last_pause.replace(location.as_ref().and_then(Location::as_pause_in_dependency));
     world.count(COUNTER, 1);
 
     witness::begin_hold(thread, position, lasts);

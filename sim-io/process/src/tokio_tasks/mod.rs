@@ -17,6 +17,7 @@
 //! | `work` | what the polls and calls of a test cost |
 //! | `last_waits` | the stacks of a test that is about to use up its work |
 //! | `suspect` | hands such a test over to the proof that it never ends |
+//! | `running` | the names of the tests that are running, also without tokio |
 //!
 //! Invariant: a question takes no virtual time, and lets no other thread run.
 //! Not here: the stub (`native::tokio`), and the scheduler that it drives (crate `sim-tasks`).
@@ -30,6 +31,7 @@ mod program;
 mod work;
 mod last_waits;
 mod suspect;
+mod running;
 
 use std::cell::RefCell;
 use std::fs::File;
@@ -44,6 +46,7 @@ use sim_runtime::rng::hash_name;
 use sim_runtime::waits::{self, RemoteProcess};
 
 use self::program::Running;
+use self::running::Harnesses;
 pub(crate) use self::stacks::{Frame, FrameReader};
 pub(crate) use self::suspect::Suspect;
 pub(crate) use self::threads::NewThread;
@@ -53,7 +56,7 @@ use crate::native::memory::Memory;
 use crate::native::seccomp::SystemCall;
 use crate::native::tokio::{self, Program, Reach, Stub};
 use crate::native::tracee::Tracee;
-pub use crate::tokio_report::{Report, Test, is_tool};
+pub use crate::tokio_report::{Report, RunningTests, Test, is_tool};
 
 /// So many polls take about as long as a system call, and as a reading of a clock does on average over all seeds.
 const POLLS_PER_CALL: u64 = 16;
@@ -67,6 +70,8 @@ pub struct TokioWatch(Rc<RefCell<State>>);
 struct State {
     varies_order: bool,
     looks_for_recurrence: bool,
+    spares_lone_threads: bool,
+    harnesses: Harnesses,
     focus: Option<u64>,
     /// Only those with a known tokio, and their threads.
     processes: OrderedMap<Pid, Running>,
@@ -100,6 +105,30 @@ impl TokioWatch {
         let mut state = State { varies_order, focus, ..State::default() };
         state.tests.work_of_each = work_of_each;
         Self(Rc::new(RefCell::new(state)))
+    }
+
+    /// Keeps the names of the tests that are running in `running`.
+    pub fn tell(&self, running: RunningTests) {
+        self.0.borrow_mut().harnesses.running = running;
+    }
+
+    /// From now on, Rust's harness gets no holds, and a test gets them only once it has a second thread or process.
+    pub fn spare_lone_threads(&self) {
+        self.0.borrow_mut().spares_lone_threads = true;
+    }
+
+    pub(crate) fn is_spared(&self, thread: Tid) -> bool {
+        let state = self.0.borrow();
+        if !state.spares_lone_threads {
+            return false;
+        }
+
+        let Some(thread) = state.threads.get(&thread) else { return false };
+        if let Some(test) = thread.test {
+            return !state.tests.all[test].has_threads;
+        }
+        let has_harness = state.processes.get(&thread.process).is_some_and(|it| it.stub.program.has_libtest);
+        thread.may_be_test || has_harness && thread.id.0 == thread.process.0
     }
 
     /// What it has seen so far.
@@ -188,7 +217,11 @@ impl TokioWatch {
     /// `real` is stopped at the first instruction of the program in `file`.
     pub(crate) fn note_program(&self, real: &Tracee, thread: NewThread, path: &Path, file: &File) {
         let state = &mut *self.0.borrow_mut();
-        let Some(program) = (!is_tool(path)).then(|| Program::of(file)).flatten() else { return };
+        if is_tool(path) {
+            return;
+        }
+        state.harnesses.note_program(thread.id, file);
+        let Some(program) = Program::of(file) else { return };
         waits::note_runtime();
 
         let examination = RemoteProcess::open();
@@ -214,10 +247,14 @@ impl TokioWatch {
 
     /// `creator` has started a thread or a process, which has `memory`.
     pub(crate) fn note_clone(&self, creator: Tid, memory: Memory, child: &dyn Fn() -> NewThread) {
-        let State { processes, threads, tests, .. } = &mut *self.0.borrow_mut();
+        let State { processes, threads, tests, harnesses, .. } = &mut *self.0.borrow_mut();
+        harnesses.note_clone(creator, memory, child);
         let Some(creator) = threads.get(&creator) else { return };
         let Some(process) = processes.get(&creator.process) else { return };
         tests.note_concurrency(creator);
+        if let Some(test) = creator.test {
+            tests.all[test].has_threads = true;
+        }
 
         let mut child = WatchedThread::new(child());
         child.test = creator.test;
@@ -236,7 +273,8 @@ impl TokioWatch {
 
     /// `thread` has told Linux the `start` of its name.
     pub(crate) fn note_name(&self, thread: Tid, start: &[u8]) {
-        let State { processes, threads, tests, focus, .. } = &mut *self.0.borrow_mut();
+        let State { processes, threads, tests, focus, harnesses, .. } = &mut *self.0.borrow_mut();
+        harnesses.note_name(thread, start);
         let Some(thread) = threads.get_mut(&thread) else { return };
         let Some(process) = processes.get(&thread.process) else { return };
 
@@ -270,7 +308,8 @@ impl TokioWatch {
 
     /// `thread` has ended, or starts another program.
     pub(crate) fn note_end(&self, thread: Tid) {
-        let State { processes, threads, tests, .. } = &mut *self.0.borrow_mut();
+        let State { processes, threads, tests, harnesses, .. } = &mut *self.0.borrow_mut();
+        harnesses.note_end(thread);
         let Some(mut thread) = threads.remove(&thread) else { return };
         tests.end(&thread);
 

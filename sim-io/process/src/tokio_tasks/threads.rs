@@ -15,7 +15,12 @@ use super::work::Samples;
 use crate::abi::{Pid, Tid};
 
 /// Linux keeps so many bytes of the name of a thread.
-const NAME_BYTES: usize = 15;
+pub(super) const NAME_BYTES: usize = 15;
+
+/// Whether the name of a thread can be that of a test. The constructor of a library can start threads before the harness does.
+pub(super) fn is_path(name: &[u8]) -> bool {
+    name.iter().all(|byte| byte.is_ascii_alphanumeric() || b"_:#".contains(byte) || !byte.is_ascii())
+}
 
 pub(crate) struct NewThread {
     pub(crate) id: Tid,
@@ -85,10 +90,7 @@ impl Tests {
         process: &Running,
         start: &[u8],
     ) -> Option<&str> {
-        // The constructor of a library can start threads before the harness does.
-        let is_of_path =
-            |byte: &u8| byte.is_ascii_alphanumeric() || b"_:#".contains(byte) || !byte.is_ascii();
-        if !std::mem::take(&mut thread.may_be_test) || !start.iter().all(is_of_path) {
+        if !std::mem::take(&mut thread.may_be_test) || !is_path(start) {
             return None;
         }
 
@@ -101,6 +103,7 @@ impl Tests {
             name: name?,
             program: process.path.clone(),
             is_concurrent: false,
+            has_threads: false,
             has_tasks: false,
             is_running: true,
             work_left: self.work_of_each,

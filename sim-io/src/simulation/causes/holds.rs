@@ -124,7 +124,10 @@ impl Core {
             1 if all < ORDER_ONLY => {
                 format!("depends on the order of its threads, or on the time that they take: one stops for {all:.1?}{at}")
             }
-            1 => format!("needs a delay of {all:.1?} in one thread{at}, while the others go on"),
+            1 => {
+                let at = self.place_in_program(shrunk, &seen).unwrap_or(at);
+                format!("needs a delay of {all:.1?} in one thread{at}, while the others go on")
+            }
             count @ ..=FEW_HOLDS => {
                 format!("needs {} of threads{at}, {all:.1?} in all", counted(count as u64, "hold"))
             }

@@ -10,7 +10,7 @@ use sim_runtime::World;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
-use crate::circumstances::{Current, Delay};
+use crate::circumstances::{Current, Delay, PauseInDependency};
 use crate::frozen::Plan;
 use crate::holds::{HeldLine, Hold, Holds};
 use crate::simulation::{Core, CoreConfig, CoreTimeline};
@@ -23,6 +23,7 @@ pub(super) struct Seen {
     pub(super) holds: Vec<Hold>,
     pub(super) lines: Vec<HeldLine>,
     pub(super) delays: Vec<Delay>,
+    pub(super) last_pause: Option<PauseInDependency>,
     pub(super) lasts: Duration,
     /// The number of its system calls.
     pub(super) calls: u64,
@@ -87,6 +88,7 @@ impl Core {
                 holds: holds.all.take(),
                 lines: holds.lines.take(),
                 delays: current.delays.take(),
+                last_pause: current.last_pause.take(),
                 lasts: Duration::from_nanos(report.virtual_ns),
                 calls: threads.census.borrow().calls,
                 tests: tests.commands.take(),

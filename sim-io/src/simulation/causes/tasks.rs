@@ -15,10 +15,10 @@ use sim_runtime::rng::hash_name;
 use sim_runtime::tokio_order;
 use sim_runtime::verdict::{Failure, RunReport};
 
-use super::classes::COINCIDENCE;
+use super::classes::{COINCIDENCE, Sighting};
 use super::runs::{Observed, RunCache, Seen};
 use super::{Cause, Inquiry, Part, changed, undisturbed, with_other, without_holds};
-use crate::circumstances::Selection;
+use crate::circumstances::{Circumstances, Selection};
 use crate::simulation::{Core, CoreTimeline};
 
 /// Random bytes decide the choices of `select!`, and a test gets other ones when it runs alone. So many are tried.
@@ -185,8 +185,10 @@ impl TestRun {
         let with_report = |timeline: CoreTimeline| {
             let began = Instant::now();
             let report = as_repeat(|| core.replay(&timeline));
-            (report.findings.first()?.fingerprint() == failure.fingerprint())
-                .then(|| (timeline, report, began.elapsed()))
+            // The test may also fail in a way that the user knows.
+            let is_same = report.findings.first()?.fingerprint() == failure.fingerprint()
+                && !report.findings.are_all_known();
+            is_same.then(|| (timeline, report, began.elapsed()))
         };
 
         let single = alone(timeline, failure);
@@ -228,6 +230,30 @@ impl TestRun {
             Some(Inquiry { observed: &observed, trials }.tasks_decide(rate))
         };
         tokio_order::is_changed_in(&self.report.coverage) && as_repeat(decide) == Some(true)
+    }
+
+    /// The simulation whose runs report no other failure beside this one.
+    pub fn core(&self) -> &Core {
+        &self.core
+    }
+
+    /// What is known of the test by itself, if it fails so. `whole` is about runs with all tests.
+    ///
+    /// Other tests move all holds and delays, so the failure may need another seed. Those of the controls are tried while `may_go_on`.
+    pub fn sighting_alone(&self, whole: &Sighting, may_go_on: &dyn Fn() -> bool) -> Option<Sighting> {
+        let mut controls = Vec::from_iter(whole.controls.iter().map(|it| alone(it, self.failure())));
+        if let Some(Selection::One(_)) = Circumstances::of(&self.timeline.overrides).selection {
+            return Some(Sighting { timeline: self.timeline.clone(), controls, ..whole.clone() });
+        }
+
+        let fails = |timeline: &CoreTimeline| {
+            let findings = self.core.replay(timeline).findings;
+            findings.has_new_failure() && findings.first().map(Failure::fingerprint) == Some(whole.kind)
+        };
+        let passed = controls.iter().take_while(|_| may_go_on()).position(fails)?;
+        // All holds now fall on this test, so chance repeats its failure more often than in the search.
+        let rate = whole.rate.max(1.0 / (passed + 2) as f64);
+        Some(Sighting { timeline: controls.remove(passed), controls, rate, ..whole.clone() })
     }
 
     /// The tasks that wait in a test that does not end, or whose timeout has run out.

@@ -33,6 +33,7 @@ const LATENESS: &str = "lateness";
 const MAX_DELAY: &str = "max delay";
 const DELAY: &str = "delay";
 const SELECTION: &str = "selected tests";
+const TURN: &str = "turn of tests";
 
 /// Those of one timeline.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -54,8 +55,16 @@ pub struct Circumstances {
 /// Some of the tests of a command.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Selection {
-    /// Those that start tasks, threads or processes.
+    /// Those that start tasks, threads or processes. Only timelines of earlier releases have it.
     Concurrent,
+    /// A seed of a search, in which slow tests take turns.
+    Turn {
+        /// It decides which of the slow tests run.
+        number: u64,
+        /// Whether the run looks only for races within a test. It then leaves out the tests that start nothing, and holds only the
+        /// threads of a test that has several.
+        is_narrow: bool,
+    },
     /// The one whose name has this hash.
     One(u64),
 }
@@ -95,6 +104,18 @@ pub struct Delay {
     pub line: Option<String>,
 }
 
+/// Where a thread of Rust was held or delayed, if that was within a dependency.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum PauseInDependency {
+    /// This line of the program has called it.
+    CalledAt(String),
+    /// A runtime was between two polls at this virtual time, so the stack has no line of a task.
+    BetweenPolls {
+        /// The beginning of the pause.
+        at_ns: u64,
+    },
+}
+
 /// The circumstances of the present run, and what has come of them.
 #[derive(Default, Debug)]
 pub struct Current {
@@ -104,6 +125,8 @@ pub struct Current {
     pub delays: RefCell<Vec<Delay>>,
     /// Whether [`Delay::line`] is looked up, which takes a stack.
     pub wants_lines: Cell<bool>,
+    /// For the latest hold or delay whose line was looked up.
+    pub last_pause: RefCell<Option<PauseInDependency>>,
     /// How often each kind of moment or request has come, by a hash.
     counts: RefCell<OrderedMap<u64, u64>>,
     /// The readings of clocks that have cost a call.
@@ -138,6 +161,10 @@ impl Circumstances {
             Some(Lateness { style, is_for_all_threads: bits(edit)? != 0, pinned })
         });
 
+        let turn = named(TURN)
+            .next_back()
+            .and_then(|edit| Some(Selection::Turn { number: edit.key?, is_narrow: bits(edit)? != 0 }));
+
         Self {
             // Linux counts nanoseconds in 63 bits.
             start: value(START).filter(|ns| *ns < 1 << 62).map(Duration::from_nanos),
@@ -147,14 +174,15 @@ impl Circumstances {
             max_delay: value(MAX_DELAY).map(|ns| Duration::from_nanos(ns).min(LONGEST_DELAY)),
             selection: named(SELECTION)
                 .next_back()
-                .map(|edit| edit.key.map_or(Selection::Concurrent, Selection::One)),
+                .map(|edit| edit.key.map_or(Selection::Concurrent, Selection::One))
+                .or(turn),
         }
     }
 
     /// Replaces those that `overrides` have.
     pub fn put_in(&self, overrides: &mut Vec<Override>) {
         overrides.retain(|edit| {
-            ![START, FOLDER_ORDER, RANDOM_BYTES, MAX_DELAY, LATENESS, DELAY, SELECTION]
+            ![START, FOLDER_ORDER, RANDOM_BYTES, MAX_DELAY, LATENESS, DELAY, SELECTION, TURN]
                 .contains(&&*edit.condition)
         });
         let mut add = |name: &str, key, set| {
@@ -175,6 +203,9 @@ impl Circumstances {
         match self.selection {
             Some(Selection::Concurrent) => add(SELECTION, None, Set::Bits(1)),
             Some(Selection::One(test)) => add(SELECTION, Some(test), Set::Bits(1)),
+            Some(Selection::Turn { number, is_narrow }) => {
+                add(TURN, Some(number), Set::Bits(is_narrow.into()))
+            }
             None => {}
         }
 
@@ -207,8 +238,9 @@ mod tests {
             if let Some(lateness) = drawn.lateness.as_mut().filter(|_| seed % 3 == 0) {
                 lateness.pinned = Some((0..seed % 2).map(|key| (key, Duration::from_millis(7))).collect());
             }
-            drawn.selection =
-                [None, Some(Selection::Concurrent), Some(Selection::One(seed))][seed as usize % 3];
+            let turn = Selection::Turn { number: seed, is_narrow: seed % 8 == 3 };
+            drawn.selection = [None, Some(Selection::Concurrent), Some(Selection::One(seed)), Some(turn)]
+                [seed as usize % 4];
 
             let mut overrides = Vec::new();
             Circumstances::draw(seed + 1, Duration::ZERO, true).put_in(&mut overrides);

@@ -240,6 +240,18 @@ impl Examiner<'_> {
         self.view(self.tasks(Until::Time(time_ns))?, None)
     }
 
+    /// The lines of the program at which tasks wait at this virtual time. If some wait for a timer, only theirs.
+    pub fn awaits_at(&self, time_ns: u64) -> Vec<String> {
+        let Some((tasks, _)) = self.tasks(Until::Time(time_ns)) else { return Vec::new() };
+        let mut waits = Vec::from_iter(tasks.all.values().flat_map(|task| &task.waits));
+        if waits.iter().any(|wait| wait.resource == Resource::Timer) {
+            waits.retain(|wait| wait.resource == Resource::Timer);
+        }
+
+        let own = waits.iter().filter_map(|wait| wait.site.places.iter().find(|it| it.is_of_program));
+        Vec::from_iter(OrderedSet::from_iter(own.map(|place| place.text.clone())))
+    }
+
     /// The view of the nodes whose work has not advanced, if that is the failure.
     pub fn of_stall(&self) -> Option<View> {
         let failure = self.report.findings.first()?;

@@ -192,6 +192,8 @@ struct Campaign<'a> {
     test_arguments: Option<Vec<String>>,
     /// The failures of an abandoned seed that its run has not put on record.
     failures_so_far: fn(u64) -> Vec<Failure>,
+    /// The report of a seed that has run before the search.
+    finished_run: fn(u64) -> Option<RunReport>,
     /// Only `test` excuses failures.
     review: Arc<Review>,
 }
@@ -217,6 +219,7 @@ impl<'a> Campaign<'a> {
             can_pass: true,
             test_arguments: None,
             failures_so_far: |_| Vec::new(),
+            finished_run: |_| None,
             review: Arc::default(),
         }
     }
@@ -363,9 +366,10 @@ impl<'a> Campaign<'a> {
         let run = outlines.run_by_seed(self.simulation.clone(), self.review.clone());
         let judged = self.test_arguments.is_some().then(|| (self.simulation.clone(), self.review.clone()));
         let of_worker = condition.clone();
+        let finished_run = self.finished_run;
         // The worker must know before it takes another seed.
         let run = move |seed, context: &_| {
-            let mut report = run(seed, context);
+            let mut report = finished_run(seed).unwrap_or_else(|| run(seed, context));
             if let Some((simulation, review)) = &judged {
                 let examine = |timeline: &_, failure: &_| simulation.need_of_empty_budget(timeline, failure);
                 report = review.judge(&**simulation, seed, report, &examine);

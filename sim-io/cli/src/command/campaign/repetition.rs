@@ -8,6 +8,8 @@ mod saving;
 mod classes;
 mod explanations;
 mod urgency;
+mod own_line;
+mod closing;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -21,16 +23,19 @@ use sim_io::test_results::NamedResult;
 use sim_io::{circumstances, holds};
 use sim_runner::campaign::FailedRun;
 use sim_runner::empty_budget::{self, Need};
+use sim_runner::known::{self, KnownFailures};
+use sim_runtime::device::Coverage;
 use sim_runtime::freedom::Occurrence;
 use sim_runtime::tokio_order;
-use sim_runtime::verdict::{Category, Failure, RunReport};
+use sim_runtime::verdict::{Category, FAILED_TEST, Failure, RunReport};
 
+pub use self::own_line::OwnLine;
 use self::saving::{Saver, Source};
 use self::urgency::Urgency;
 use super::{Campaign, CampaignOptions};
 use crate::command::options::HungAfter;
 use crate::command::report_files::{JUNIT, ReportFiles};
-use crate::command::time_limit::Deadline;
+use crate::command::time_limit::{self, Deadline};
 use crate::configured::{Configured, given};
 use crate::files::failed::ExcusedTest;
 use crate::files::outcome::{FailedTest, Outcome};
@@ -39,7 +44,7 @@ use crate::files::{Kind, Outputs, suspicion, write_json};
 use crate::invocation::{self, command_line, reproduce_file};
 use crate::numbers::{counted, grouped, rounded, seed_list};
 use crate::out::{Out, escaped, escaped_lines, print_error};
-use crate::report::{checks, notes, summary};
+use crate::report::{checks, failures, notes, summary};
 use crate::status::{Error, Status};
 use crate::{progress, say, signals, watch};
 
@@ -51,6 +56,9 @@ const HOPELESS_RUNS: u64 = 10;
 
 /// Further kinds get no timeline, which costs a run. They have one line, and a hang of tokio also its waits.
 const SAVED_KINDS: usize = 10;
+
+/// The seed that has no holds. The run that lists the tests has it too.
+const UNDISTURBED_SEED: u64 = 1;
 
 /// So many runs of each kind are candidates for its timeline.
 const KEPT_EXAMPLES: usize = 16;
@@ -95,10 +103,16 @@ pub struct Repetition {
     pub shown_arguments: fn(&ArgMatches) -> Words,
     /// Called before the first seed, with whether the names of tests are needed.
     pub begin_roster: fn(bool),
-    /// Called after the last seed, with the arguments of the command.
-    pub finish_roster: fn(&ArgMatches) -> Roster,
-    /// The failures that the run of a seed had shown when it hung or was abandoned.
+    /// Called after the last seed, with the arguments of the command, and with the seeds and the coverage of the runs that have ended.
+    pub finish_roster: fn(&ArgMatches, &[u64], &Coverage) -> Roster,
+    /// Those of the seeds whose runs have the test with this name.
+    pub seeds_with_test: fn(&str, &[u64]) -> Vec<u64>,
+    /// The report of a seed that has already run while the command was prepared.
+    pub finished_run: fn(u64) -> Option<RunReport>,
+    /// The new failures that the run of a seed had shown when it hung or was abandoned.
     pub failures_so_far: fn(u64) -> Vec<Failure>,
+    /// The tests that it had begun then, and not ended.
+    pub running_tests: fn(u64) -> Vec<String>,
 }
 
 impl Repetition {
@@ -106,6 +120,8 @@ impl Repetition {
     pub const CONCURRENT: &str = "runs with several threads";
     /// The counter of runs in which no test is known to have passed.
     pub const NOTHING_PASSED: &str = "runs in which nothing passed";
+    /// The file in which a project lists its known failures.
+    pub const KNOWN_FILE: &str = "faultrun-known.txt";
     /// The property of a run whose command does not start.
     pub const START: &str = "start";
     /// The property of a test that has used up its work before the search, and that no seed runs. It has no timeline.
@@ -149,10 +165,15 @@ impl Repetition {
         let mut outputs = Outputs::default();
         let file = outputs.open(options.result.json.as_deref(), Kind::Result)?;
         let reports = report_files.open(&mut outputs)?;
+        let running_tests = self.running_tests;
+        time_limit::explain_late_start(Box::new(move || {
+            closing::running_tests_note(&[UNDISTURBED_SEED], running_tests)
+        }));
         let simulation = watch::before_seeds(|| program.build(&mut outputs))?;
         let mut campaign = Campaign::new(options, simulation, program);
         campaign.test_arguments = Some((self.shown_arguments)(matches));
         campaign.failures_so_far = self.failures_so_far;
+        campaign.finished_run = self.finished_run;
         let corpus = campaign.read_corpus(program)?;
         report_files.create_unfinished();
         // They are long, and each failed run would repeat them.
@@ -160,7 +181,7 @@ impl Repetition {
         signals::install(&campaign.settings.stop)?;
 
         let may_give_up = matches.value_source("seeds") != Some(ValueSource::CommandLine);
-        let mut tally = Tally::default();
+        let mut tally = Tally { known: campaign.simulation.known().clone(), ..Tally::default() };
         let mut is_enough = |report: &RunReport| {
             tally.add(report);
             tally.failed_start().is_some() || may_give_up && tally.is_hopeless()
@@ -169,7 +190,8 @@ impl Repetition {
         let corpus = campaign.run_corpus(corpus)?;
         (self.begin_roster)(report_files.paths().next().is_some());
         let (summary, outcome) = campaign.run_seeds(0, &[], None, Some(&mut is_enough));
-        let roster = (self.finish_roster)(matches);
+        let roster =
+            (self.finish_roster)(matches, &Vec::from_iter(tally.seeds.iter().copied()), &outcome.coverage);
         let mut outcome = Outcome { corpus, ..outcome };
         if let Some(failure) = tally.failed_start() {
             format!("error: {}", failure.evidence).lines().for_each(|line| print_error(&escaped(line)));
@@ -186,13 +208,15 @@ impl Repetition {
             for failure in failures.iter().chain([first]) {
                 tally.count(failure, example);
             }
+            tally.seeds.insert(*seed);
         }
         print_corpus(&outcome, out);
 
-        let seen = tally.kinds.keys().copied().collect();
+        let seen = tally.kinds.keys().map(|(fingerprint, _)| *fingerprint).collect();
         let mut saver =
             Saver::new(self.keep, program, options.corpus.as_deref(), seen, campaign.review.clone());
-        let further_runs = report_kinds(tally, &campaign, &mut saver, &mut outcome, out)?;
+        let kinds = tally.into_kinds(outcome.runs, self.seeds_with_test);
+        let further_runs = report_kinds(kinds, &campaign, &mut saver, &mut outcome, out)?;
         report_excused(&campaign, &mut outcome, out);
         if !options.quiet {
             print_totals(&outcome, further_runs, out);
@@ -201,11 +225,18 @@ impl Repetition {
         if !outcome.abandoned_seeds.is_empty() {
             say!(out, "begun, but not finished: {}", seed_list(&outcome.abandoned_seeds));
         }
+        // A seed that only began too late says nothing about its tests.
+        let mut overdue = outcome.abandoned_seeds.clone();
+        overdue.retain(|seed| !outcome.late_seeds.contains(seed));
+        if let Some(note) = closing::running_tests_note(&overdue, running_tests) {
+            say!(out, "{note}");
+        }
         let conclusion = outcome.conclusion(0);
         outcome.suspicious_runs = saver.save_suspicious(&conclusion);
         suspicion::explanation(&conclusion, &outcome.suspicious_runs, None)
             .iter()
             .for_each(|line| out.print(line));
+        closing::print(&outcome, out);
         let verdict = outcome.conclude(0);
         reports.write_tests(&outcome, &verdict, &roster.tests)?;
         let status = verdict.status;
@@ -219,13 +250,14 @@ impl Repetition {
 
 /// Saves, classifies and prints the kinds of failure. Returns the number of runs that this has taken.
 fn report_kinds(
-    tally: Tally,
+    kinds: Vec<Tallied>,
     campaign: &Campaign<'_>,
     saver: &mut Saver<'_>,
     outcome: &mut Outcome,
     out: &mut Out,
 ) -> Result<u64, Error> {
-    let mut kinds = tally.into_kinds(outcome.runs);
+    // Nobody has to act on a known failure, so no run is spent on it.
+    let (known, mut kinds): (Vec<_>, Vec<_>) = kinds.into_iter().partition(|kind| kind.known.is_some());
     let count = kinds.len().min(SAVED_KINDS);
     let budget = classes::budget(outcome, campaign.settings.jobs);
 
@@ -258,6 +290,9 @@ fn report_kinds(
         let file = files.get(place).cloned().flatten();
         kind.print(outcome.runs, place < count, file.as_deref(), out);
         kind.add_to(outcome, file);
+    }
+    for kind in known {
+        kind.add_to(outcome, None);
     }
     Ok(saver.runs() + runs)
 }
@@ -315,6 +350,14 @@ struct Tallied {
     failure: Failure,
     example: Example,
     seeds: BTreeSet<u64>,
+    /// After the search: the number of runs that have had its test.
+    runs: u64,
+    /// After the search: later seeds that have its test, and in which that is not known to fail.
+    controls: Vec<u64>,
+    /// The pattern that marks it as known.
+    known: Option<String>,
+    /// The ways in which it has failed; see `Details::signature`.
+    signatures: BTreeSet<String>,
     /// The least ones, each with its form of the failure.
     examples: BTreeMap<Example, Failure>,
     class: FailureClass,
@@ -330,13 +373,17 @@ struct Tallied {
 struct Tally {
     runs: u64,
     hopeless_runs: u64,
-    /// By fingerprint.
-    kinds: BTreeMap<u64, Tallied>,
+    /// Those that count as runs.
+    seeds: BTreeSet<u64>,
+    known: KnownFailures,
+    /// By fingerprint and by [`Tallied::known`], since one test can fail in a known way and in a new one.
+    kinds: BTreeMap<(u64, Option<String>), Tallied>,
 }
 
 impl Tally {
     fn add(&mut self, report: &RunReport) {
         self.runs += 1;
+        self.seeds.insert(report.seed);
         self.hopeless_runs += report.coverage.get(Repetition::NOTHING_PASSED);
         let [holds, delays] = [holds::COUNTER, circumstances::COUNTER].map(|name| report.coverage.get(name));
         let example = Example { is_unfinished: false, holds, delays, seed: report.seed };
@@ -345,6 +392,7 @@ impl Tally {
         for failure in &report.findings.failures {
             let kind = self.count(failure, example);
             kind.has_tokio |= has_tokio;
+            kind.signatures.extend(report.findings.details(failure).signature);
             if is_usual && failure.category.is_failure() {
                 kind.can_happen = Some(Occurrence::AsItIs);
             }
@@ -352,17 +400,22 @@ impl Tally {
     }
 
     fn count(&mut self, failure: &Failure, example: Example) -> &mut Tallied {
+        let known = self.known.matching(failure).map(str::to_owned);
         let new = || Tallied {
             failure: failure.clone(),
             example,
             seeds: Default::default(),
+            runs: 0,
+            controls: Vec::new(),
+            known: known.clone(),
+            signatures: BTreeSet::new(),
             examples: BTreeMap::new(),
             class: FailureClass::Unknown,
             can_happen: None,
             has_tokio: false,
             alone: None,
         };
-        let kind = self.kinds.entry(failure.fingerprint()).or_insert_with(new);
+        let kind = self.kinds.entry((failure.fingerprint(), known.clone())).or_insert_with(new);
         kind.seeds.insert(example.seed);
         kind.examples.insert(example, failure.clone());
         if kind.examples.len() > KEPT_EXAMPLES {
@@ -382,12 +435,20 @@ impl Tally {
     fn is_hopeless(&self) -> bool {
         self.runs >= HOPELESS_RUNS
             && self.hopeless_runs == self.runs
-            && self.kinds.values().all(|kind| kind.is_constant(self.runs))
+            && self.kinds.values().all(|kind| kind.known.is_none() && kind.is_constant(self.runs))
     }
 
     /// Flaky ones first. With tokio, the most urgent of them come first, and otherwise the most frequent.
-    fn into_kinds(self, runs: u64) -> Vec<Tallied> {
+    fn into_kinds(self, runs: u64, seeds_with_test: fn(&str, &[u64]) -> Vec<u64>) -> Vec<Tallied> {
+        let seeds = Vec::from_iter(self.seeds);
         let mut kinds: Vec<_> = self.kinds.into_values().collect();
+        for kind in &mut kinds {
+            let with_test = |seeds: &[u64]| seeds_with_test(&kind.failure.shape, seeds);
+            let left_out = seeds.len() - with_test(&seeds).len();
+            kind.runs = runs.saturating_sub(left_out as u64).max(kind.seeds.len() as u64);
+            kind.controls = classes::controls(&kind.seeds, &with_test);
+        }
+
         let urgency =
             |kind: &Tallied| if kind.has_tokio { Urgency::of(&kind.failure) } else { Urgency::Other };
         kinds.sort_by_cached_key(|kind| {
@@ -398,8 +459,10 @@ impl Tally {
 }
 
 impl Tallied {
+    /// A slow test may have had a single run by chance. But if that was the undisturbed one, no seed has caused the failure.
     fn is_constant(&self, runs: u64) -> bool {
-        self.seeds.len() as u64 == runs
+        let failed = self.seeds.len() as u64;
+        failed == runs || failed == self.runs && self.seeds.contains(&UNDISTURBED_SEED)
     }
 
     fn print(&self, runs: u64, is_whole: bool, file: Option<&Path>, out: &mut Out) {
@@ -412,14 +475,14 @@ impl Tallied {
             other => format!("{other}: {}: ", escaped(&self.failure.property)),
         };
         let count = grouped(self.seeds.len() as u64);
-        say!(out, "{count} of {}: {verdict}{}", counted(runs, "run"), escaped_lines(evidence));
+        say!(out, "{count} of {}: {verdict}{}", counted(self.runs, "run"), escaped_lines(evidence));
         if category.is_failure() && (is_whole || self.class != FailureClass::Unknown) {
             say!(out, "  class: {}", self.class);
         }
         if let Some(occurrence) = self.can_happen {
             say!(out, "  can happen: {occurrence}");
         }
-        if is_whole && runs > 1 && self.is_constant(runs) {
+        if is_whole && self.runs > 1 && self.is_constant(runs) {
             say!(out, "  note: this occurs in every run; check whether it also does without the simulation");
         }
         let Some(file) = file else { return };
@@ -437,11 +500,28 @@ impl Tallied {
 
     fn add_to(self, outcome: &mut Outcome, timeline: Option<PathBuf>) {
         let fingerprint = format!("{:016x}", self.failure.fingerprint());
-        for failed in outcome.failures.iter_mut().filter(|failed| failed.fingerprint == fingerprint) {
-            failed.reproduce = timeline.as_deref().map(reproduce_file).unwrap_or_default();
+        for failed in &mut outcome.failures {
+            if failed.fingerprint == fingerprint && failed.known == self.known {
+                failed.reproduce = timeline.as_deref().map(reproduce_file).unwrap_or_default();
+            }
         }
-        let Failure { shape: name, evidence, .. } = self.failure;
+
+        let to_mark_as_known = match known::pattern_of(&self.failure) {
+            Some(_) if self.known.is_some() => Vec::new(),
+            Some(_) if !self.signatures.is_empty() => closing::patterns_for(&self.signatures),
+            // The kind of a test would also match the tests whose names begin with its own.
+            Some(_) if self.failure.property == FAILED_TEST => {
+                Vec::from_iter(self.failure.evidence.lines().next().map(str::to_owned))
+            }
+            of_kind => Vec::from_iter(of_kind),
+        };
+        let Failure { shape: name, evidence, category, .. } = self.failure;
         outcome.tests.push(FailedTest {
+            runs: Some(self.runs).filter(|runs| *runs != outcome.runs),
+            line: OwnLine::find(&evidence).map(|line| line.to_string()),
+            is_undecided: !category.is_failure(),
+            known: self.known,
+            to_mark_as_known,
             name,
             evidence,
             seeds: Vec::from_iter(self.seeds),
@@ -455,7 +535,8 @@ impl Tallied {
 fn print_corpus(outcome: &Outcome, out: &mut Out) {
     for failed in outcome.corpus.iter().flat_map(|corpus| &corpus.failures) {
         let file = escaped(&failed.file.display().to_string());
-        say!(out, "{file}: {}: {}", failed.verdict, escaped_lines(&failed.evidence));
+        let mark = failures::known_mark(failed.known.as_deref());
+        say!(out, "{file}: {mark}{}: {}", failed.verdict, escaped_lines(&failed.evidence));
         out.command(format_args!("  reproduce: {}", failed.reproduce));
         say!(out);
     }

@@ -85,6 +85,16 @@ pub fn record(check: &'static str, lines: &[String], shape: Option<&str>) {
     commands.push(TestResults { check, lines, counts, named, failed, unfinished, ..started });
 }
 
+/// The tests whose beginning is in `lines`, and whose result is not.
+pub fn unfinished_tests(lines: &[&str]) -> Vec<String> {
+    let mut ended = BTreeSet::from_iter(runners::named_results(lines).into_iter().map(|result| result.name));
+    ended.extend(runners::failures(lines).into_iter().map(|failure| failure.name));
+    ended.extend(runners::shared_names(lines).into_iter().map(str::to_owned));
+
+    let begun = lines.iter().filter_map(|line| naming::begun_test(line));
+    begun.filter(|name| !ended.contains(*name)).map(str::to_owned).collect()
+}
+
 /// Adds tests that do not end to the latest record. The shape of such a failure is the name of its test.
 pub fn add_hung_tests(names: &[String]) {
     let log = TestLog::of(&Handle::current());

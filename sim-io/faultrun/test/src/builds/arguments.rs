@@ -10,23 +10,29 @@ struct Flags {
     with_name: &'static str,
     /// Their values only select tests.
     with_text: &'static str,
+    /// Whether the value of a short flag can follow it at once, as in `-j4`.
+    joins_values: bool,
 }
 
 const GO: Flags = Flags {
     switches: "-v -short -failfast -race -trimpath -mod=vendor -mod=readonly -vet=off",
     with_name: "-count -timeout -parallel -cpu -shuffle -tags -p",
     with_text: "-run -skip",
+    joins_values: false,
 };
 const CARGO: Flags = Flags {
     switches: "--offline --locked --frozen --lib --bins --tests --examples --benches --all-targets --workspace --all --all-features \
         --no-default-features --release -r --quiet -q --verbose -v --no-fail-fast --no-capture --nocapture",
-    with_name: "--bin --test --example --bench --package -p --exclude --features -F --profile --cargo-profile --jobs -j --test-threads",
+    with_name: "--bin --test --example --bench --package -p --exclude --features -F --profile --cargo-profile --jobs -j --test-threads \
+        --build-jobs --color",
     with_text: "-E --filterset",
+    joins_values: true,
 };
 const UV: Flags = Flags {
     switches: "--offline --locked --frozen --no-sync --all-extras --all-groups --all-packages --dev --no-dev --quiet -q",
     with_name: "--extra --group --no-group --package",
     with_text: "",
+    joins_values: false,
 };
 
 /// With one of these, `cargo test` runs no documentation tests.
@@ -89,6 +95,17 @@ impl Build {
 }
 
 impl Flags {
+    /// The flag and its value, if `word` has both.
+    fn with_value<'a>(&self, word: &'a str) -> Option<(&'a str, &'a str)> {
+        let is_short = self.joins_values && !word.starts_with("--");
+        match word.split_at_checked(2) {
+            Some((flag, value)) if is_short && !value.is_empty() => {
+                Some((flag, value.strip_prefix('=').unwrap_or(value)))
+            }
+            _ => word.split_once('='),
+        }
+    }
+
     /// The words that are neither flags nor their values. `None` if a flag is unknown.
     fn others<'a>(&self, words: &'a [String]) -> Option<Vec<&'a str>> {
         let mut others = Vec::new();
@@ -98,7 +115,7 @@ impl Flags {
             if !word.starts_with('-') {
                 others.push(word);
             } else if !is_in(self.switches, word) {
-                let (flag, value) = word.split_once('=').or_else(|| Some((word, words.next()?)))?;
+                let (flag, value) = self.with_value(word).or_else(|| Some((word, words.next()?)))?;
                 // An older tool that lacks the flag would take its value for another flag.
                 let is_text = !value.starts_with('-');
                 (is_in(self.with_text, flag) && is_text || is_in(self.with_name, flag) && is_name(value))
@@ -117,7 +134,7 @@ fn nextest_build(of_run: &[String]) -> Words {
     let mut build = Vec::from(["nextest", "list", "--list-type=binaries-only"].map(str::to_owned));
     let mut words = of_run.iter();
     while let Some(word) = words.next() {
-        if !is_in(ONLY_OF_RUN, word.split('=').next().unwrap_or(word)) {
+        if !is_in(ONLY_OF_RUN, CARGO.with_value(word).map_or(word, |(flag, _)| flag)) {
             build.push(word.clone());
         } else if is_in(CARGO.with_name, word) {
             words.next();
@@ -157,10 +174,12 @@ mod tests {
             Some(Build::Go(words("-run ^A$ ./... -args -x")))
         );
         assert_eq!(tool("cargo test -p a -- --exact b"), cargo("-p a", "-- --exact b", true));
+        assert_eq!(tool("cargo test -j4 -pa --color always"), cargo("-j4 -pa --color always", "", true));
+        assert_eq!(tool("cargo test -Zunstable-options"), None);
         assert_eq!(tool("cargo test --test=a"), cargo("--test=a", "", false));
         assert_eq!(tool("cargo test a::b"), cargo("a::b", "", false));
         assert_eq!(
-            tool("cargo nextest run -j 2 -r --test-threads=1 --no-capture a"),
+            tool("cargo nextest run -j 2 -j2 -r --test-threads=1 --no-capture a"),
             Some(Build::Other("cargo", words("nextest list --list-type=binaries-only -r a")))
         );
         assert_eq!(tool("uv run --group a pytest -x"), Some(Build::Other("uv", words("run --group a true"))));

@@ -10,11 +10,13 @@
 //! |---|---|
 //! | `arguments` | which commands may run outside the simulation |
 //! | `native` | runs them there |
+//! | `progress` | shows that they go on |
 //! | `products` | which files of the simulated run are kept |
 //!
 //! Invariant: no test runs outside the simulation.
 
 mod arguments;
+mod progress;
 mod native;
 mod products;
 

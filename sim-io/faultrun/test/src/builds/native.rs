@@ -14,8 +14,8 @@ use serde_json::Value;
 use sim_cli::native::{Tool, TrustedFolder};
 use sim_runtime::rng::hash_name;
 
-use super::Step;
 use super::arguments::Build;
+use super::{Step, progress};
 use crate::recording::{GO_BUILD, create_saved, trusted};
 use crate::variables;
 use faultrun_common::{Environment, Words};
@@ -208,14 +208,15 @@ fn read_start(noted: &Path) -> std::io::Result<Step> {
     Ok(Step { words, folder, environment, is_doc_tests: false })
 }
 
-/// Returns its standard output. A person at a terminal sees its progress.
+/// Returns its standard output. A terminal shows the tool's own progress.
 fn run(command: &mut Tool, folder: &TrustedFolder) -> Result<String, String> {
+    const STEP: &str = "building the tests";
     let name = command.name();
     if std::io::stderr().is_terminal() {
         command.stderr(Stdio::inherit());
     }
 
-    let output = sim_cli::watch::renamed("building the tests", || command.run(folder))
+    let output = sim_cli::watch::renamed(STEP, || progress::wait_for(command.start(folder)?, STEP))
         .map_err(|error| format!("cannot start `{name}` to build the tests: {error}"))?;
     let printed = String::from_utf8_lossy(&output.stdout).into_owned();
     if output.status.success() {

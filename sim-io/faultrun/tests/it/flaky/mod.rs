@@ -5,9 +5,11 @@ mod causes;
 mod classes;
 mod fixes;
 mod holds;
+mod known;
 mod runners;
 mod strangers;
 mod surroundings;
+mod time_limit;
 mod tokio;
 mod travel;
 

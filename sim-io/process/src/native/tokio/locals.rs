@@ -1,6 +1,7 @@
 //! Thread-local variables of tokio and std. The compiler orders their fields, so those are recognised by their values.
 
 use std::fs::File;
+use std::sync::Arc;
 
 use sim_binary::Elf;
 use sim_tasks::layout::header::is_waker_of;
@@ -8,7 +9,10 @@ use sim_tasks::layout::{Symbols, WORD, clock};
 
 use super::processor::offset_of_locals;
 use super::stub::Stub;
+use super::{HARNESS, Program, is_of_rust};
 use crate::abi::Result;
+use crate::native::code::ByFile;
+use crate::native::memory::Memory;
 
 const PT_TLS: u32 = 7;
 
@@ -29,7 +33,7 @@ const LONGEST_NAME: u64 = 4_096;
 pub(super) struct Places {
     /// Of each copy of tokio, with its size.
     contexts: Vec<(u64, u64)>,
-    current_thread: Vec<u64>,
+    names: ThreadNames,
 }
 
 impl Places {
@@ -42,7 +46,9 @@ impl Places {
             symbols.contexts.iter().filter(|(_, len)| (SMALL_FIELD_BYTES..=MOST_CONTEXT_BYTES).contains(len));
         Self {
             contexts: contexts.filter_map(|(offset, len)| Some((distance(*offset)?, *len))).collect(),
-            current_thread: symbols.current_thread.iter().filter_map(|offset| distance(*offset)).collect(),
+            names: ThreadNames(
+                symbols.current_thread.iter().filter_map(|offset| distance(*offset)).collect(),
+            ),
         }
     }
 }
@@ -127,16 +133,42 @@ impl Stub {
         })
     }
 
-    /// The name of a thread of std, of which Linux gets only the `start`.
+    /// See [`ThreadNames::whole`].
     pub(crate) fn whole_name(&self, thread_pointer: u64, start: &[u8]) -> Option<String> {
+        self.program.locals.names.whole(self.memory, thread_pointer, start)
+    }
+}
+
+/// The distances from the thread pointer at which the copies of std keep their `Thread`.
+#[derive(Clone, Default)]
+pub(crate) struct ThreadNames(Arc<[u64]>);
+
+impl ThreadNames {
+    /// `None` unless the executable has Rust's test harness.
+    pub(crate) fn of_harness(file: &File) -> Option<Self> {
+        static WITHOUT_TOKIO: ByFile<Option<ThreadNames>> = ByFile::new();
+        if let Some(program) = Program::of(file) {
+            return if program.has_libtest { Some(program.locals.names.clone()) } else { None };
+        }
+
+        WITHOUT_TOKIO.get(file, || {
+            let elf = Elf::of(file).filter(is_of_rust)?;
+            let table = elf.symbols()?;
+            memchr::memmem::find(table.names(), HARNESS)?;
+            Some(Places::of(&elf, &Symbols::of(&table)).names)
+        })
+    }
+
+    /// The name of a thread of std, of which Linux gets only the `start`.
+    pub(crate) fn whole(&self, memory: Memory, thread_pointer: u64, start: &[u8]) -> Option<String> {
         let string = |pair: &[u64]| {
             let len = Some(pair[1]).filter(|len| *len <= LONGEST_NAME)?;
-            let bytes = self.memory.bytes(pair[0], len as usize).ok()?;
+            let bytes = memory.bytes(pair[0], len as usize).ok()?;
             String::from_utf8(bytes.strip_suffix(b"\0").filter(|name| name.starts_with(start))?.to_vec()).ok()
         };
-        self.program.locals.current_thread.iter().find_map(|distance| {
-            let thread = self.memory.get::<u64>(thread_pointer.wrapping_add(*distance)).ok()?;
-            self.memory.get::<[u64; THREAD_WORDS]>(thread).ok()?.windows(2).find_map(string)
+        self.0.iter().find_map(|distance| {
+            let thread = memory.get::<u64>(thread_pointer.wrapping_add(*distance)).ok()?;
+            memory.get::<[u64; THREAD_WORDS]>(thread).ok()?.windows(2).find_map(string)
         })
     }
 }

@@ -33,13 +33,16 @@ use sim_binary::Elf;
 use sim_tasks::layout::{Symbols, Tables};
 
 pub(crate) use self::landmarks::Landmarks;
-pub(crate) use self::locals::Budget;
+pub(crate) use self::locals::{Budget, ThreadNames};
 pub(crate) use self::stub::{Call, Hook, Question, Reach, RealWaker, Reply, Stub, Wakers};
 pub(crate) use self::task::{Sentinel, Task};
 use super::code::ByFile;
 
 /// The number of an executable stands above so many bits of an address in it.
 const ADDRESS_BITS: u32 = 48;
+
+/// A part of a symbol of Rust's test harness.
+const HARNESS: &[u8] = b"4test8run_test";
 
 /// Their real paths. Their numbers count from 1.
 static EXECUTABLES: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
@@ -86,9 +89,7 @@ impl Program {
         /// Each poll of a task can panic with these words, whatever the functions are called.
         const MESSAGE_OF_TASKS: &[u8] = b"unexpected stage";
 
-        let elf = Elf::of(file)?;
-        // The list of compilers has a few bytes. Testing it first spares other languages the search of their symbols.
-        has(&elf, ".comment", b"rustc").then_some(())?;
+        let elf = Elf::of(file).filter(is_of_rust)?;
         let table = elf.symbols()?;
         let has_symbol = |part: &[u8]| memchr::memmem::find(table.names(), part).is_some();
         if !has_symbol(b"5tokio7runtime") {
@@ -110,9 +111,14 @@ impl Program {
             locals: locals::Places::of(&elf, &symbols),
             next_task_id: symbols.next_task_id,
             did_pause_clock: symbols.did_pause_clock,
-            has_libtest: has_symbol(b"4test8run_test"),
+            has_libtest: has_symbol(HARNESS),
         })
     }
+}
+
+/// The list of compilers has a few bytes. Testing it first spares other languages the search of their symbols.
+fn is_of_rust(elf: &Elf<&File>) -> bool {
+    has(elf, ".comment", b"rustc")
 }
 
 /// 0 for a file without a path.

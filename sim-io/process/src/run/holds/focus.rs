@@ -5,6 +5,7 @@
 
 use std::fs::File;
 
+use sim_io::circumstances::Current;
 use sim_io::holds::{FunctionSite, HeldLine, Holds, file_name};
 use sim_runtime::Handle;
 
@@ -99,6 +100,7 @@ pub(super) fn note_line(thread: &Thread) {
     holds.lookups_left.set(left);
 
     let location = Location::of(thread, false);
+    Current::of(&Handle::current()).last_pause.replace(location.as_pause_in_dependency());
     let mut frames = location.own_callers();
     let Some(innermost) = frames.next() else { return };
     let Some((site, sites)) = site_of(thread, innermost) else { return holds.lacks_lines.set(true) };

@@ -83,6 +83,10 @@ pub(super) fn draw(machine: &Machine, thread: &Thread, call: Option<&SystemCall>
         Handle::current().count(counter(thread), 0);
     }
     call.inspect(|call| machine.holds.note_call(call));
+    // This also puts off the breakpoints, which cost a short test more than its run, until a test has a second thread.
+    if thread.is_spared() {
+        return None;
+    }
     if !places.are_mappings_known && (thread.process.thread_count() > 1 || space.holds.has_forked.get()) {
         if !IS_DECODED {
             sim_runtime::switches::note_unavailable();
@@ -114,7 +118,7 @@ pub(super) fn draw(machine: &Machine, thread: &Thread, call: Option<&SystemCall>
 
 /// Other threads go on while a process exits, and may find its state destroyed.
 pub(super) fn before_exit(machine: &Machine, thread: &Thread) -> Option<Due> {
-    let window = window(machine, thread).filter(|_| thread.process.thread_count() > 1)?;
+    let window = window(machine, thread).filter(|_| !thread.has_no_rival())?;
     let hold =
         note_hit(thread, &mut thread.process.space().holds.places.borrow_mut(), window, Position::Exit)?;
     Some(Due::Hold(Position::Exit, hold))
@@ -156,8 +160,10 @@ pub(super) fn at_site(machine: &Machine, thread: &Thread, address: u64) -> Optio
         bytecodes::note_hit(thread, places, address)
     } else {
         // The first hit of a thread does not count, so that a place can hold all of them.
-        let (own_bit, is_alone) =
-            (1 << (thread.id().0.unsigned_abs() % u128::BITS), machine.thread_count() < 2);
+        let (own_bit, is_alone) = (
+            1 << (thread.id().0.unsigned_abs() % u128::BITS),
+            machine.thread_count() < 2 || thread.is_spared(),
+        );
         place.hits_of_turn += u64::from(place.threads & own_bit != 0);
         place.threads |= own_bit;
         if is_alone || place.hits_of_turn >= hits_per_turn(decision.value, machine.holds.is_costly()) {

@@ -2,6 +2,7 @@
 //!
 //! Not here: how a class is found (`sim_io::simulation::causes`).
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -54,8 +55,30 @@ pub(super) fn may_have_class(kind: &Tallied, outcome: &Outcome) -> bool {
 }
 
 /// By Laplace's rule, since a short search says little about a rate.
-pub(super) fn rate(kind: &Tallied, outcome: &Outcome) -> f64 {
-    (kind.seeds.len() + 1) as f64 / (outcome.runs + 2) as f64
+pub(super) fn rate(kind: &Tallied) -> f64 {
+    (kind.seeds.len() + 1) as f64 / (kind.runs + 2) as f64
+}
+
+/// See [`Tallied::controls`]. `with_test` keeps the seeds that have the test.
+pub(super) fn controls(failed: &BTreeSet<u64>, with_test: &dyn Fn(&[u64]) -> Vec<u64>) -> Vec<u64> {
+    /// Even the slowest test that starts nothing is in one seed of a hundred.
+    const CANDIDATES: usize = 100 * CONTROLS;
+
+    let later = (failed.first().copied().unwrap_or_default()..u64::MAX).filter(|seed| !failed.contains(seed));
+    let mut controls = with_test(&Vec::from_iter(later.take(CANDIDATES)));
+    controls.truncate(CONTROLS);
+    controls
+}
+
+/// What the search knows about `kind`.
+pub(super) fn sighting(campaign: &Campaign<'_>, outcome: &Outcome, kind: &Tallied) -> Sighting {
+    Sighting {
+        timeline: campaign.timeline(kind.example.seed),
+        controls: kind.controls.iter().map(|seed| campaign.timeline(*seed)).collect(),
+        kind: kind.failure.fingerprint(),
+        rate: rate(kind),
+        is_concurrent: outcome.coverage.get(Repetition::CONCURRENT) > 0,
+    }
 }
 
 /// Gives `kinds` their classes with at most `budget` runs, and returns the number of runs.
@@ -77,15 +100,7 @@ pub(super) fn classify(
         }
 
         let share = (left / waiting).clamp(2 * USUAL_RUNS, MOST_RUNS).min(left);
-        let first_failed = kind.seeds.first().copied().unwrap_or_default();
-        let controls = (first_failed..u64::MAX).filter(|seed| !kind.seeds.contains(seed)).take(CONTROLS);
-        let sighting = Sighting {
-            timeline: campaign.timeline(kind.example.seed),
-            controls: controls.map(|seed| campaign.timeline(seed)).collect(),
-            kind: kind.failure.fingerprint(),
-            rate: rate(kind, outcome),
-            is_concurrent: outcome.coverage.get(Repetition::CONCURRENT) > 0,
-        };
+        let sighting = sighting(campaign, outcome, kind);
 
         let classifier = classifier.clone();
         let simulation = campaign.simulation.clone();

@@ -1,4 +1,4 @@
-//! Explains the failures of tests with tokio: whether they need an order of tasks, which decisions they need, and which tasks wait.
+//! Explains the failures of tests with tokio: their classes, which decisions they need, and which tasks wait.
 //!
 //! All of that takes runs of one test alone, which are short.
 #![expect(clippy::disallowed_methods, reason = "real time decides only how much a report explains")]
@@ -6,9 +6,10 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use sim_io::simulation::causes::{FailureClass, TestRun};
+use sim_io::simulation::causes::{Classification, Classifier, FailureClass, Sighting, TestRun};
 use sim_runner::hang::before_stacks;
 use sim_runner::interruption::is_overdue;
+use sim_runner::isolation::as_repeat;
 use sim_runtime::freedom::Occurrence;
 use sim_runtime::verdict::{Category, Failure};
 
@@ -18,12 +19,14 @@ use crate::background::unless_interrupted;
 use crate::files::outcome::Outcome;
 use crate::status::Error;
 
-/// Each of the three steps gets this time, or a quarter of that of the search if that is longer.
+/// Each of the four steps gets this time, or a quarter of that of the search if that is longer.
 const LEAST_TIME: Duration = Duration::from_secs(15);
 /// The decisions take dozens of runs. If a run of the test takes longer than this, they are left to `shrink`.
 const LONGEST_RUN_FOR_DECISIONS: Duration = Duration::from_millis(500);
+/// The runs of one test for a class other than the order of tasks. Holds need the most, about 50.
+const MOST_RUNS_FOR_CLASS: u64 = 100;
 
-/// Sets the class of the `kinds` that need an order of tasks, and extends the evidence of those that a report shows whole.
+/// Sets the class of the `kinds` whose test shows it alone, and extends the evidence of those that a report shows whole.
 pub(super) fn explain(
     campaign: &Campaign<'_>,
     outcome: &Outcome,
@@ -64,7 +67,17 @@ pub(super) fn explain(
     cases.sort_by_key(|case| case.run.took());
     let began = Instant::now();
     for case in cases.iter_mut().take_while(|_| has_time(began)) {
-        if case.classify(outcome)?.is_none() {
+        if case.classify()?.is_none() {
+            return Ok(());
+        }
+    }
+
+    let began = Instant::now();
+    let is_open = |case: &&mut Case<'_>| case.wants_class && case.kind.class == FailureClass::Unknown;
+    let open = Vec::from_iter(cases.iter_mut().filter(is_open));
+    for (waiting, case) in (1..=open.len() as u32).rev().zip(open).take_while(|_| has_time(began)) {
+        let share = allowed.saturating_sub(began.elapsed()) / waiting;
+        if case.classify_alone(classes::sighting(campaign, outcome, case.kind), share)?.is_none() {
             return Ok(());
         }
     }
@@ -91,9 +104,8 @@ struct Case<'a> {
 }
 
 impl Case<'_> {
-    fn classify(&mut self, outcome: &Outcome) -> Result<Option<()>, Error> {
-        let (run, rate, wants_class) =
-            (self.run.clone(), classes::rate(self.kind, outcome), self.wants_class);
+    fn classify(&mut self) -> Result<Option<()>, Error> {
+        let (run, rate, wants_class) = (self.run.clone(), classes::rate(self.kind), self.wants_class);
         let needs_order = unless_interrupted(move || wants_class && run.needs_task_order(rate))?;
         if needs_order == Some(true) {
             self.kind.class = FailureClass::TaskOrder;
@@ -101,6 +113,28 @@ impl Case<'_> {
             self.kind.alone = Some(self.run.clone());
         }
         Ok(needs_order.map(drop))
+    }
+
+    /// Looks for any other class, for about this `time`. Runs of the `whole` command would afford few tests a class.
+    fn classify_alone(&mut self, whole: Sighting, time: Duration) -> Result<Option<()>, Error> {
+        let run = self.run.clone();
+        let classify = move || {
+            let began = Instant::now();
+            let sighting = run.sighting_alone(&whole, &|| began.elapsed() < time / 2)?;
+
+            // The classifier keeps this run, which shows how many fit into the time.
+            let first = Instant::now();
+            let classifier = Classifier::default();
+            classifier.classify(run.core(), &sighting, 1);
+            let affordable = time.saturating_sub(began.elapsed()).div_duration_f64(first.elapsed()) as u64;
+            Some(classifier.classify(run.core(), &sighting, affordable.min(MOST_RUNS_FOR_CLASS)).0)
+        };
+
+        let Some(found) = unless_interrupted(move || as_repeat(classify))? else { return Ok(None) };
+        let Classification { class, can_happen } = found.unwrap_or_default();
+        self.kind.class = class;
+        self.kind.can_happen = self.kind.can_happen.or(can_happen);
+        Ok(Some(()))
     }
 
     fn add_details(&mut self, is_in_time: bool) -> Result<Option<()>, Error> {

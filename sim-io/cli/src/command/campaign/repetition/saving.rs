@@ -13,7 +13,7 @@ use sim_runner::empty_budget::Review;
 use sim_runtime::check::{Check, State};
 use sim_runtime::verdict::{Category, Failure, Findings};
 
-use super::{Keep, Kept, Words};
+use super::{Keep, Kept, UNDISTURBED_SEED, Words};
 use crate::background::unless_interrupted;
 use crate::command::finds::Finds;
 use crate::configured::Configured;
@@ -22,9 +22,6 @@ use crate::files::timeline::TracedRun;
 use crate::invocation::reproduce_file;
 use crate::out::{escaped, print_error};
 use crate::status::Error;
-
-/// The seed of a command that has no holds.
-const UNDISTURBED_SEED: u64 = 1;
 
 type RunKey = (Words, (u64, Option<u64>));
 

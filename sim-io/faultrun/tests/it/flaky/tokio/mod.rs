@@ -143,6 +143,47 @@ fn slow_a_failure_that_needs_a_delay_and_an_order_names_both() {
 
 #[test]
 #[ignore = "slow"]
+fn slow_a_delay_is_placed_at_the_await_and_classed_by_its_test_alone() {
+    const LATE: &str = include_str!("late.rs.txt");
+    let project = project("margin", LATE);
+    // So short a search has no runs to spare for a class.
+    let (_, tests) = failed_tests(&project, "--seeds 30 --jobs 1 -- cargo test --offline in_any_order");
+    assert_eq!(tests[0]["class"]["name"], "delay", "{tests:#?}");
+
+    let line = LATE.lines().position(|line| line.contains("from_millis(50)")).unwrap() + 1;
+    let shrunk =
+        shell(&project, &format!("faultrun shrink --jobs 1 {}", tests[0]["timeline"].as_str().unwrap()));
+    let cause = shrunk.expect(1, &[]).stdout.lines().find(|it| it.contains("cause:")).unwrap().to_owned();
+    assert!(cause.contains(&format!("tests/margin.rs:{line}")), "{cause}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn slow_a_slow_test_takes_turns_and_is_named() {
+    let project = project("shares", include_str!("shares.rs.txt"));
+    let (ended, tests) = failed_tests(&project, "--seeds 8 -- cargo test --offline -- quick stress");
+
+    let turns = tests[0]["seeds"].as_array().unwrap().len();
+    assert!((2..=6).contains(&turns) && tests[0]["runs"] == turns, "{tests:#?}");
+    let note = format!("1 slow test ran in fewer than the 8 seeds: `stress` in {turns};");
+    assert_has(&ended.stdout, &[&note, &format!("failed: stress: {turns} of {turns} runs")]);
+    assert_repeats(&project, TARGET, tests[0]["timeline"].as_str().unwrap());
+}
+
+#[test]
+#[ignore = "slow"]
+fn slow_only_one_seed_in_three_holds_tests_against_each_other() {
+    let project = project("together", include_str!("shares.rs.txt"));
+    let search =
+        |flags: &str| shell(&project, &format!("faultrun test {flags} -- cargo test --offline shared"));
+
+    search("--seeds 2..4").expect(0, &["with 0 holds"]);
+    search("--seeds 1").expect(0, &["ran only in their usual order", "2 tests"]);
+    search("--seeds 300 --fail-fast").expect(1, &["another test uses it"]);
+}
+
+#[test]
+#[ignore = "slow"]
 fn slow_a_busy_wait_for_a_timer_is_no_hang() {
     let project = project("busy", include_str!("busy.rs.txt"));
     let (ended, _) = failed_tests(&project, "--seeds 8 --fail-fast -- cargo test --offline may_wait");

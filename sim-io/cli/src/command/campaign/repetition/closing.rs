@@ -1,0 +1,94 @@
+//! The end of the report: the lines that would accept the new failures, and one line for each failed test. A log of CI is read from its end.
+
+use std::collections::BTreeSet;
+
+use sim_io::simulation::causes::FailureClass;
+use sim_runtime::words::listed;
+
+use super::Repetition;
+use crate::files::outcome::{FailedTest, Outcome};
+use crate::numbers::{counted, grouped};
+use crate::out::{Out, escaped};
+use crate::say;
+
+/// With more signatures, the message of a test has random words, and the next seed would have yet another.
+const MOST_PATTERNS: usize = 3;
+const MOST_RUNNING_TESTS: usize = 8;
+
+/// The patterns to offer for a test that has failed with these `signatures`.
+pub(super) fn patterns_for(signatures: &BTreeSet<String>) -> Vec<String> {
+    let (Some(first), Some(last)) = (signatures.first(), signatures.last()) else { return Vec::new() };
+    if signatures.len() <= MOST_PATTERNS {
+        return Vec::from_iter(signatures.iter().cloned());
+    }
+
+    // They are sorted, so all share what the outer two do.
+    let shared = first.split(' ').zip(last.split(' ')).take_while(|(one, other)| one == other);
+    vec![Vec::from_iter(shared.map(|(word, _)| word)).join(" ")]
+}
+
+/// Names the tests at which the runs of `seeds` stand. `None` if none is known.
+pub(crate) fn running_tests_note(seeds: &[u64], running_tests: fn(u64) -> Vec<String>) -> Option<String> {
+    let names = BTreeSet::from_iter(seeds.iter().flat_map(|seed| running_tests(*seed)));
+    if names.is_empty() {
+        return None;
+    }
+
+    let names = listed(names.iter().map(|name| format!("`{}`", escaped(name))), MOST_RUNNING_TESTS);
+    Some(format!(
+        "note: still running then: {names}; if a test takes too long, skip it with an option of its runner"
+    ))
+}
+
+pub(super) fn print(outcome: &Outcome, out: &mut Out) {
+    let patterns = Vec::from_iter(outcome.tests.iter().flat_map(|test| &test.to_mark_as_known));
+    if !patterns.is_empty() {
+        say!(out);
+        say!(out, "to accept a failure, add its line to {}:", Repetition::KNOWN_FILE);
+        // A pattern that the terminal's width has broken could not be copied.
+        patterns.iter().for_each(|pattern| out.verbatim(format_args!("  {}", escaped(pattern))));
+    }
+
+    if !outcome.tests.is_empty() {
+        say!(out);
+    }
+    for test in &outcome.tests {
+        say!(out, "{}", escaped(&line(test, outcome.runs)));
+    }
+    outcome.known_lines().iter().for_each(|line| say!(out, "{line}"));
+}
+
+fn line(test: &FailedTest, all_runs: u64) -> String {
+    let label = match test.known {
+        Some(_) => "known",
+        None if test.is_undecided => "undecided",
+        None => "failed",
+    };
+    let name = if test.name.is_empty() { "the command" } else { &test.name };
+    let runs = counted(test.runs.unwrap_or(all_runs), "run");
+
+    let mut parts = vec![format!("{label}: {name}: {} of {runs}", grouped(test.seeds.len() as u64))];
+    match test.class {
+        // No run has looked for it.
+        _ if test.known.is_some() || test.is_undecided => {}
+        FailureClass::Unknown => parts.push("class unknown".to_owned()),
+        class => parts.push(class.to_string()),
+    }
+    parts.extend(test.can_happen.map(|occurrence| format!("can happen: {occurrence}")));
+    parts.extend(test.line.as_ref().map(|line| format!("at {line}")));
+    parts.join("; ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn many_ways_of_one_test_get_the_pattern_that_they_share() {
+        let of = |words: &[&str]| {
+            patterns_for(&words.iter().map(|word| format!("the test `a` fails: no file {word}")).collect())
+        };
+        assert_eq!(of(&["x", "y"]), ["the test `a` fails: no file x", "the test `a` fails: no file y"]);
+        assert_eq!(of(&["xa", "xb", "xc", "xd"]), ["the test `a` fails: no file"]);
+    }
+}

@@ -1,0 +1,112 @@
+//! The end of the report, and the file of known failures.
+
+use serde_json::Value;
+
+use super::shell;
+use crate::manual::{assert_prints, blocks};
+use crate::project::{Ended, Project};
+
+const CI_GUIDE: &str = include_str!("../../../../docs/guides/ci.md");
+const FILE: &str = "faultrun-known.txt";
+
+/// A test fails if the number of its random byte is odd.
+const SOURCE: &str = "use std::io::Read;
+
+fn is_odd(number: usize) -> bool {
+    let mut bytes = [0; 2];
+    std::fs::File::open(\"/dev/urandom\").unwrap().read_exact(&mut bytes).unwrap();
+    bytes[number] % 2 == 1
+}
+
+#[test]
+fn gets() {
+    assert_eq!(is_odd(0), false);
+    // second assertion
+}
+
+#[test]
+fn gets_many() {
+    // other test
+}
+";
+
+/// The lines that the report offers for the file.
+fn offered(ended: &Ended) -> String {
+    let (_, rest) = ended.stdout.split_once(&format!("{FILE}:\n")).expect(&ended.stdout);
+    rest.split_inclusive('\n').take_while(|line| line.starts_with("  ")).collect()
+}
+
+/// A script that prints these lines of TAP, and fails.
+fn failing(tap: &str) -> Project {
+    Project::empty().with("tap", tap).with("check", "cat tap; false")
+}
+
+#[test]
+fn a_known_test_fails_the_command_only_in_a_new_way() {
+    let search = |project: &Project, flags: &str| {
+        shell(project, &format!("rustc --test unit.rs && faultrun test --seeds 16 {flags} ./unit"))
+    };
+    let project = Project::empty().with("unit.rs", SOURCE);
+    let found = search(&project, "").expect(1, &[]);
+
+    let end = Vec::from_iter(found.stdout.lines().rev().take(2));
+    assert!(end[1].starts_with("failed: gets: ") && end[1].ends_with("; at unit.rs:11"), "{end:?}");
+    let pattern = "the test `gets` fails at `assert_eq!(is_odd(0), false);`: assertion left right failed";
+    assert_eq!(offered(&found), format!("  {pattern}\n"));
+
+    // An edit above the assertion changes its line.
+    let file = format!("# A comment\n\n{}the test `gone` fails\n", offered(&found));
+    let project = project.with(FILE, &file).with("unit.rs", &format!("\n{SOURCE}"));
+    let stale = "the known failure `the test `gone` fails` did not occur";
+    search(&project, "--fail-fast --json all.json --junit all.xml")
+        .expect(0, &["\nknown: gets: ", "no new failure in 16 runs", stale]);
+
+    let result: Value = serde_json::from_str(&project.read("all.json")).unwrap();
+    assert_eq!(result["tests"][0]["known"], pattern);
+    assert!(result["tests"][0]["timeline"].is_null());
+    assert!(project.read("all.xml").contains(r#"name="gets" time="0"><skipped message="known: "#));
+
+    // The new assertions have the message of the known one.
+    let assertion = "assert_eq!(is_odd(1), false);";
+    let planted = SOURCE.replace("// second assertion", assertion).replace("// other test", assertion);
+    search(&project.with("unit.rs", &planted), "")
+        .expect(1, &["\nknown: gets: ", "\nfailed: gets: ", "\nfailed: gets_many: "]);
+}
+
+#[test]
+fn a_known_failure_that_stops_the_runner_is_no_pass() {
+    let project = failing("1..2\nok 1 - steady\nnot ok 2 - broken\n").with(FILE, "the test `broken` fails");
+    shell(&project, "faultrun test --seeds 3 sh check").expect(0, &["known: broken: 3 of 3 runs"]);
+    shell(&project, "faultrun test --seeds 3 sh check --bail").expect(3, &["cut 3 of 3 runs short"]);
+
+    // It names no test, so it may have ended anywhere.
+    let found = shell(&project, "faultrun test --seeds 3 cat missing").expect(1, &[]);
+    shell(&project.with(FILE, &offered(&found)), "faultrun test --seeds 3 cat missing")
+        .expect(3, &["cut 3 of 3"]);
+}
+
+#[test]
+fn the_file_serves_the_folders_of_its_repository_and_no_run_sees_it() {
+    let project = failing("1..2\nok 1 - steady\nnot ok 2 - broken\n").with(FILE, "the test `broken` fails");
+    let below = "mkdir -p below && cp tap check below && cd below && faultrun test --seeds 1 sh check";
+    shell(&project, below).expect(1, &[]);
+    shell(&project, &format!("mkdir .git; {below}")).expect(0, &[]);
+    shell(&project, &format!("faultrun test --seeds 1 sh -c '! ls | grep {FILE}'")).expect(0, &[]);
+}
+
+#[test]
+fn the_guide_leads_from_a_failed_job_to_one_that_passes() {
+    let part = CI_GUIDE.split_once("## Flaky tests").unwrap().1;
+    let mut shown = blocks(part).filter(|(language, _)| *language == "console");
+    let (command, report) = shown.next().unwrap().1.strip_prefix("$ ").unwrap().split_once('\n').unwrap();
+
+    let manifest =
+        "package = { name = 'unit', edition = '2021' }\nlib = { path = 'unit.rs', doctest = false }";
+    let project = Project::empty().with("Cargo.toml", manifest).with("unit.rs", SOURCE);
+    let command = command.replace("100000", "20");
+    let found = shell(&project, &command).expect(1, &[]);
+    assert_prints(&found, report);
+
+    // The corpus has the failure too.
+    shell(&project.with(FILE, &offered(&found)), &command).expect(0, &["known: gets: "]);
+}

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use sim_cli::app::Repetition;
-use sim_io::circumstances::{Current, Selection};
+use sim_io::circumstances::Current;
 use sim_io::fs::DiskConfig;
 use sim_io::time::sleep;
 use sim_io::{Category, Findings, Invariant, Node, Simulation, View};
@@ -25,7 +25,7 @@ use sim_runtime::work::{WORK_LIMIT, WorkLimit};
 use super::builds::Step;
 use super::harness::{self, Harness};
 use super::seeds::{Seeds, UNDISTURBED};
-use super::suite::{Suite, Survey};
+use super::suite::{Suite, Survey, spares_lone_threads};
 use super::tokio_tasks::{TaskOrder, TokioUse};
 use super::verdict::{ENDLESS_TEST, TEST, Verdict, of_error, of_test};
 use super::waiting::{LONGEST_RUN, NODE, Output, Unfinished, Watched, wait_for};
@@ -243,7 +243,7 @@ impl TestCommand {
                 if self.survey.is_some() {
                     watch.look_for_recurrence();
                 }
-                if let Some(Selection::Turn { is_narrow: true, .. }) = selection {
+                if spares_lone_threads(selection) {
                     watch.spare_lone_threads();
                 }
             }

@@ -1,8 +1,7 @@
 //! The tests of a command with tokio, and which of them a run has.
 //!
 //! One run before the search shows which tests start tasks, threads or processes. Only those have orders to vary, so two seeds in three
-//! are *narrow*: they leave out the others, and hold only the threads of tests that have several. The third lets all tests disturb each
-//! other. In both, slow tests take turns.
+//! are *narrow*: they leave out the others. The third lets all tests disturb each other. In both, slow tests take turns.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -20,6 +19,17 @@ use super::shares;
 
 /// One seed in so many, from seed 1 on, is not narrow.
 const SEEDS_PER_WHOLE_RUN: u64 = 3;
+
+/// Whether a run with `selection` holds only the threads of tests that have several.
+///
+/// Holds of the others can only show races between tests, and make a seed of a usual suite five times as slow. So only every second
+/// seed with all tests has them. Those seeds are even, and so none of them lacks holds.
+pub(super) fn spares_lone_threads(selection: Option<Selection>) -> bool {
+    match selection {
+        Some(Selection::Turn { number, is_narrow }) => is_narrow || number % 2 == 1,
+        Some(Selection::Concurrent | Selection::One(_)) | None => false,
+    }
+}
 
 /// It has only the targets all of whose tests are known. The others always run whole.
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]

@@ -61,8 +61,7 @@ pub enum Selection {
     Turn {
         /// It decides which of the slow tests run.
         number: u64,
-        /// Whether the run looks only for races within a test. It then leaves out the tests that start nothing, and holds only the
-        /// threads of a test that has several.
+        /// Whether the run leaves out the tests that start nothing.
         is_narrow: bool,
     },
     /// The one whose name has this hash.

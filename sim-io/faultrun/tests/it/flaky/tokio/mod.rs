@@ -172,12 +172,12 @@ fn slow_a_slow_test_takes_turns_and_is_named() {
 
 #[test]
 #[ignore = "slow"]
-fn slow_only_one_seed_in_three_holds_tests_against_each_other() {
+fn slow_only_one_seed_in_six_holds_tests_against_each_other() {
     let project = project("together", include_str!("shares.rs.txt"));
     let search =
         |flags: &str| shell(&project, &format!("faultrun test {flags} -- cargo test --offline shared"));
 
-    search("--seeds 2..4").expect(0, &["with 0 holds"]);
+    search("--seeds 5..10").expect(0, &["with 0 holds"]);
     search("--seeds 1").expect(0, &["ran only in their usual order", "2 tests"]);
     search("--seeds 300 --fail-fast").expect(1, &["another test uses it"]);
 }

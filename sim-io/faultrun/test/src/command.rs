@@ -20,7 +20,7 @@ use super::simulation::TestCommand;
 use super::suite::{Suite, Survey};
 use super::tokio_tasks::TaskOrder;
 use super::view::View;
-use super::{file_times, known};
+use super::{file_times, known, nextest};
 use faultrun_common::secrets_of;
 use faultrun_common::{Environment, Words};
 
@@ -63,6 +63,7 @@ pub(super) fn prepare(
         programs: Arc::default(),
         order,
         harnesses: Vec::new(),
+        executables_of_nextest: Vec::new(),
         suite: Suite::default(),
         survey: None,
         work_limit,
@@ -119,7 +120,9 @@ pub(super) fn prepare(
         .suite
         .clone()
         .or_else(|| may_select.then(|| suite_of(typed, &|| with_steps(steps.clone()))));
-    Ok(TestCommand { suite: suite.unwrap_or_default(), ..with_steps(steps) })
+    let suite = suite.unwrap_or_default();
+    let executables_of_nextest = if suite.is_exhaustive { nextest::executables(typed) } else { Vec::new() };
+    Ok(TestCommand { suite, executables_of_nextest, ..with_steps(steps) })
 }
 
 /// Makes one run of the steps whose tests can be selected, unless this process has done so. If tests use up their work, it makes another
@@ -138,6 +141,7 @@ fn suite_of(typed: &Step, command: &dyn Fn() -> TestCommand) -> Suite {
             let suite = Suite::default().with_busy(busy.clone());
             let listing = TestCommand { survey: Some(survey.clone()), focus: None, suite, ..command() };
             let has_all_steps = listing.harnesses.iter().all(Option::is_some);
+            let is_nextest = listing.harnesses == [Some(Harness::Nextest)];
             let (report, collected) = roster::apart(|| listing.simulation().run_seed(UNDISTURBED));
 
             let survey = std::mem::take(&mut *survey.lock().unwrap_or_else(PoisonError::into_inner));
@@ -148,7 +152,11 @@ fn suite_of(typed: &Step, command: &dyn Fn() -> TestCommand) -> Suite {
             }
             if !has_news {
                 let failures = &report.findings.failures;
-                let suite = survey.into_suite(&|test| failures.iter().any(|failure| failure.shape == test));
+                let mut suite =
+                    survey.into_suite(&|test| failures.iter().any(|failure| failure.shape == test));
+                if is_nextest {
+                    suite.note_count_of_nextest(collected.passed_tests() + failures.len());
+                }
 
                 let is_first_run = has_all_steps && report.findings.category() == Category::Pass;
                 *FIRST_RUN.lock().unwrap_or_else(PoisonError::into_inner) =

@@ -18,6 +18,7 @@
 //! | `shares` | the turns of slow tests |
 //! | `suite` | the tests with tokio, and those that a run has |
 //! | `tokio_tasks` | the words about tokio's tasks at the end of a search |
+//! | `nextest` | starts its tests without it |
 //! | `roster` | the tests that the runs of a search have named, and the programs that they have started |
 //! | `verdict` | the failures that an exit and its output show |
 //! | `known` | the failures that a project has accepted |
@@ -46,6 +47,7 @@ mod harness;
 mod shares;
 mod suite;
 mod tokio_tasks;
+mod nextest;
 mod roster;
 mod verdict;
 mod known;

@@ -38,6 +38,13 @@ pub(super) struct Collected {
     tokio: TokioUse,
 }
 
+impl Collected {
+    /// The number of tests that its runner has named as passed.
+    pub(super) fn passed_tests(&self) -> usize {
+        self.tests.values().filter(|test| test.is_judged).count()
+    }
+}
+
 fn collected() -> MutexGuard<'static, Option<Collected>> {
     COLLECTED.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -142,7 +149,13 @@ fn notes_on_shares(suite: &Suite, seeds: &[u64]) -> Vec<String> {
 
 /// The runs of the `seeds` have ended, and have this `coverage` together.
 pub(super) fn finish(command: &[String], suite: &Suite, seeds: &[u64], coverage: &Coverage) -> Roster {
-    let all = collected().take().unwrap_or_default();
+    let mut all = collected().take().unwrap_or_default();
+    if suite.is_exhaustive {
+        // A test that has run both with and without nextest has two names.
+        let of_nextest =
+            BTreeSet::from_iter(all.tests.keys().filter_map(|it| Some(it.split_once(' ')?.1.to_owned())));
+        all.tests.retain(|name, _| !of_nextest.contains(name));
+    }
     for warning in [all.tokio.warning(&all.programs), all.tokio.warning_of_left_out()].into_iter().flatten() {
         print_error(&warning);
     }

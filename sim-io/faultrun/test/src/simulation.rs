@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use sim_cli::app::Repetition;
-use sim_io::circumstances::Current;
+use sim_io::circumstances::{Current, Selection};
 use sim_io::fs::DiskConfig;
 use sim_io::time::sleep;
 use sim_io::{Category, Findings, Invariant, Node, Simulation, View};
@@ -53,6 +53,8 @@ pub(super) struct TestCommand {
     pub(super) order: TaskOrder,
     /// By the index of a step. A step without an entry has none.
     pub(super) harnesses: Vec<Option<Harness>>,
+    /// Empty unless the only step is nextest, and its tests can do without it.
+    pub(super) executables_of_nextest: Vec<Step>,
     pub(super) suite: Suite,
     /// In the run that lists the tests. That has only the steps with a harness.
     pub(super) survey: Option<Arc<Mutex<Survey>>>,
@@ -157,12 +159,7 @@ impl TestCommand {
 
         let mut progress = Progress::default();
         let selection = Current::of(&world).given.borrow().selection;
-        for (index, step) in self.steps.iter().enumerate() {
-            let harness = self.harnesses.get(index).copied().flatten();
-            let is_left_out = self.survey.is_some() && harness.is_none();
-            let Some(step) = self.suite.selected(step, harness, selection).filter(|_| !is_left_out) else {
-                continue;
-            };
+        for (step, harness) in self.steps_with(selection) {
             if step.is_doc_tests && world.seed() != UNDISTURBED && !self.is_about_doc_test {
                 world.count(
                     Counter::Note("the documentation tests, which only seed 1 runs, were left out")
@@ -220,6 +217,22 @@ impl TestCommand {
         self.programs.get_or_init(|| programs);
         world.end_run();
         std::future::pending().await
+    }
+
+    /// What a run with `selection` starts.
+    fn steps_with(&self, selection: Option<Selection>) -> Vec<(Step, Option<Harness>)> {
+        if let Some(steps) = self.suite.without_nextest(&self.executables_of_nextest, selection) {
+            return steps.into_iter().map(|step| (step, Some(Harness::Libtest))).collect();
+        }
+
+        let mut steps = Vec::new();
+        for (index, step) in self.steps.iter().enumerate() {
+            let harness = self.harnesses.get(index).copied().flatten();
+            if self.survey.is_none() || harness.is_some() {
+                steps.extend(self.suite.selected(step, harness, selection).map(|step| (step, harness)));
+            }
+        }
+        steps
     }
 
     /// Runs `step`. If tests hang, it runs again without them, since the harness reports the others only at its end.

@@ -15,7 +15,7 @@ use super::builds::Step;
 use super::busy::BusyTests;
 use super::harness::{Harness, target_of};
 use super::seeds::UNDISTURBED;
-use super::shares;
+use super::{nextest, shares};
 
 /// One seed in so many, from seed 1 on, is not narrow.
 const SEEDS_PER_WHOLE_RUN: u64 = 3;
@@ -46,13 +46,16 @@ pub(super) struct Suite {
     work: u64,
     #[serde(default, skip_serializing_if = "BusyTests::is_empty")]
     pub(super) busy: BusyTests,
+    /// Whether its runner is nextest, and has run no test that is missing here. Runs can then do without nextest.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_exhaustive: bool,
 }
 
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Target {
     concurrent: BTreeSet<String>,
-    /// Unless some tests are slow, a timeline has at most its failed test here.
+    /// Unless its runs name them, a timeline has at most its failed test here.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     others: BTreeSet<String>,
     /// Those of both that run only in one seed of so many.
@@ -112,6 +115,7 @@ impl Survey {
             work: self.work,
             targets,
             busy: BusyTests::default(),
+            is_exhaustive: false,
         }
     }
 }
@@ -141,8 +145,8 @@ impl Suite {
 
     /// Leaves only what the timeline of the failed `test` needs.
     pub(super) fn for_timeline_of(mut self, test: &str) -> Self {
-        // A run without a slow test names all the others.
-        if self.slow_tests().next().is_none() {
+        // A run without a slow test, or without nextest, names all the others.
+        if self.slow_tests().next().is_none() && !self.is_exhaustive {
             self.targets.values_mut().for_each(|target| target.others.retain(|name| name == test));
         }
         self
@@ -179,6 +183,41 @@ impl Suite {
                 self.targets.values().all(|target| target.names(selection, false).next().is_none())
             }
         }
+    }
+
+    fn len(&self) -> usize {
+        self.targets.values().map(|target| target.concurrent.len() + target.others.len()).sum()
+    }
+
+    /// Notes that so many `tests` of nextest have passed or failed in the run that has listed these.
+    pub(super) fn note_count_of_nextest(&mut self, tests: usize) {
+        self.is_exhaustive = self.is_listed() && self.len() == tests;
+    }
+
+    /// The processes that a run with `selection` starts in place of nextest, which has these `executables`. `None` if it needs nextest.
+    pub(super) fn without_nextest(
+        &self,
+        executables: &[Step],
+        selection: Option<Selection>,
+    ) -> Option<Vec<Step>> {
+        let selection = selection?;
+        let runs_tests_together = self.len() > 1
+            && !matches!(selection, Selection::One(_))
+            && !spares_lone_threads(Some(selection));
+        if runs_tests_together {
+            return None;
+        }
+
+        let has_others = self.has_others(selection);
+        let mut steps = Vec::new();
+        for executable in executables {
+            if let Some(target) = self.targets.get(&target_of(Path::new(&executable.words[0]))) {
+                steps.extend(
+                    target.names(selection, has_others).map(|test| nextest::start_of(executable, test)),
+                );
+            }
+        }
+        Some(steps).filter(|steps| !steps.is_empty())
     }
 
     /// What a run with `selection` starts in place of `step`, if anything.

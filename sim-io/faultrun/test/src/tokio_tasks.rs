@@ -107,6 +107,11 @@ fn has_unordered_tasks(program: &Path) -> bool {
     is_rust && contains(".rodata", TOKIO_MESSAGE)
 }
 
+/// Whether the executable has `text` among its constants, or cannot be read.
+pub(super) fn has_constant(program: &Path, text: &str) -> bool {
+    read_section(program, ".rodata").is_none_or(|bytes| String::from_utf8_lossy(&bytes).contains(text))
+}
+
 fn read_section(program: &Path, name: &str) -> Option<Vec<u8>> {
     // Outside the node, the path could be that of a pipe, whose opening would block.
     let file = program.is_file().then(|| File::open(program).ok())??;

@@ -143,6 +143,33 @@ fn nextest_build(of_run: &[String]) -> Words {
     build
 }
 
+/// The `cargo test` that has the same executables as the `words` of `cargo nextest run`. `None` if those choose a profile of nextest, or
+/// have arguments for the tests.
+pub(super) fn cargo_arguments_of_nextest(words: &[String]) -> Option<Words> {
+    let Some(Build::Other("cargo", list)) = Build::of(words) else { return None };
+    if words.iter().any(|word| word == "--") {
+        return None;
+    }
+
+    let mut of_cargo = Vec::from(["cargo", "test"].map(str::to_owned));
+    let mut rest = list[3..].iter();
+    while let Some(word) = rest.next() {
+        if is_in(CARGO.switches, word) {
+            of_cargo.push(word.clone());
+        } else if word.starts_with('-') {
+            let (flag, value) = CARGO.with_value(word).or_else(|| Some((word, rest.next()?)))?;
+            let flag = match flag {
+                "--profile" | "-E" | "--filterset" => return None,
+                "--cargo-profile" => "--profile",
+                "--build-jobs" => "--jobs",
+                same => same,
+            };
+            of_cargo.extend([flag, value].map(str::to_owned));
+        }
+    }
+    Some(of_cargo)
+}
+
 fn is_in(list: &str, word: &str) -> bool {
     list.split_whitespace().any(|known| known == word)
 }
@@ -183,6 +210,19 @@ mod tests {
             Some(Build::Other("cargo", words("nextest list --list-type=binaries-only -r a")))
         );
         assert_eq!(tool("uv run --group a pytest -x"), Some(Build::Other("uv", words("run --group a true"))));
+    }
+
+    #[test]
+    fn cargo_builds_what_nextest_would() {
+        let of = |flags: &str| cargo_arguments_of_nextest(&words(&format!("cargo nextest run {flags}")));
+
+        assert_eq!(
+            of("--no-fail-fast -j2 -pa --lib gets --cargo-profile=ci"),
+            Some(words("cargo test -p a --lib --profile ci"))
+        );
+        for flags in ["--profile ci", "-- --ignored", "--retries 2"] {
+            assert_eq!(of(flags), None, "{flags}");
+        }
     }
 
     #[test]

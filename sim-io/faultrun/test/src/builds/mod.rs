@@ -22,7 +22,7 @@ mod products;
 
 use std::path::PathBuf;
 
-pub(super) use native::build;
+pub(super) use native::{build, executables_of_nextest};
 pub(super) use products::{Products, is_build_tool, may_compile, without_cached_results};
 
 use faultrun_common::{Environment, Words};

@@ -14,7 +14,7 @@ use serde_json::Value;
 use sim_cli::native::{Tool, TrustedFolder};
 use sim_runtime::rng::hash_name;
 
-use super::arguments::Build;
+use super::arguments::{Build, cargo_arguments_of_nextest};
 use super::{Step, progress};
 use crate::recording::{GO_BUILD, create_saved, trusted};
 use crate::variables;
@@ -57,6 +57,17 @@ pub(crate) fn build(command: &Step) -> Result<Option<Built>, String> {
         }
     };
     Ok(Some(done.entry(key).or_insert(built).clone()))
+}
+
+/// The test executables that `cargo nextest run` has built for `command`, as cargo would start them. Empty if cargo lacks one of its flags.
+pub(crate) fn executables_of_nextest(command: &Step) -> Result<Vec<Step>, String> {
+    let Some(words) = cargo_arguments_of_nextest(&command.words) else { return Ok(Vec::new()) };
+    let of_cargo = Step { words, ..command.clone() };
+
+    let Some(built) = build(&of_cargo)?.filter(|built| !built.steps.is_empty()) else {
+        return Ok(Vec::new());
+    };
+    Ok(built.steps(&of_cargo).into_iter().filter(|step| !step.is_doc_tests).collect())
 }
 
 impl Built {

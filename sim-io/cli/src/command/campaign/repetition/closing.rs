@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use sim_io::simulation::causes::FailureClass;
+use sim_runner::known;
 use sim_runtime::words::listed;
 
 use super::Repetition;
@@ -55,7 +56,13 @@ pub(super) fn print(outcome: &Outcome, out: &mut Out) {
     for test in &outcome.tests {
         say!(out, "{}", escaped(&line(test, outcome.runs)));
     }
-    outcome.known_lines().iter().for_each(|line| say!(out, "{line}"));
+
+    // The lines above have counted the patterns that have occurred.
+    let occurred = known::counts(&outcome.coverage).filter(|(_, runs)| *runs > 0);
+    let repeated = Vec::from_iter(occurred.map(|(pattern, runs)| known::count_line(pattern, runs)));
+    for warning in outcome.known_lines().iter().filter(|line| !repeated.contains(line)) {
+        say!(out, "{warning}");
+    }
 }
 
 fn line(test: &FailedTest, all_runs: u64) -> String {

@@ -93,6 +93,7 @@ impl KnownFailures {
             coverage.add(&accepted_counter(findings.category()), 1);
         }
 
+        let new_tests = self.put_new_tests_first(findings);
         let mut known = Vec::new();
         for pattern in self.of_failures() {
             let known_before = known.len();
@@ -105,6 +106,7 @@ impl KnownFailures {
             }
             coverage.add(&format!("{MATCHED}{pattern}"), (known.len() > known_before).into());
         }
+        known.retain(|fingerprint| !new_tests.contains(fingerprint));
         findings.mark_known(&|failure| known.contains(&failure.fingerprint()));
 
         let is_inconclusive = findings.failures.iter().any(|failure| !failure.category.is_failure());
@@ -112,6 +114,22 @@ impl KnownFailures {
         if findings.are_all_known() && (is_inconclusive || !is_complete && !has_gone_on()) {
             coverage.add(CUT_SHORT, 1);
         }
+    }
+
+    /// Returns the fingerprints of the tests that have failed in a new way. Tests of several executables can share a name, and so a
+    /// fingerprint. The known ones among those go last, since the first one is the verdict.
+    fn put_new_tests_first(&self, findings: &mut Findings) -> Vec<u64> {
+        let is_new_test = |failure: &&Failure| {
+            findings.details(failure).signature.is_some()
+                && !self.of_failures().any(|pattern| matches_in_run(pattern, failure, findings))
+        };
+        let new_tests = Vec::from_iter(findings.failures.iter().filter(is_new_test).cloned());
+        let fingerprints = Vec::from_iter(new_tests.iter().map(Failure::fingerprint));
+
+        findings
+            .failures
+            .sort_by_key(|it| fingerprints.contains(&it.fingerprint()) && !new_tests.contains(it));
+        fingerprints
     }
 
     /// If a pattern matches only a kind that an earlier release gave a failure, the evidence says so. The pattern then matches

@@ -114,6 +114,9 @@ pub struct Outcome {
     /// Those of them that only began too late for the time limit. They prevent no pass.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) late_seeds: Vec<u64>,
+    /// Only for `test`: see `Roster::gap`.
+    #[serde(skip)]
+    pub(crate) gap_in_tests: Option<String>,
     /// The checksum of the executable. Releases 97254d4 and 0502f30 did not write one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) program: Option<String>,

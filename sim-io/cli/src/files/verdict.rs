@@ -169,6 +169,7 @@ impl Outcome {
         } else if self.lacks_faults() {
             gaps.push(format!("faults were enabled, but none struck in {runs}"));
         }
+        gaps.extend(self.gap_in_tests.clone());
         if let Some(corpus) = &self.corpus {
             let undecided = corpus.failures.len() - corpus.failed() - corpus.known();
             if undecided > 0 {

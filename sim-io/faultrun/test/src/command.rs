@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use sim_cli::native;
@@ -28,10 +28,13 @@ use faultrun_common::{Environment, Words};
 static COMPILED: Mutex<BTreeMap<Key, Products>> = Mutex::new(BTreeMap::new());
 type Key = (PathBuf, Words, Duration, Option<Environment>);
 
-/// The latest suite that a run has listed, with the folder and the words of its command.
-static SURVEYED: Mutex<Option<((PathBuf, Words), Suite)>> = Mutex::new(None);
+/// The suites that runs have listed, by the folder and the words of their commands.
+static SURVEYED: Mutex<BTreeMap<(PathBuf, Words), Suite>> = Mutex::new(BTreeMap::new());
 
-/// That run, if it was the same as that of the first seed and has passed. A failure needs the second run that confirms it.
+/// The command that this process has prepared first, which is that of its search. The timelines of a corpus can have others.
+static SEARCHED: OnceLock<(PathBuf, Words)> = OnceLock::new();
+
+/// The run that has listed its tests, if that was the same as that of the first seed and has passed. A failure needs the second run that confirms it.
 static FIRST_RUN: Mutex<Option<(RunReport, Collected)>> = Mutex::new(None);
 
 /// `typed` is the command as the user has given it, and `reads` are the further paths that it may read.
@@ -77,6 +80,7 @@ pub(super) fn prepare(
     if !will_run {
         return Ok(command(vec![typed.clone()], view, Seeds::Varied { date, has_holds, max_delay }));
     }
+    SEARCHED.get_or_init(|| (typed.folder.clone(), typed.words.clone()));
     view.add_files(without_cached_results(&typed.environment));
 
     let built = builds::build(typed)?;
@@ -128,9 +132,9 @@ pub(super) fn prepare(
 /// Makes one run of the steps whose tests can be selected, unless this process has done so. If tests use up their work, it makes another
 /// without them, which shows the usual work of the others.
 fn suite_of(typed: &Step, command: &dyn Fn() -> TestCommand) -> Suite {
-    let mut latest = SURVEYED.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut surveyed = SURVEYED.lock().unwrap_or_else(PoisonError::into_inner);
     let key = (typed.folder.clone(), typed.words.clone());
-    if let Some((_, suite)) = latest.as_ref().filter(|(known, _)| *known == key) {
+    if let Some(suite) = surveyed.get(&key) {
         return suite.clone();
     }
 
@@ -142,7 +146,8 @@ fn suite_of(typed: &Step, command: &dyn Fn() -> TestCommand) -> Suite {
             let listing = TestCommand { survey: Some(survey.clone()), focus: None, suite, ..command() };
             let has_all_steps = listing.harnesses.iter().all(Option::is_some);
             let is_nextest = listing.harnesses == [Some(Harness::Nextest)];
-            let (report, collected) = roster::apart(|| listing.simulation().run_seed(UNDISTURBED));
+            let simulation = listing.simulation();
+            let (report, collected) = roster::apart(|| simulation.run_seed(UNDISTURBED));
 
             let survey = std::mem::take(&mut *survey.lock().unwrap_or_else(PoisonError::into_inner));
             let mut has_news = false;
@@ -157,21 +162,26 @@ fn suite_of(typed: &Step, command: &dyn Fn() -> TestCommand) -> Suite {
                 if is_nextest {
                     suite.note_count_of_nextest(collected.passed_tests() + failures.len());
                 }
+                let is_new =
+                    |failure: &&Failure| !simulation.known_failures().is_some_and(|it| it.contains(failure));
+                suite.new_failures = failures.iter().filter(is_new).map(|it| it.shape.clone()).collect();
 
                 let is_first_run = has_all_steps && report.findings.category() == Category::Pass;
-                *FIRST_RUN.lock().unwrap_or_else(PoisonError::into_inner) =
-                    if is_first_run { Some((report, collected)) } else { None };
+                if is_first_run && SEARCHED.get() == Some(&key) {
+                    *FIRST_RUN.lock().unwrap_or_else(PoisonError::into_inner) = Some((report, collected));
+                }
                 break suite;
             }
         }
     });
     let suite = suite.with_busy(busy);
-    latest.insert((key, suite)).1.clone()
+    surveyed.insert(key, suite.clone());
+    suite
 }
 
 /// The tests of the command that this process searches, if they can be selected.
-pub(super) fn latest_suite() -> Option<Suite> {
-    SURVEYED.lock().unwrap_or_else(PoisonError::into_inner).as_ref().map(|(_, suite)| suite.clone())
+pub(super) fn searched_suite() -> Option<Suite> {
+    SURVEYED.lock().unwrap_or_else(PoisonError::into_inner).get(SEARCHED.get()?).cloned()
 }
 
 /// The report of `seed`, if the run that has listed the tests stands for it. That serves once.

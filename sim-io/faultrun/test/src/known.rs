@@ -52,8 +52,11 @@ pub(super) fn sign(verdict: &mut Verdict, folder: &Path, secrets: &Secrets) {
         let statement = status::unwatched(|| statement_at(OwnLine::find(reason)?, folder));
 
         let mut signature = format!("the test `{name}` fails");
-        if let Some(statement) = statement {
-            signature += &format!(" at `{}`", beginning(&secrets.masked(&statement)));
+        if let Some(Statement { text, twins }) = statement {
+            signature += &format!(" at `{}`", beginning(&secrets.masked(&text)));
+            if twins > 0 {
+                signature += &format!(" ({})", twins + 1);
+            }
         }
         let words = without_numbers(&secrets.masked(reason));
         if !words.is_empty() {
@@ -70,8 +73,14 @@ fn beginning(text: &str) -> String {
     text.chars().take(MOST_CHARS).collect::<String>().trim_end().to_owned()
 }
 
-/// The statement that begins at `line`, as one line.
-fn statement_at(line: OwnLine<'_>, folder: &Path) -> Option<String> {
+struct Statement {
+    /// As one line.
+    text: String,
+    /// The number of earlier ones in its function that a signature would quote alike.
+    twins: usize,
+}
+
+fn statement_at(line: OwnLine<'_>, folder: &Path) -> Option<Statement> {
     // The output of the command chooses this file, so it must not lead out of the project.
     let file = Path::new(line.file);
     let file = file.strip_prefix(folder).unwrap_or(file);
@@ -84,14 +93,35 @@ fn statement_at(line: OwnLine<'_>, folder: &Path) -> Option<String> {
     let path = root.into_iter().chain([folder]).map(|it| it.join(file)).find(|path| path.is_file())?;
     let source = fs::read_to_string(path).ok()?;
 
-    let mut statement = String::new();
-    for part in source.lines().skip(line.number.checked_sub(1)?).take(MOST_LINES) {
-        statement += part.trim();
-        if !statement.ends_with(['(', ',']) {
+    let lines = Vec::from_iter(source.lines().map(str::trim));
+    let index = line.number.checked_sub(1).filter(|index| *index < lines.len())?;
+    let text = text_at(&lines, index);
+
+    let function = lines[..=index].iter().rposition(|line| begins_function(line)).unwrap_or(0);
+    let twins =
+        (function..index).filter(|other| beginning(&text_at(&lines, *other)) == beginning(&text)).count();
+    Some(Statement { text, twins })
+}
+
+fn text_at(lines: &[&str], index: usize) -> String {
+    // A line such as `.unwrap();` says nothing without the beginning of its chain.
+    let first = lines[..=index].iter().rposition(|line| !line.starts_with('.')).unwrap_or(0);
+
+    let mut text = lines[first..index].concat();
+    for part in lines[index..].iter().take(MOST_LINES) {
+        text += part;
+        if !text.ends_with(['(', ',']) {
             break;
         }
     }
-    Some(statement)
+    text
+}
+
+fn begins_function(line: &str) -> bool {
+    const KEYWORDS: [&str; 6] = ["fn", "def", "func", "fun", "function", "void"];
+
+    let is_of_javascript = line.starts_with("it(") || line.starts_with("test(");
+    is_of_javascript || line.split(' ').take(3).any(|word| KEYWORDS.contains(&word))
 }
 
 /// Whether the runner has left out tests, because one has failed. A known failure would then hide those.

@@ -6,7 +6,7 @@
 //! Invariant: if a test could notice the difference, or the configuration changes its result, nextest runs it.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::builds::{self, Step};
 use super::tokio_tasks::has_constant;
@@ -18,8 +18,8 @@ const PREFIX: &str = "NEXTEST_";
 /// The test executables of the `typed` command, without arguments. Empty if its tests need nextest.
 pub(super) fn executables(typed: &Step) -> Vec<Step> {
     let read = |folder: &Path| fs::read_to_string(folder.join(".config/nextest.toml")).ok();
-    let is_configured = typed.folder.ancestors().filter_map(read).any(|text| needs_nextest(&text));
-    if is_configured || typed.environment.keys().any(|name| name.starts_with(PREFIX)) {
+    let is_configured = typed.folder.ancestors().filter_map(read).any(|text| sets(&text, &NEEDS_NEXTEST));
+    if is_configured || has_runner(typed) || typed.environment.keys().any(|name| name.starts_with(PREFIX)) {
         return Vec::new();
     }
 
@@ -37,9 +37,22 @@ pub(super) fn executables(typed: &Step) -> Vec<Step> {
     steps
 }
 
-fn needs_nextest(configuration: &str) -> bool {
+/// Whether cargo's configuration may name a program through which nextest starts each test.
+fn has_runner(typed: &Step) -> bool {
+    let variable = |name: &str| typed.environment.get(name).map(PathBuf::from);
+    let home = variable("CARGO_HOME").or_else(|| Some(variable("HOME")?.join(".cargo")));
+    let folders = typed.folder.ancestors().map(|folder| folder.join(".cargo")).chain(home);
+
+    let files = folders.flat_map(|folder| ["config.toml", "config"].map(|name| folder.join(name)));
+    let is_in_file =
+        files.filter_map(|file| fs::read_to_string(file).ok()).any(|text| sets(&text, &["runner"]));
+    is_in_file
+        || typed.environment.keys().any(|name| name.starts_with("CARGO_TARGET_") && name.ends_with("_RUNNER"))
+}
+
+fn sets(configuration: &str, keys: &[&str]) -> bool {
     let mut settings = configuration.lines().filter(|line| !line.trim_start().starts_with('#'));
-    settings.any(|line| NEEDS_NEXTEST.iter().any(|key| line.contains(key)))
+    settings.any(|line| keys.iter().any(|key| line.contains(key)))
 }
 
 /// The process of one test, with the arguments that nextest gives it.

@@ -147,6 +147,20 @@ fn notes_on_shares(suite: &Suite, seeds: &[u64]) -> Vec<String> {
     notes
 }
 
+/// Names the tests that have failed in the run that has listed them, and that none of the `seeds` has.
+fn gap(suite: &Suite, seeds: &[u64]) -> Option<String> {
+    const MOST_NAMES: usize = 8;
+
+    let has_no_seed = |name: &&String| !seeds.iter().any(|seed| suite.has_test(name, *seed));
+    let names = Vec::from_iter(suite.new_failures.iter().filter(has_no_seed));
+    if names.is_empty() || seeds.is_empty() {
+        return None;
+    }
+
+    let names = listed(names.iter().map(|name| format!("`{}`", escaped(name))), MOST_NAMES);
+    Some(format!("{names} failed before the search, and had no turn in its seeds; include seed 1"))
+}
+
 /// The runs of the `seeds` have ended, and have this `coverage` together.
 pub(super) fn finish(command: &[String], suite: &Suite, seeds: &[u64], coverage: &Coverage) -> Roster {
     let mut all = collected().take().unwrap_or_default();
@@ -173,5 +187,6 @@ pub(super) fn finish(command: &[String], suite: &Suite, seeds: &[u64], coverage:
     Roster {
         tests: all.tests.into_values().map(judged).collect(),
         note: notes.into_iter().reduce(|all, note| format!("{all}\nnote: {note}")),
+        gap: gap(suite, seeds),
     }
 }

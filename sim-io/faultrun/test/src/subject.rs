@@ -242,18 +242,18 @@ fn shown_arguments(matches: &ArgMatches) -> Words {
 
 fn finish_roster(matches: &ArgMatches, seeds: &[u64], coverage: &Coverage) -> Roster {
     let TestArgs { words, .. } = TestArgs::from_arg_matches(matches).expect("they were parsed");
-    roster::finish(&words, &command::latest_suite().unwrap_or_default(), seeds, coverage)
+    roster::finish(&words, &command::searched_suite().unwrap_or_default(), seeds, coverage)
 }
 
 fn seeds_with_test(name: &str, seeds: &[u64]) -> Vec<u64> {
-    roster::seeds_with_test(&command::latest_suite().unwrap_or_default(), name, seeds)
+    roster::seeds_with_test(&command::searched_suite().unwrap_or_default(), name, seeds)
 }
 
 fn keep(matches: &ArgMatches, failure: &Failure) -> Result<Kept, String> {
     let given = TestFlags::from_arg_matches(matches).expect("they were parsed");
     let (words, mut recording) = given.recorded()?;
     recording.is_about_doc_test = failure.shape.contains(" (line ");
-    recording.suite = command::latest_suite().map(|suite| suite.for_timeline_of(&failure.shape));
+    recording.suite = command::searched_suite().map(|suite| suite.for_timeline_of(&failure.shape));
     recording.file_times = FileTimes::seen(recording.checkout(), &recording.folder);
     recording.make_lasting(Path::new(&words[0])).map_err(|error| format!("cannot write {SAVED}: {error}"))?;
     // These two start a test in another folder than the user's.

@@ -42,6 +42,9 @@ pub(super) struct Suite {
     /// The tests that have failed in that run.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     failed: BTreeSet<String>,
+    /// Those of them whose failures are not known. Only the search has them.
+    #[serde(skip)]
+    pub(super) new_failures: BTreeSet<String>,
     /// The most that a step has done: see `TokioWatch::work`.
     work: u64,
     #[serde(default, skip_serializing_if = "BusyTests::is_empty")]
@@ -112,6 +115,7 @@ impl Survey {
         Suite {
             others: targets.values().map(|target| target.others.len()).sum(),
             failed,
+            new_failures: BTreeSet::new(),
             work: self.work,
             targets,
             busy: BusyTests::default(),

@@ -90,6 +90,8 @@ pub struct Roster {
     pub tests: Vec<NamedResult>,
     /// What the search has not varied.
     pub note: Option<String>,
+    /// Why the search is no pass, even if all its runs have passed.
+    pub gap: Option<String>,
 }
 
 /// The parts of such a campaign that depend on the executable.
@@ -192,7 +194,7 @@ impl Repetition {
         let (summary, outcome) = campaign.run_seeds(0, &[], None, Some(&mut is_enough));
         let roster =
             (self.finish_roster)(matches, &Vec::from_iter(tally.seeds.iter().copied()), &outcome.coverage);
-        let mut outcome = Outcome { corpus, ..outcome };
+        let mut outcome = Outcome { corpus, gap_in_tests: roster.gap.clone(), ..outcome };
         if let Some(failure) = tally.failed_start() {
             format!("error: {}", failure.evidence).lines().for_each(|line| print_error(&escaped(line)));
             return reports.write_without_result(&failure.evidence).map(|()| Status::Unusable);

@@ -74,6 +74,50 @@ fn a_known_test_fails_the_command_only_in_a_new_way() {
 }
 
 #[test]
+fn a_known_failure_does_not_hide_a_line_that_looks_the_same() {
+    let source = "#[test] fn gets() {
+        let get = |name| std::env::args().all(|it| it != name).then_some(());
+        get(\"--show-output\")
+            .unwrap();
+        get(\"--include-ignored\")
+            .unwrap();
+        let value = get(\"--test\");
+        value.unwrap();
+        let value = get(\"--exact\");
+        value.unwrap();
+    }";
+    let project = Project::empty().with("unit.rs", source);
+    shell(&project, "rustc --test unit.rs").expect(0, &[]);
+    let search = |flag: &str| shell(&project, &format!("faultrun test --seeds 1 -- ./unit {flag}"));
+
+    let chain = offered(&search("--show-output").expect(1, &["at `get(\"--show-output\").unwrap();`: "]));
+    let plain = offered(&search("--test").expect(1, &["at `value.unwrap();`: "]));
+    std::fs::write(project.path(FILE), chain + &plain).unwrap();
+
+    search("--test").expect(0, &[]);
+    search("--include-ignored").expect(1, &[]);
+    search("--exact").expect(1, &["at `value.unwrap();` (2): "]);
+}
+
+#[test]
+fn a_known_test_does_not_hide_one_of_the_same_name_in_another_executable() {
+    let manifest = "package = { name = 'unit', edition = '2021' }
+        test = [{ name = 'a', path = 'a.rs' }, { name = 'b', path = 'b.rs' }]";
+    let project = Project::empty()
+        .with("Cargo.toml", manifest)
+        .with("a.rs", "#[test] fn gets() { panic!(\"old\") }")
+        .with("b.rs", "#[test] fn gets() { panic!(\"new\") }");
+    let search = |project: &Project, targets: &str| {
+        shell(project, &format!("faultrun test --seeds 2 -- cargo test {targets}"))
+    };
+
+    let old = offered(&search(&project, "--test a").expect(1, &[]));
+    let both =
+        search(&project.with(FILE, &old), "--tests").expect(1, &["\nknown: gets: ", "\nfailed: gets: "]);
+    assert!(offered(&both).ends_with(": new\n"), "{both:?}");
+}
+
+#[test]
 fn a_known_failure_that_stops_the_runner_is_no_pass() {
     let project = failing("1..2\nok 1 - steady\nnot ok 2 - broken\n").with(FILE, "the test `broken` fails");
     shell(&project, "faultrun test --seeds 3 sh check").expect(0, &["known: broken: 3 of 3 runs"]);

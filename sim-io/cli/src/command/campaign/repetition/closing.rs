@@ -1,6 +1,6 @@
 //! The end of the report: the lines that would accept the new failures, and one line for each failed test. A log of CI is read from its end.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use sim_io::simulation::causes::FailureClass;
 use sim_runner::known;
@@ -12,15 +12,25 @@ use crate::numbers::{counted, grouped};
 use crate::out::{Out, escaped};
 use crate::say;
 
-/// With more signatures, the message of a test has random words, and the next seed would have yet another.
+/// With more signatures for one line, the message of a test has random words, and the next seed would have yet another.
 const MOST_PATTERNS: usize = 3;
 const MOST_RUNNING_TESTS: usize = 8;
 
 /// The patterns to offer for a test that has failed with these `signatures`.
 pub(super) fn patterns_for(signatures: &BTreeSet<String>) -> Vec<String> {
-    let (Some(first), Some(last)) = (signatures.first(), signatures.last()) else { return Vec::new() };
+    // A pattern that several lines share would accept each further line too.
+    let mut by_line = BTreeMap::<_, Vec<_>>::new();
+    for signature in signatures {
+        let line = signature.rsplit_once(": ").map_or(&**signature, |(line, _)| line);
+        by_line.entry(line).or_default().push(signature.clone());
+    }
+    by_line.into_values().flat_map(patterns_of_line).collect()
+}
+
+fn patterns_of_line(signatures: Vec<String>) -> Vec<String> {
+    let [first, .., last] = &signatures[..] else { return signatures };
     if signatures.len() <= MOST_PATTERNS {
-        return Vec::from_iter(signatures.iter().cloned());
+        return signatures;
     }
 
     // They are sorted, so all share what the outer two do.
@@ -97,5 +107,11 @@ mod tests {
         };
         assert_eq!(of(&["x", "y"]), ["the test `a` fails: no file x", "the test `a` fails: no file y"]);
         assert_eq!(of(&["xa", "xb", "xc", "xd"]), ["the test `a` fails: no file"]);
+    }
+
+    #[test]
+    fn each_line_of_a_test_keeps_its_own_pattern() {
+        let signatures = ["w", "x", "y", "z"].map(|line| format!("the test `a` fails at `{line}`: no file"));
+        assert_eq!(patterns_for(&signatures.clone().into()), signatures);
     }
 }

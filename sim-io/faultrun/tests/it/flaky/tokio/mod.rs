@@ -168,6 +168,39 @@ fn slow_a_slow_test_takes_turns_and_is_named() {
     let note = format!("1 slow test ran in fewer than the 8 seeds: `stress` in {turns};");
     assert_has(&ended.stdout, &[&note, &format!("failed: stress: {turns} of {turns} runs")]);
     assert_repeats(&project, TARGET, tests[0]["timeline"].as_str().unwrap());
+
+    let without_turn =
+        (2..=8).find(|seed| !tests[0]["seeds"].as_array().unwrap().contains(&(*seed).into())).unwrap();
+    let search = format!(
+        "faultrun test --seeds {without_turn}..{} -- cargo test --offline -- quick stress",
+        without_turn + 1
+    );
+    shell(&project, &search).expect(3, &["`stress` failed before the search"]);
+    shell(&project.with("faultrun-known.txt", "the test `stress` fails"), &search)
+        .expect(0, &["`stress` in 0"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn slow_the_run_that_lists_the_tests_is_seed_1_of_its_own_command() {
+    let project = project("first", "#[test] fn quick() { panic!() } // ::test]");
+    shell(&project, "faultrun test --seeds 1 --corpus old -- cargo test --offline quick").expect(1, &[]);
+    let project = project.with("tests/first.rs", include_str!("shares.rs.txt"));
+
+    // `campaign` makes seed 1 after the run that lists the tests.
+    let digests = |line: &str| {
+        shell(&project, &format!("faultrun {line}")).expect(0, &[]);
+        serde_json::from_str::<Value>(&project.read("result.json")).unwrap()["run_digests"]["1"].clone()
+    };
+    let reused = digests("test --seeds 1 --json result.json -- cargo test --offline quick");
+    assert!(reused.is_string());
+    assert_eq!(
+        reused,
+        digests("campaign --seeds 1 --json result.json --command 'cargo test --offline quick'")
+    );
+
+    // The old timeline has no list of tests, so its command makes one after that of the search.
+    shell(&project, "faultrun test --seeds 1 --corpus old false").expect(1, &["1 of 1 run"]);
 }
 
 #[test]
@@ -470,12 +503,12 @@ fn slow_the_tutorial_leads_from_the_command_to_a_checked_fix() {
 #[test]
 #[ignore = "needs cargo-nextest"]
 fn nextest_has_the_same_failures() {
-    let project = project("hangs", HANGS);
+    let project = project("nextest", HANGS);
     let (_, tests) = failed_tests(&project, "--seeds 5..6 -- cargo nextest run --offline a_notification");
 
     let hang = named(&tests, "a_notification_is_lost");
     let shrink = format!("faultrun shrink {}", hang["timeline"].as_str().unwrap());
-    let waiter = format!("waits for a notification at {}", place("waiter"));
+    let waiter = format!("waits for a notification at {}", place("waiter").replace("hangs", "nextest"));
     assert_has(
         &shell(&project, &shrink).expect(1, &[]).stdout,
         &["order of its tokio tasks", "ran before", &waiter],
@@ -499,4 +532,29 @@ fn nextest_runs_only_in_some_seeds_unless_its_configuration_needs_it() {
     assert_eq!(seeds_with_nextest("", "other"), "[1]");
     let configure = "mkdir .config; echo 'profile.default.slow-timeout = \"9s\"' >.config/nextest.toml;";
     assert_eq!(seeds_with_nextest(configure, "other"), "[1,2,3,4,5]");
+}
+
+#[test]
+#[ignore = "needs cargo-nextest"]
+fn nextest_keeps_its_setup_scripts_its_retries_and_the_runner_of_cargo() {
+    // faultrun would see the name of nextest's variable if the executable had it in one piece.
+    let source = r#"#[tokio::test] async fn prepared() {
+        let is_retry = std::env::vars().any(|(name, value)| name.ends_with("_ATTEMPT") && value == "2");
+        assert!(is_retry || std::env::var("PREPARED").is_ok());
+    }"#;
+    let project = project("prepared", source);
+    let script = r#"experimental = ["setup-scripts"]
+        scripts.setup.prepare.command = ["sh", "-c", "echo PREPARED=1 >>$NEXTEST_ENV"]
+        profile.default.scripts = [{ filter = "all()", setup = "prepare" }]"#;
+
+    for (file, configuration) in [
+        (".config/nextest.toml", script),
+        (".config/nextest.toml", "profile.default.retries = 1"),
+        (".cargo/config.toml", "target.'cfg(unix)'.runner = 'env PREPARED=1'"),
+    ] {
+        shell(&project, "rm -rf .config .cargo; mkdir .config .cargo").expect(0, &[]);
+        std::fs::write(project.path(file), configuration).unwrap();
+        shell(&project, "faultrun test --seeds 2..3 -- cargo nextest run --offline")
+            .expect(0, &["no failure in 1 run"]);
+    }
 }

@@ -191,7 +191,7 @@ struct Attempt<'a> {
 impl Attempt<'_> {
     fn run(&self) {
         let Self { test, body, stage, may_move, temporary } = self;
-        let forked = if *stage == Stage::Threads { Some(self.forked()) } else { None };
+        let forked = (*stage == Stage::Threads).then(|| self.forked());
         let supervision = Supervision {
             is_serial: matches!(stage, Stage::Tasks | Stage::Alone(_)),
             only_seed: if let Stage::Alone(seed) = stage { Some(*seed) } else { None },

@@ -22,7 +22,7 @@ fn line_of(code: &str) -> String {
     else {
         panic!("no single line has `{code}`")
     };
-    format!("threads.rs:{}", before.lines().count() + 1 + index)
+    format!("threads.rs:{}", before.split('\n').count() + 1 + index)
 }
 
 #[track_caller]

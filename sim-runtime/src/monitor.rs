@@ -18,6 +18,7 @@ use sim_guard::interrupt::Registration;
 
 use crate::context;
 use crate::frames::Frames;
+use crate::switches::MAY_WAIT_FOR_THREAD;
 use crate::wait_reasons::describe;
 use crate::world::Core;
 
@@ -139,5 +140,11 @@ fn describe_this_thread() -> String {
     if let Some(wait) = DESCRIBE_WAIT.get().and_then(|describe| describe()) {
         return format!("{task}\n{wait}");
     }
-    format!("{task}\n{}", Frames::parse(&Backtrace::force_capture().to_string()).within_tokio_task())
+
+    let text =
+        format!("{task}\n{}", Frames::parse(&Backtrace::force_capture().to_string()).within_tokio_task());
+    if context::try_current().is_some_and(|world| world.core.has_threads_in_turns.get()) {
+        return format!("{}\n  note: {MAY_WAIT_FOR_THREAD}", text.trim_end());
+    }
+    text
 }

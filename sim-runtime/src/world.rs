@@ -86,6 +86,8 @@ pub(crate) struct Core {
     pub(crate) born: Cell<u64>,
     /// See [`crate::guest::note_pass`].
     pub(crate) has_passed_test: Cell<bool>,
+    /// See [`crate::switches::note_threads_in_turns`].
+    pub(crate) has_threads_in_turns: Cell<bool>,
     pub(crate) has_used_runtime: Cell<bool>,
     /// The number of the latest spawn that no task has made, as of a node's main task; see `next_in_bucket`.
     pub(crate) spawn_outside_tasks: Cell<u64>,
@@ -215,6 +217,7 @@ impl World {
             work: Default::default(),
             born: Cell::new(0),
             has_passed_test: Cell::new(false),
+            has_threads_in_turns: Cell::new(false),
             has_used_runtime: Cell::new(false),
             spawn_outside_tasks: Cell::new(0),
             main: Cell::new(None),

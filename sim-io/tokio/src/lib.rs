@@ -34,7 +34,7 @@
 //! | function | the node is | choose it for |
 //! |---|---|---|
 //! | [`on_tokio_task`] | a runtime within the simulator | speed, and state that is shared with the test |
-//! | [`on_tokio`] | a runtime in a process | threads, signals, child processes, and statics that a kill resets |
+//! | [`on_tokio`] | a runtime in a process | races of threads, signals, child processes, and statics that a kill resets |
 //! | [`process()`] | any function in a process | a program that builds its own runtime |
 //! | [`exec`] | an executable | a server in any language |
 //!
@@ -105,7 +105,8 @@ where
 /// the memory of the test, so it can use an `Arc` of an invariant, or [`Run::shared`](simulation::Run::shared). It also shares all
 /// statics with other nodes and seeds, and a kill runs its destructors.
 ///
-/// If the node starts a thread or a program, handles a signal or maps a file to write it, the run ends as `undecided`, and says so.
+/// Its threads take turns where they wait, and die with it. If the node starts a program, handles a signal, maps a file to write it, or
+/// uses a global pool of threads, the run ends as `undecided`, and says so.
 ///
 /// The output is dropped outside the node, but its destructor cannot change a real file: see the manual's page on task nodes.
 ///
@@ -119,7 +120,7 @@ where
     let slot = output.clone();
     let main = Box::pin(async move { slot.set(Some(main.await)) });
 
-    native::run_in_task(Builder::new_current_thread, None, native::Threading::Jobs, main).await;
+    native::run_in_task(Builder::new_current_thread, None, native::IN_TURNS, main).await;
     output.take().expect("the future has ended")
 }
 

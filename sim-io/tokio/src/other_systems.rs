@@ -16,6 +16,8 @@ pub(crate) enum Threading {
     Any,
 }
 
+pub(crate) const IN_TURNS: Threading = Threading::Jobs;
+
 pub(crate) fn has_refused_thread() -> bool {
     false
 }

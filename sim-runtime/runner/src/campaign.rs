@@ -25,8 +25,8 @@ use sim_runtime::monitor::RunMonitor;
 use sim_runtime::observer::RunContext;
 use sim_runtime::rng::mix;
 use sim_runtime::subscriptions::EventCoverage;
-use sim_runtime::verdict::{Category, Failure, Findings, RunReport};
-use sim_runtime::{status, waiting_loops};
+use sim_runtime::verdict::{Category, Failure, Findings, NEEDS_PROCESS, RunReport};
+use sim_runtime::{status, switches, waiting_loops};
 
 use crate::determinism::{Repeater, place_of_outside_kill};
 use crate::fork_gate::Running;
@@ -465,6 +465,11 @@ impl<'a> Tally<'a> {
             News::Ended(seed, Ok(report)) => self.add(seed, &report),
             News::Ended(seed, Err(evidence)) => {
                 self.add_lost(lost(seed, Category::Crash, HARNESS_PANIC, evidence))
+            }
+            News::Hung(seed, evidence) if evidence.ends_with(switches::MAY_WAIT_FOR_THREAD) => {
+                let mut run = lost(seed, Category::Undecided, NEEDS_PROCESS, evidence);
+                run.properties.push(NEVER_YIELDS.to_owned());
+                self.add_lost(run);
             }
             News::Hung(seed, evidence) => self.add_lost(lost(seed, Category::Hung, NEVER_YIELDS, evidence)),
             News::Overdue { number: seed, is_far_slower } => {

@@ -11,10 +11,10 @@ use sim_runner::printed::StandardStream;
 use sim_runtime::Handle;
 use sim_runtime::time::sleep;
 
-use super::escaped;
 use super::node::{FIRST_DESCRIPTOR, SIGNAL_PIPE, TaskNode};
 use super::support::{self, EPOLL_WAIT, Support};
 use super::thread::{Killed, TaskThread, Wait};
+use super::{Threading, escaped};
 use crate::abi::{Errno, Fd, Result};
 use crate::native::fiber::{map_file, write_to_terminal};
 use crate::native::fork;
@@ -304,8 +304,9 @@ impl TaskThread {
 
     /// The node's own runtime is built before any code of the program runs. A thread can build further ones.
     fn may_be_signal_pipe(&self, descriptor: c_int) -> bool {
+        let has_threads = !matches!(self.node.threading, Threading::Jobs);
         self.node.event_loop.get().is_none()
-            || self.node.threads.is_some() && (SIGNAL_PIPE..=SIGNAL_PIPE + 1).contains(&descriptor)
+            || has_threads && (SIGNAL_PIPE..=SIGNAL_PIPE + 1).contains(&descriptor)
     }
 
     /// `None` unless the call writes to the standard output or error.

@@ -119,7 +119,8 @@ impl TaskThread {
         }
 
         // A wait may return without a reason.
-        self.wait(Wait::Lock, self.node.all.waiters.wait(word, limit)).unwrap_or(Ok(()))
+        self.as_sleeper(address, || self.wait(Wait::Lock, self.node.all.waiters.wait(word, limit)))
+            .unwrap_or(Ok(()))
     }
 
     fn limit_of_wait(&self, operation: c_int, time: Ptr<libc::timespec>) -> Result<Option<Duration>> {

@@ -11,6 +11,7 @@
 //! | `node` | the state of a task node, and that of all of a run |
 //! | `thread` | a fiber as a task: its waits, and its end |
 //! | `threads` | the threads of a test's body, which can switch at each atomic operation |
+//! | `spawned` | the threads of a node in a `Simulation`, which take turns at their waits |
 //! | `calls` | answers system calls |
 //! | `shortcuts` | the three most frequent ones |
 //! | `support` | which calls a task node can make |
@@ -23,6 +24,7 @@
 mod node;
 mod thread;
 pub mod threads;
+mod spawned;
 mod calls;
 mod shortcuts;
 mod support;
@@ -51,11 +53,16 @@ pub use crate::syscalls::real_paths::named_by;
 use crate::test_environment::TestEnvironment;
 
 /// The threads that a task node may start.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[derive(Copy, Clone, Debug)]
 pub enum Threading {
     /// Those of [`permit_thread`].
     Jobs,
-    /// Any. It must be the only node of its process at a time, after [`threads::install`].
+    /// Any, and each runs until it waits. One that is no job first calls `on_start`.
+    InTurns {
+        /// It must not wait.
+        on_start: fn(),
+    },
+    /// Any, with switches. It must be the only node of its process at a time, after [`threads::install`].
     Any,
 }
 
@@ -120,6 +127,11 @@ pub fn note_unknown_host() {
 /// Whether the caller is the code of a task node.
 pub fn is_inside() -> bool {
     with_current(|_| ()).is_some()
+}
+
+/// Whether the caller is a thread that a node with [`Threading::InTurns`] has started itself.
+pub fn is_spawned() -> bool {
+    with_current(TaskThread::is_spawned) == Some(true)
 }
 
 /// Whether the caller is a task node that was killed. All its calls fail, and it should return without further work.

@@ -14,10 +14,10 @@ use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::guest::WorldAccess;
 use sim_runtime::{Handle, JoinHandle, NodeId};
 
-use super::Threading;
 use super::futex::Waiters;
 use super::thread::TaskThread;
 use super::threads::Threads;
+use super::{Threading, spawned};
 use crate::abi::{Fd, Result, SigAction, Signal};
 use crate::machine::{Launch, Machine, Process, Thread};
 use crate::native::memory::Memory;
@@ -54,6 +54,7 @@ pub(super) struct TaskNode {
     /// As in its [`Launch`], but nearer for each call.
     pub(super) traces_calls: bool,
     pub(super) turns: NodeTurns,
+    pub(super) threading: Threading,
     /// The tasks of its further threads.
     pub(super) jobs: RefCell<Vec<JoinHandle<()>>>,
     /// Those of [`Threading::Any`], which are all within the task of the first.
@@ -92,7 +93,8 @@ impl TaskNode {
             call: SystemCall::planned(0, 0, [0; 6]),
         };
         let node = Rc::new(Self {
-            threads: if threading == Threading::Any { Some(Threads::new(&world)) } else { None },
+            threads: if matches!(threading, Threading::Any) { Some(Threads::new(&world)) } else { None },
+            threading,
             epoll: OnceCell::new(),
             traces_calls,
             turns: NodeTurns::of_current_node(&world),
@@ -145,6 +147,8 @@ pub(super) struct TaskNodes {
     pub(super) waiters: Waiters,
     /// Threads that were killed in the middle of the program's code.
     pub(super) interrupted: RefCell<Vec<Rc<TaskThread>>>,
+    /// One of those has woken a futex.
+    pub(super) has_woken: Cell<bool>,
 }
 
 impl TaskNodes {
@@ -190,10 +194,21 @@ impl Device for TaskNodes {
 
     /// A stack cannot be unwound through C, so interrupted threads have to run on to free their memory. Now that changes no verdict.
     fn clear(&self) {
+        /// Two threads could wake each other for ever.
+        const MOST_ROUNDS_WITHOUT_END: u32 = 100;
+
         let mut threads = self.interrupted.take();
+        let mut rounds_without_end = 0;
         Handle::current().unobserved(|| {
             // One may wait for a lock that another holds.
-            while threads.extract_if(.., |thread| thread.run_to_end()).count() > 0 {}
+            while rounds_without_end < MOST_ROUNDS_WITHOUT_END {
+                let ended = threads.extract_if(.., |thread| thread.run_to_end()).count();
+                if !self.has_woken.take() && ended == 0 {
+                    break;
+                }
+                rounds_without_end = if ended == 0 { rounds_without_end + 1 } else { 0 };
+            }
         });
+        spawned::note_left_behind(threads.iter().filter(|thread| thread.is_spawned()).count());
     }
 }

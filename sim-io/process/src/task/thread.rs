@@ -22,11 +22,11 @@ use sim_runtime::frames::Frames;
 use sim_runtime::guest::{self, GuestHooks};
 use sim_runtime::verdict::Category;
 
-use super::HAS_REFUSED_THREAD;
 use super::calls::Pace;
 use super::node::TaskNode;
-use super::threads::{self, Member, Threads};
+use super::threads::{self, Member};
 use super::watcher::TaskWatcher;
+use super::{HAS_REFUSED_THREAD, Threading};
 use crate::native::fiber::{Access, Fiber, Kernel, points};
 
 /// All system calls count as uses of this, which is no address of a program.
@@ -77,13 +77,26 @@ impl Wait {
     }
 }
 
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Origin {
+    /// The node ends with it.
+    First,
+    /// Of `spawn_blocking`, or any further one of a node with `threads`.
+    Job,
+    /// See `spawned.rs`.
+    Spawned,
+}
+
+/// The simulator's handlers use the stack of the thread that calls them.
+const LEAST_STACK_BYTES: u64 = 256 << 10;
+
 pub(super) struct TaskThread {
     this: Weak<Self>,
     pub(super) node: Rc<TaskNode>,
     pub(super) fiber: Rc<Fiber>,
-    is_first: bool,
+    origin: Origin,
     pub(super) has_begun: Cell<bool>,
-    /// Only a node with [`Threads`] uses it.
+    /// Only a node with `threads` uses it.
     pub(super) member: Member,
     /// That of its task, which may change with each poll.
     waker: RefCell<Waker>,
@@ -98,17 +111,17 @@ pub(super) struct TaskThread {
 impl TaskThread {
     /// The node ends with this thread.
     pub(super) fn first(node: Rc<TaskNode>, fiber: Rc<Fiber>) -> ThreadFuture {
-        ThreadFuture(Self::new(node, fiber, true))
+        ThreadFuture(Self::new(node, fiber, Origin::First))
     }
 
-    fn new(node: Rc<TaskNode>, fiber: Rc<Fiber>, is_first: bool) -> Rc<Self> {
+    fn new(node: Rc<TaskNode>, fiber: Rc<Fiber>, origin: Origin) -> Rc<Self> {
         let thread = Rc::new_cyclic(|this: &Weak<Self>| {
             fiber.attach(this.clone());
             Self {
                 this: this.clone(),
                 node,
                 fiber,
-                is_first,
+                origin,
                 has_begun: Cell::new(false),
                 member: Member::default(),
                 waker: RefCell::new(Waker::noop().clone()),
@@ -122,6 +135,10 @@ impl TaskThread {
             thread.waker.replace(threads.add(thread.clone()));
         }
         thread
+    }
+
+    pub(super) fn is_spawned(&self) -> bool {
+        self.origin == Origin::Spawned
     }
 
     /// On the fiber: calls `code` of the simulator, within which no other thread of the node runs unless it waits.
@@ -232,6 +249,11 @@ impl Kernel for TaskThread {
         if let Some(threads) = &self.node.threads {
             threads.begin();
         }
+        if let Threading::InTurns { on_start } = self.node.threading
+            && self.is_spawned()
+        {
+            on_start();
+        }
     }
 
     fn call(&self, number: c_long, arguments: [u64; 6]) -> i64 {
@@ -248,7 +270,10 @@ impl Kernel for TaskThread {
     }
 
     fn wake(&self, address: u64, most: u32) -> u32 {
-        let Some(threads) = &self.node.threads else { return 0 };
+        let Some(threads) = &self.node.threads else {
+            self.check_wake(address);
+            return 0;
+        };
         let woken = threads.futexes.wake(address, most);
         if woken > 0 {
             threads.take_wakes();
@@ -266,19 +291,28 @@ impl Kernel for TaskThread {
         if self.node.is_over.get() {
             return false;
         }
-        if self.node.threads.is_some() {
-            let fiber = make();
-            Threads::check_stack(self, &fiber);
-            Self::new(self.node.clone(), fiber, false);
-            return true;
-        }
-        if !self.may_start_thread.take() {
-            HAS_REFUSED_THREAD.store(true, Ordering::Relaxed);
-            self.refuse("starts a thread");
+        let is_job = self.may_start_thread.take();
+        let (origin, name) = match self.node.threading {
+            Threading::Jobs if !is_job => {
+                HAS_REFUSED_THREAD.store(true, Ordering::Relaxed);
+                self.refuse("starts a thread")
+            }
+            Threading::InTurns { .. } if !is_job => (Origin::Spawned, "thread"),
+            _ => (Origin::Job, "spawn_blocking"),
+        };
+        let fiber = make();
+        if !is_job && (1..LEAST_STACK_BYTES).contains(&fiber.stack_bytes()) {
+            self.refuse("starts a thread with a small stack");
         }
 
-        let job = ThreadFuture(Self::new(self.node.clone(), make(), false));
-        let job = sim_runtime::task("spawn_blocking").spawn(job);
+        let thread = Self::new(self.node.clone(), fiber, origin);
+        if self.node.threads.is_some() {
+            return true;
+        }
+        if origin == Origin::Spawned {
+            sim_runtime::switches::note_threads_in_turns();
+        }
+        let job = sim_runtime::task(name).spawn(ThreadFuture(thread));
         let mut jobs = self.node.jobs.borrow_mut();
         jobs.retain(|job| !job.is_finished());
         jobs.push(job);
@@ -326,7 +360,7 @@ impl Drop for ThreadFuture {
     fn drop(&mut self) {
         let thread = &self.0;
         let node = &thread.node;
-        if thread.fiber.has_ended() && !thread.is_first {
+        if thread.fiber.has_ended() && thread.origin != Origin::First {
             return;
         }
 

@@ -9,6 +9,7 @@ use std::sync::LazyLock;
 use sim_guard::{Clock, HostCall, Variable, Watcher};
 use sim_runtime::{Handle, guest};
 
+use super::Threading;
 use super::thread::with_current;
 use crate::HOME;
 use crate::native::fiber::{PROCESSORS, real_variable};
@@ -37,7 +38,18 @@ impl Watcher for TaskWatcher {
         guest::read_clock_ns(clock)
     }
 
-    fn passed(&self, _host_call: HostCall, _what: &[u8]) {}
+    fn passed(&self, host_call: HostCall, _what: &[u8]) {
+        // Here, and not at the system call, from which the stack of glibc cannot be unwound.
+        if host_call == HostCall::Thread {
+            with_current(|thread| {
+                let is_spawn = matches!(thread.node.threading, Threading::InTurns { .. })
+                    && !thread.may_start_thread.get();
+                if is_spawn && !thread.node.is_over.get() {
+                    thread.check_spawn();
+                }
+            });
+        }
+    }
 
     fn variable(&self, name: &[u8]) -> Option<Variable> {
         let (name, inherited) = REPLACED.iter().find(|(replaced, _)| replaced.as_bytes() == name)?;

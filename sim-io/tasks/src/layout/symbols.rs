@@ -19,6 +19,8 @@ pub struct Symbols {
     pub clones: Vec<(u64, WakerKind)>,
     /// Of 32 bits. It enters the seed of each runtime.
     pub seed_counter: Vec<u64>,
+    /// The function that counts it, and returns a seed. An optimised tokio lacks it.
+    pub draw_seed: Vec<u64>,
     /// Of 64 bits.
     pub next_task_id: Vec<u64>,
     /// Of one byte, which is set once any clock was paused. Only a tokio with the feature `test-util` has it.
@@ -104,6 +106,7 @@ impl Symbols {
             None if len == 4 && path.starts_with(b"4loom3std4rand7COUNTER") => {
                 self.seed_counter.push(address)
             }
+            None if path.starts_with(b"4loom3std4rand4seed") => self.draw_seed.push(address),
             None if len == 1 && path.starts_with(b"4time5clock15DID_PAUSE_CLOCK") => {
                 self.did_pause_clock.push(address)
             }

@@ -14,7 +14,7 @@ use sim_process::task;
 use tokio::runtime::{Runtime, RuntimeMetrics};
 
 use super::raw_task::{RawTask, replace_functions};
-use super::{order, threads, wakers, workers};
+use super::{order, own_runtimes, threads, wakers, workers};
 
 /// Only a process that has one node sets these.
 static DELAYS_JOBS: AtomicBool = AtomicBool::new(false);
@@ -85,7 +85,7 @@ fn poll(task: RawTask) {
         return task.poll();
     }
     if !is_exporting() && !threads::is_inside() {
-        note_runtime_in_job();
+        note_own_runtime();
         return task.poll();
     }
     if !NEEDS_NO_WARNING.swap(true, Ordering::Relaxed) {
@@ -94,12 +94,17 @@ fn poll(task: RawTask) {
     workers::poll(task);
 }
 
-/// The caller polls a task of a runtime that is none of ours. In a task node, only a blocking job can have built one.
-fn note_runtime_in_job() {
+/// The caller polls a task of a runtime that is none of ours. In a task node, it runs on a further thread.
+fn note_own_runtime() {
     thread_local! {
         static IS_NOTED: Cell<bool> = const { Cell::new(false) };
     }
 
+    if task::is_spawned() && !own_runtimes::can_repeat() {
+        task::refuse_in_task(
+            "has a runtime of its own, whose seeds repeat only on x86-64, with a tokio that is not optimised",
+        );
+    }
     if task::is_inside()
         && !IS_NOTED.replace(true)
         && Handle::try_current().is_some_and(|world| !world.has_renounced_freedoms())

@@ -14,6 +14,7 @@
 //! | `hooks` | our functions in the tables of tokio's tasks |
 //! | `raw_task` | a reference to a task |
 //! | `statics` | tokio's counters and its pipe for signals |
+//! | `own_runtimes` | the seeds of the runtimes that a task node builds itself |
 //! | `executable` | tokio's symbols and tables in this process |
 //! | `libc_calls` | the functions of libc that a task node calls most, and those that change files |
 //! | `runtime_use` | whether the body of a test needs its runtime |
@@ -34,6 +35,7 @@ mod paused_clock;
 mod hooks;
 mod raw_task;
 mod statics;
+mod own_runtimes;
 mod executable;
 mod libc_calls;
 mod runtime_use;
@@ -106,7 +108,20 @@ static PREPARED: LazyLock<Prepared> = LazyLock::new(|| {
 });
 
 inventory::submit! {
-    ForkHooks { before_fork: || PREPARED.statics.signal_pipe, after_fork: || PREPARED.statics.reset() }
+    ForkHooks { before_fork: || PREPARED.statics.signal_pipe, after_fork }
+}
+
+fn after_fork() {
+    PREPARED.statics.reset();
+    own_runtimes::restore();
+}
+
+/// That of a node which shares its process with other runs.
+pub(crate) const IN_TURNS: Threading = Threading::InTurns { on_start: seed_spawned_thread };
+
+fn seed_spawned_thread() {
+    let statics = &PREPARED.statics;
+    statics.seeded(|| statics.seed_select_of_futures());
 }
 
 /// In a node process.
@@ -146,6 +161,10 @@ pub(crate) async fn run_in_task(
     let flag = has_returned.clone();
     let (host, next_task_id, _turn): (fn(_, _) -> _, _, _) = match threading {
         Threading::Jobs => (host_runtime, PREPARED.statics.next_task_id(), None),
+        Threading::InTurns { .. } => {
+            own_runtimes::prepare();
+            (host_runtime, PREPARED.statics.next_task_id(), None)
+        }
         Threading::Any => (threads::host, Some(1), Some(threads::await_turn())),
     };
     let program = move || flag.set(report_panic(|| host(builder, main)) == Some(true));

@@ -8,6 +8,7 @@
 //! | the pipe for signals | each runtime copies its descriptor, which a later node lacks | it is made once, under numbers that each node provides |
 #![allow(clippy::disallowed_macros, reason = "it seeds `futures::select!`")]
 
+use std::cell::Cell;
 use std::ffi::c_int;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
@@ -18,6 +19,10 @@ use futures::future::ready;
 use tokio::runtime::{Builder, Handle};
 
 use super::{EXECUTABLE, libc_calls};
+
+thread_local! {
+    static IS_SEEDING: Cell<bool> = const { Cell::new(false) };
+}
 
 pub(super) struct Statics {
     seed_counter: Option<&'static AtomicU32>,
@@ -80,7 +85,20 @@ impl Statics {
 
         let _alone = DRAWING.lock().unwrap_or_else(PoisonError::into_inner);
         self.seed_counter.inspect(|counter| counter.store(of_node, Ordering::Relaxed));
-        draw()
+        IS_SEEDING.set(true);
+        let result = draw();
+        IS_SEEDING.set(false);
+        result
+    }
+
+    /// Whether the caller is within [`Self::seeded`].
+    pub(super) fn is_seeding(&self) -> bool {
+        IS_SEEDING.get()
+    }
+
+    /// Does to the counter what tokio does for each seed.
+    pub(super) fn count_seed(&self) -> u32 {
+        self.seed_counter.map_or(0, |counter| counter.fetch_add(1, Ordering::Relaxed))
     }
 
     /// A thread draws a seed of its own when it first enters a runtime.

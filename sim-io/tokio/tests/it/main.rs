@@ -15,6 +15,7 @@ mod ordinary_calls;
 mod outputs;
 mod paused_clock;
 mod real_machine;
+mod spawned_threads;
 mod surroundings;
 mod task_nodes;
 #[cfg(target_arch = "x86_64")]

@@ -380,7 +380,7 @@ fn what_needs_a_process_ends_the_run_and_names_the_cure() {
     *REAL_FILE.lock().unwrap() = std::fs::File::create("/dev/null").ok();
 
     let cases: [(&str, fn()); 5] = [
-        ("starts a thread", || drop(thread::spawn(|| {}))),
+        ("with a small stack", || drop(thread::Builder::new().stack_size(64 << 10).spawn(|| {}))),
         ("handles a signal", || drop(tokio::signal::unix::signal(tokio::signal::unix::SignalKind::hangup()))),
         ("ends its process", || std::process::abort()),
         ("has not opened", || drop(REAL_FILE.lock().unwrap().take().unwrap().write(b"x"))),

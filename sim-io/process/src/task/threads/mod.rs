@@ -76,9 +76,6 @@ const PAUSES_OF_SPIN: u32 = 1_000;
 /// Also that of a yield. Any other point costs 1. An endless spin then reaches the limit of work within seconds, and one that waits for a timer does not.
 const WORK_OF_PAUSE: u64 = 8;
 
-/// The simulator's handlers use the stack of the thread that calls them.
-const LEAST_STACK_BYTES: u64 = 256 << 10;
-
 const SWITCHES: &str = "switches of threads at atomic operations";
 sim_runtime::declare_counters!(Nodes: SWITCHES);
 
@@ -329,13 +326,6 @@ impl Threads {
         let threads = Vec::from_iter(self.all.borrow().iter().flatten().cloned());
         let next_address = |number| self.state.borrow().schedule.next_address(number);
         forks::answer(self.stacks.take(&threads, next, &next_address));
-    }
-
-    /// On `starter`, which has made `fiber`.
-    pub(super) fn check_stack(starter: &TaskThread, fiber: &Fiber) {
-        if (1..LEAST_STACK_BYTES).contains(&fiber.stack_bytes()) {
-            starter.refuse("starts a thread with a small stack");
-        }
     }
 
     /// The node is over. Threads that have not ended keep their memory.

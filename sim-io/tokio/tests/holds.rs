@@ -43,7 +43,8 @@ fn holds_find_a_race_and_repeat() {
             assert_eq!(simulation(true).run_seed(seed).findings.first(), None);
             report.findings.first().is_some_and(|failure| failure.evidence.contains("taken twice"))
         };
-        assert!((1..=100).any(is_found));
+        // The share of seeds that find it depends on the layout of the executable.
+        assert!((1..=400).any(is_found));
     }
 }
 

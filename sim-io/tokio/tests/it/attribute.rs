@@ -439,7 +439,8 @@ mod user {
     #[should_panic]
     #[ignore = "its caller runs it"]
     fn refusal_for_panic() -> Simulation {
-        Simulation::new("thread").workloads(1, |_| on_tokio_task(async { drop(thread::spawn(|| {})) }))
+        let start = || thread::Builder::new().stack_size(64 << 10).spawn(|| {});
+        Simulation::new("thread").workloads(1, move |_| on_tokio_task(async move { drop(start()) }))
     }
 
     #[sim_tokio::test(seeds = 3)]

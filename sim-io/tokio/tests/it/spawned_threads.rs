@@ -18,12 +18,9 @@ use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
 use crate::outputs::{assert_has, assert_lacks, output_in};
+use crate::task_nodes::alone;
 
 const MS: Duration = Duration::from_millis(1);
-
-fn alone<F: Future<Output = ()> + 'static>(main: impl Fn() -> F + Send + Sync + 'static) -> Simulation {
-    Simulation::new("alone").workloads(1, move |_| on_tokio_task(main()))
-}
 
 #[track_caller]
 fn passes_and_repeats(simulation: &Simulation) {

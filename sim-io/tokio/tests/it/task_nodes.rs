@@ -23,7 +23,9 @@ use tokio::time::{sleep, timeout};
 
 const MS: Duration = Duration::from_millis(1);
 
-fn alone<F: Future<Output = ()> + 'static>(main: impl Fn() -> F + Send + Sync + 'static) -> Simulation {
+pub(crate) fn alone<F: Future<Output = ()> + 'static>(
+    main: impl Fn() -> F + Send + Sync + 'static,
+) -> Simulation {
     Simulation::new("alone").workloads(1, move |_| on_tokio_task(main()))
 }
 

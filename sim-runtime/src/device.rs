@@ -22,12 +22,12 @@ use crate::node::{NodeId, Owner};
 use crate::timer::{TimerAction, TimerKey};
 use crate::trace::{Down, Payload};
 
-/// Which device: the index of its place in the world. sim-io uses 0 to 3, 8 and 10 to 12, and sim-process 9 and 13; programs can use 4 to 7.
+/// Which device: the index of its place in the world. sim-io uses 0 to 3, 8, 10 to 12 and 14, and sim-process 9 and 13; programs can use 4 to 7.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct DeviceId(pub u8);
 
 /// How many devices a world has room for.
-pub(crate) const DEVICES: usize = 14;
+pub(crate) const DEVICES: usize = 15;
 
 /// Counters of events by name. A counter of 0 is kept: "enabled, 0 occurrences".
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

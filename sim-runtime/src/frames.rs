@@ -58,10 +58,11 @@ const DEPENDENCIES: [&str; 3] = ["/registry/src/", "/git/checkouts/", "/vendor/"
 /// These pass a call on to the system: the crate that calls them says more.
 const WRAPPERS: [&str; 2] = ["/getrandom-", "/rand_core-"];
 /// The simulator's packages, each with its folder in a checkout.
-const SIMULATOR: [(&str, &str); 9] = [
+const SIMULATOR: [(&str, &str); 10] = [
     ("sim-runtime", "sim-runtime"),
     ("sim-guard", "sim-runtime/guard"),
     ("sim-runner", "sim-runtime/runner"),
+    ("sim-calls", "sim-runtime/calls"),
     ("sim-world", "sim-io/world"),
     ("sim-io", "sim-io"),
     ("sim-tasks", "sim-io/tasks"),
@@ -252,6 +253,16 @@ impl Frames {
     /// The innermost line of the program, as `path:line`.
     pub fn program_line(&self) -> Option<String> {
         self.program().map(|at| self.0[at].line())
+    }
+
+    /// The innermost line of the program in a `backtrace` that passes through libc, or else that of a dependency.
+    #[doc(hidden)]
+    pub fn line_of_caller(backtrace: &str) -> Option<String> {
+        // Lines of libc would be taken for the program's.
+        let is_of_c = |line: &str| line.trim_start().starts_with("at ") && !line.contains(".rs:");
+        let frames =
+            Self::parse(&String::from_iter(backtrace.split_inclusive('\n').filter(|it| !is_of_c(it))));
+        frames.program_line().or_else(|| frames.dependency_line())
     }
 
     /// Whether a function that is neither of std nor of the simulator has no line.

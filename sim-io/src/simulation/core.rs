@@ -25,6 +25,7 @@ use sim_runtime::{NodeId, World};
 
 use super::attempts::Attempts;
 use super::custom_fault::Definitions;
+use super::pools::Pools;
 use super::scripts::HostScript;
 use super::throughput::ThroughputCheck;
 use super::{
@@ -95,6 +96,7 @@ pub struct Core {
     /// Since the Unix epoch.
     pub(super) start_time: Option<Duration>,
     pub(super) shutdown_grace: Option<Duration>,
+    pub(super) pools: Arc<Pools>,
     found_loops: FoundLoops,
 }
 
@@ -146,6 +148,7 @@ impl Core {
             enabled_faults: None,
             start_time: None,
             shutdown_grace: None,
+            pools: Arc::default(),
             found_loops: FoundLoops::default(),
         }
     }

@@ -9,7 +9,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use sim_runner::isolation::isolated;
+use sim_runner::isolation::{as_repeat, isolated};
 use sim_runner::scenario::Scenario;
 use sim_runtime::check::{Check, CheckHandle, Reason, State};
 use sim_runtime::observer::RunContext;
@@ -21,6 +21,7 @@ use sim_runtime::{Handle, NodeId, Options, World, waiting_loops};
 
 use super::core::Pacer;
 use super::operator::Operator;
+use super::pools::StartedThreads;
 use super::scripts::HostScript;
 use super::throughput::Comparison;
 use super::{
@@ -204,6 +205,26 @@ impl Core {
         is_recorded: bool,
         observe: Box<dyn FnOnce(&mut World) + '_>,
     ) -> CoreRecorded {
+        let repeat = |timeline: &CoreTimeline| {
+            let census =
+                |context| self.play_once(timeline, &context, false, Box::new(|_| {})).1.census.take();
+            as_repeat(|| isolated(census))
+        };
+        let (mut recorded, threads) = self.play_once(timeline, context, is_recorded, observe);
+        // An examination changes the course of a run.
+        if !context.is_examined() {
+            self.pools.judge(timeline, &threads, &mut recorded.report, &repeat);
+        }
+        recorded
+    }
+
+    fn play_once(
+        &self,
+        timeline: &CoreTimeline,
+        context: &RunContext,
+        is_recorded: bool,
+        observe: Box<dyn FnOnce(&mut World) + '_>,
+    ) -> (CoreRecorded, Rc<StartedThreads>) {
         let table = self.custom_faults.table.clone();
         if let Err(why) = check::custom_faults(timeline, &table) {
             panic!("invalid timeline: {why}");
@@ -213,6 +234,7 @@ impl Core {
             self.build_world(timeline, context, is_recorded);
         observe(&mut world);
         self.pass_on_interim_reports(&world.handle(), context);
+        let threads = self.pools.watch(&world.handle());
 
         let operator = Rc::new(Operator::new(run.clone()));
         let plan = FullPlan::of(timeline);
@@ -273,7 +295,7 @@ impl Core {
             all.built_in().faults
         };
         let tape = recording.map(|recording| recording.into_tape(faults())).unwrap_or_default();
-        Recorded { timeline: timeline.clone(), report, tape, run, struck, cut_off }
+        (Recorded { timeline: timeline.clone(), report, tape, run, struck, cut_off }, threads)
     }
 
     /// Gives each interim report the verdict that the run would have if it ended then.

@@ -42,7 +42,7 @@
 //! | `confinement` | keeps the body of a test, on the real machine, from writing outside one folder |
 //! | `fiber` | the threads of a task node, which has no process |
 //! | `fork` | gives one seed of such a node the statics of the test to itself |
-//! | `once` | whether such a node is initialising a static |
+//! | `callers` | from where such a node starts a thread |
 //!
 //! Invariant: no call of a node changes a real file, reads a hidden one, or reaches a real socket or a foreign process.
 //! Not here: defence against hostile code. The policy reads a path before Linux does, and a program could change it in between.
@@ -88,4 +88,4 @@ pub(crate) mod landlock;
 pub(crate) mod confinement;
 pub(crate) mod fiber;
 pub(crate) mod fork;
-pub(crate) mod once;
+pub(crate) mod callers;

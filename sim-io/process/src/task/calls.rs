@@ -103,7 +103,11 @@ impl TaskThread {
     /// Carries out the `write` of a waker, which may be that of another node. False for any other write.
     fn wakes_event_loop(&self, [descriptor, address, len, ..]: [u64; 6]) -> bool {
         let adds_one = len == 8 && self.node.context.memory.get::<u64>(address) == Ok(1);
-        adds_one && self.node.all.signal_event(descriptor as c_int).is_some()
+        let is_wake = adds_one && self.node.all.signal_event(descriptor as c_int).is_some();
+        if is_wake {
+            self.check_event(descriptor as c_int);
+        }
+        is_wake
     }
 
     fn answer_alive(&self, number: c_long, arguments: [u64; 6]) -> std::result::Result<i64, Killed> {

@@ -181,7 +181,9 @@ pub fn delay_job(delay: Duration) {
 
 /// If `descriptor` is an `eventfd` of a task node in this run, adds to it. Any node may hold a waker that does this.
 pub fn signal_event(descriptor: c_int) {
-    if let Some(world) = Handle::try_current() {
-        world.device::<TaskNodes>().signal_event(descriptor);
+    if Handle::try_current()
+        .is_some_and(|world| world.device::<TaskNodes>().signal_event(descriptor).is_some())
+    {
+        with_current(|thread| thread.check_event(descriptor));
     }
 }

@@ -1,33 +1,39 @@
 //! The threads that a task node of a `Simulation` starts itself. Like its jobs, each is a task of the simulator, and runs until it waits.
 //!
 //! A static can keep a pool beyond its node. Its threads would then do the work of other nodes, or be missing in a later run. So the
-//! run ends as undecided if a thread starts within the initialiser of a `Once`, or if another node wakes one.
+//! run ends as undecided if a thread starts within the initialiser of a `Once`, or if it wakes another node or is woken by one.
 //!
 //! Invariant: a thread that outlasts its run stays among the sleepers, and its stack stays mapped.
-//! Not here: the threads of a test's body, which is alone in its process (`threads`).
+//! Not here: the threads of a test's body, which is alone in its process (`threads`); the pools that only a second run shows
+//! (`simulation/pools.rs` in crate `sim-io`).
 
 use std::cell::Cell;
+use std::ffi::c_int;
 use std::rc::Rc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
+use sim_io::simulation::pools::StartedThreads;
 use sim_ordered::OrderedSet;
 
 use super::thread::TaskThread;
-use crate::native::once;
+use crate::native::callers;
 
 /// Each takes two of the 65,530 mappings that Linux gives a process by default.
 const MOST_LEFT_BEHIND: usize = 20_000;
 
+const WAKES_OTHER_NODE: &str = "has started a thread that wakes another node, as that of a shared pool does";
+
 /// The spawned threads of earlier runs that have not ended.
 static LEFT_BEHIND: AtomicUsize = AtomicUsize::new(0);
 
-/// A spawned thread of any run in this process that waits on a futex. Its node and it are named by their addresses.
+/// A thread of any run in this process that waits on a futex. Its node and it are named by their addresses.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Sleeper {
     futex: u64,
     node: usize,
     thread: usize,
+    is_spawned: bool,
 }
 
 static SLEEPERS: Mutex<OrderedSet<Sleeper>> = Mutex::new(OrderedSet::new());
@@ -52,7 +58,8 @@ pub(super) fn note_left_behind(threads: usize) {
 impl TaskThread {
     /// The thread is about to start one that is no job.
     pub(super) fn check_spawn(&self) {
-        if once::is_initialising() {
+        let callers = callers::read();
+        if callers.is_initialising {
             self.refuse(
                 "starts a thread for a value that is initialised once, such as a global pool, which all nodes and seeds would share",
             );
@@ -60,15 +67,15 @@ impl TaskThread {
         if LEFT_BEHIND.load(Ordering::Relaxed) > MOST_LEFT_BEHIND {
             self.refuse("starts a thread, and earlier runs have left too many that wait for ever");
         }
+
+        self.site_of_spawn.set(callers.hash);
+        sim_guard::unwatched(|| StartedThreads::note_start(&self.node.world, callers.hash));
     }
 
     /// Calls `wait`, in which the thread waits on `futex`.
     pub(super) fn as_sleeper<R>(&self, futex: u64, wait: impl FnOnce() -> R) -> R {
-        if !self.is_spawned() {
-            return wait();
-        }
-
-        let sleeper = Sleeper { futex, node: self.address_of_node(), thread: &raw const *self as usize };
+        let thread = &raw const *self as usize;
+        let sleeper = Sleeper { futex, node: self.address_of_node(), thread, is_spawned: self.is_spawned() };
         with_sleepers(|sleepers| sleepers.insert(sleeper));
         let result = wait();
         with_sleepers(|sleepers| sleepers.remove(&sleeper));
@@ -81,13 +88,22 @@ impl TaskThread {
             return self.node.all.has_woken.set(true);
         }
 
-        let first = Sleeper { futex, node: 0, thread: 0 };
-        let last = Sleeper { futex, node: usize::MAX, thread: usize::MAX };
-        let is_foreign = |sleeper: &Sleeper| sleeper.node != self.address_of_node();
-        if with_sleepers(|sleepers| sleepers.range(first..=last).any(is_foreign)) == Some(true) {
-            self.refuse(
+        let first = Sleeper { futex, node: 0, thread: 0, is_spawned: false };
+        let last = Sleeper { node: usize::MAX, ..first };
+        let is_foreign = |sleeper: &&Sleeper| sleeper.node != self.address_of_node();
+        match with_sleepers(|sleepers| sleepers.range(first..=last).find(is_foreign).copied()).flatten() {
+            Some(Sleeper { is_spawned: true, .. }) => self.refuse(
                 "wakes a thread of another node, or of an earlier start or seed, as a shared pool does",
-            );
+            ),
+            Some(_) if self.is_spawned() => self.refuse(WAKES_OTHER_NODE),
+            _ => {}
+        }
+    }
+
+    /// The thread wakes the event loop that has this `eventfd`.
+    pub(super) fn check_event(&self, descriptor: c_int) {
+        if self.is_spawned() && !self.node.is_over.get() && !self.node.descriptors.contains(&descriptor) {
+            sim_guard::unwatched(|| self.refuse(WAKES_OTHER_NODE));
         }
     }
 

@@ -15,6 +15,7 @@ use std::rc::{Rc, Weak};
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll, Waker};
 
+use sim_io::simulation::pools::{Site, StartedThreads};
 use sim_runtime::Handle;
 use sim_runtime::device::DeviceApi;
 use sim_runtime::external::{needs_process, needs_process_to_end, without_watchdog};
@@ -84,11 +85,11 @@ enum Origin {
     /// Of `spawn_blocking`, or any further one of a node with `threads`.
     Job,
     /// See `spawned.rs`.
-    Spawned,
+    Spawned(Site),
 }
 
-/// The simulator's handlers use the stack of the thread that calls them.
-const LEAST_STACK_BYTES: u64 = 256 << 10;
+/// The simulator's handlers use the stack of the thread that calls them. A stack of 256 KiB has this left beside its thread-locals.
+const LEAST_STACK_BYTES: u64 = 224 << 10;
 
 pub(super) struct TaskThread {
     this: Weak<Self>,
@@ -104,6 +105,8 @@ pub(super) struct TaskThread {
     pub(super) wait: Cell<Option<Wait>>,
     pub(super) pace: Pace,
     pub(super) may_start_thread: Cell<bool>,
+    /// Of the thread that it is about to spawn.
+    pub(super) site_of_spawn: Cell<Site>,
     /// It is never resumed.
     pub(super) is_abandoned: Cell<bool>,
 }
@@ -128,6 +131,7 @@ impl TaskThread {
                 wait: Cell::new(None),
                 pace: Pace::default(),
                 may_start_thread: Cell::new(false),
+                site_of_spawn: Cell::new(0),
                 is_abandoned: Cell::new(false),
             }
         });
@@ -138,7 +142,7 @@ impl TaskThread {
     }
 
     pub(super) fn is_spawned(&self) -> bool {
-        self.origin == Origin::Spawned
+        matches!(self.origin, Origin::Spawned(_))
     }
 
     /// On the fiber: calls `code` of the simulator, within which no other thread of the node runs unless it waits.
@@ -209,11 +213,7 @@ impl TaskThread {
             let backtrace = Backtrace::force_capture();
             Fiber::call_outside(&mut || {
                 let text = without_watchdog(|| sim_guard::unwatched(|| backtrace.to_string()));
-                // Lines of libc would be taken for the program's.
-                let is_of_c = |line: &str| line.trim_start().starts_with("at ") && !line.contains(".rs:");
-                let frames =
-                    Frames::parse(&String::from_iter(text.split_inclusive('\n').filter(|it| !is_of_c(it))));
-                let line = frames.program_line().or_else(|| frames.dependency_line());
+                let line = Frames::line_of_caller(&text);
                 end_run(&line.map_or_else(|| what.to_owned(), |line| format!("{what}, at {line}")));
             });
         }
@@ -297,7 +297,7 @@ impl Kernel for TaskThread {
                 HAS_REFUSED_THREAD.store(true, Ordering::Relaxed);
                 self.refuse("starts a thread")
             }
-            Threading::InTurns { .. } if !is_job => (Origin::Spawned, "thread"),
+            Threading::InTurns { .. } if !is_job => (Origin::Spawned(self.site_of_spawn.get()), "thread"),
             _ => (Origin::Job, "spawn_blocking"),
         };
         let fiber = make();
@@ -309,7 +309,7 @@ impl Kernel for TaskThread {
         if self.node.threads.is_some() {
             return true;
         }
-        if origin == Origin::Spawned {
+        if thread.is_spawned() {
             sim_runtime::switches::note_threads_in_turns();
         }
         let job = sim_runtime::task(name).spawn(ThreadFuture(thread));
@@ -352,7 +352,13 @@ impl Future for ThreadFuture {
         if let Some(wait) = thread.wait.get() {
             thread.node.world.note_wait(cx.waker(), wait.reason());
         }
-        if thread.fiber.has_ended() { Poll::Ready(()) } else { Poll::Pending }
+        if !thread.fiber.has_ended() {
+            return Poll::Pending;
+        }
+        if let Origin::Spawned(site) = thread.origin {
+            StartedThreads::note_end(&thread.node.world, site);
+        }
+        Poll::Ready(())
     }
 }
 

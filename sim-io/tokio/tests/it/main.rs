@@ -14,6 +14,7 @@ mod orders;
 mod ordinary_calls;
 mod outputs;
 mod paused_clock;
+mod pools;
 mod real_machine;
 mod spawned_threads;
 mod surroundings;

@@ -235,3 +235,20 @@ fn a_failure_becomes_certain_at_the_order_of_tokios_tasks() {
         simulation.tell_with_certainty(&simulation.timeline(seed.expect("a seed fails"))).1.to_string();
     assert!(story.starts_with("The failure became certain at 100"), "{story}");
 }
+
+/// `tests/peers/tokio/versions` also runs this with an optimised tokio.
+#[test]
+fn a_runtime_on_a_further_thread_is_undecided_where_its_seed_would_not_repeat() {
+    let program = || {
+        let runtime = Builder::new_current_thread().build().unwrap();
+        runtime.block_on(runtime.spawn(async {})).unwrap();
+    };
+    #[allow(clippy::disallowed_methods, reason = "the threads of a node are simulated")]
+    let node = move |_| on_tokio_task(async move { std::thread::spawn(program).join().unwrap() });
+
+    let report = Simulation::new("own runtime").workloads(1, node).run_seed(1);
+    let refusal =
+        report.findings.first().map(|it| (it.category, it.evidence.contains("a runtime of its own")));
+    let can_repeat = cfg!(all(debug_assertions, target_arch = "x86_64"));
+    assert_eq!(refusal, (!can_repeat).then_some((Category::Undecided, true)));
+}

@@ -228,8 +228,8 @@ fn a_pool_that_outlives_its_node_makes_the_run_undecided() {
         let answer = LOCKED.lock().unwrap().get_or_insert_with(Pool::new).double(1);
         assert_eq!(answer.await, Ok(2));
     });
-    assert_eq!(with_locked.run_seed(1).findings.first(), None);
-    assert_needs_process(&with_locked, 2, "of an earlier start or seed");
+    assert_needs_process(&with_locked, 1, NOT_AGAIN);
+    assert_needs_process(&with_locked, 2, NOT_AGAIN);
 
     let user = |me: Node| {
         let pool = me.shared::<Mutex<Option<Pool>>>();
@@ -241,6 +241,110 @@ fn a_pool_that_outlives_its_node_makes_the_run_undecided() {
         })
     };
     assert_needs_process(&Simulation::new("shared").workloads(2, user), 1, "a thread of another node");
+}
+
+/// Its threads are never woken, since they poll for work.
+#[derive(Default)]
+struct PolledPool {
+    jobs: Arc<Mutex<Vec<Job>>>,
+    threads: usize,
+}
+
+impl PolledPool {
+    /// Each call starts a thread, until there are `most`. Each thread has a queue of its own, and the latest gets the job.
+    fn run(pool: &Mutex<Option<Self>>, most: usize) -> tokio::sync::oneshot::Receiver<()> {
+        let mut pool = pool.lock().unwrap();
+        let pool = pool.get_or_insert_default();
+        if pool.threads < most {
+            pool.threads += 1;
+            pool.jobs = Arc::default();
+            let jobs = pool.jobs.clone();
+            thread::spawn(move || {
+                loop {
+                    thread::sleep(10 * MS);
+                    let job = jobs.lock().unwrap().pop();
+                    job.into_iter().for_each(|job| job());
+                }
+            });
+        }
+
+        let (answer, answered) = tokio::sync::oneshot::channel();
+        pool.jobs.lock().unwrap().push(Box::new(move || _ = answer.send(())));
+        answered
+    }
+}
+
+const NOT_AGAIN: &str = "but not when that seed is repeated";
+
+#[test]
+fn a_static_pool_that_polls_makes_the_run_undecided() {
+    static SINGLE: Mutex<Option<PolledPool>> = Mutex::new(None);
+    let single = alone(|| async { PolledPool::run(&SINGLE, 1).await.unwrap() });
+    for seed in 1..=3 {
+        assert_needs_process(&single, seed, NOT_AGAIN);
+        assert_needs_process(&single, seed, "spawned_threads.rs");
+    }
+
+    // The first seed and its repeat start two of the threads.
+    static GROWING: Mutex<Option<PolledPool>> = Mutex::new(None);
+    let growing = alone(|| async { PolledPool::run(&GROWING, 3).await.unwrap() });
+    (0..2).for_each(|_| assert_eq!(growing.run_seed(1).findings.first(), None));
+    assert_needs_process(&growing, 1, NOT_AGAIN);
+
+    let user = |me: Node| {
+        let pool = me.shared::<Mutex<Option<PolledPool>>>();
+        on_tokio_task(async move {
+            sleep(100 * MS * u32::from(me.id.0)).await;
+            PolledPool::run(&pool, 1).await.unwrap();
+            sleep(1_000 * MS).await;
+        })
+    };
+    assert_needs_process(&Simulation::new("shared").workloads(2, user), 1, "wakes another node");
+}
+
+#[test]
+fn a_failure_beside_a_thread_that_each_seed_starts_stays_a_failure() {
+    let simulation = alone(|| async {
+        let (sender, receiver) = mpsc::channel();
+        for number in 0..2 {
+            let sender = sender.clone();
+            thread::spawn(move || sender.send(number));
+        }
+        assert_eq!(receiver.recv(), Ok(0));
+        PolledPool::run(&Mutex::default(), 1).await.unwrap();
+    });
+    let categories = Vec::from_iter((1..=20).map(|seed| simulation.run_seed(seed).findings.category()));
+    assert!(categories.contains(&Category::Pass) && categories.contains(&Category::Crash), "{categories:?}");
+    assert!(!categories.contains(&Category::Undecided), "{categories:?}");
+}
+
+#[sim_tokio::test]
+fn threads_that_wait_for_ever_are_limited() {
+    let simulation = alone(|| async {
+        for _ in 0..5_001 {
+            thread::Builder::new()
+                .stack_size(256 << 10)
+                .spawn(|| {
+                    loop {
+                        thread::park()
+                    }
+                })
+                .unwrap();
+        }
+        sleep(MS).await;
+    });
+    // The first run is made twice.
+    (0..3).for_each(|_| assert_eq!(simulation.run_seed(1).findings.first(), None));
+    assert_needs_process(&simulation, 1, "earlier runs have left too many");
+}
+
+#[test]
+fn seeds_that_run_beside_the_first_use_of_a_pool_do_not_fail() {
+    for _ in 0..5 {
+        let text = output_of("polled_pool", &[], false);
+        assert_has(&text, &["undecided: a task node needs a process", NOT_AGAIN]);
+        assert_lacks(&text, &["stuck"]);
+    }
 }
 
 #[track_caller]
@@ -278,6 +382,13 @@ mod simulations {
             sim_tokio::keep_task_order();
             assert_eq!(Pool::new().double(2).await, Ok(4));
         })
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "another test runs it"]
+    fn polled_pool() -> Simulation {
+        static POOL: Mutex<Option<PolledPool>> = Mutex::new(None);
+        alone(|| async { PolledPool::run(&POOL, 1).await.unwrap() })
     }
 
     #[sim_tokio::test(seeds = 1)]

@@ -21,9 +21,6 @@ const MOST_WAITS_OF_POLL: usize = 4;
 /// To name the frames of a stack takes about a millisecond.
 const MOST_STACKS: usize = 200;
 
-/// That crate runs in the node as a dependency does, but only makes the calls of a test.
-const FOLDERS_OF_GENERATED_CALLS: [&str; 2] = ["sim-runtime/calls/src/", "sim-calls-"];
-
 /// The name of the function that drops a value, before its type.
 pub const DROP: &str = "core::ptr::drop_in_place";
 
@@ -202,7 +199,6 @@ fn frames_of(stack: &Backtrace) -> Vec<Frame> {
             Some(Frame { function, place: None, is_of_program: false })
         }
         Some((Owner::Std | Owner::Simulator, ..)) => None,
-        Some((_, file, _)) if FOLDERS_OF_GENERATED_CALLS.iter().any(|it| file.contains(it)) => None,
         Some((owner, file, line)) => Some(Frame {
             function,
             place: Some(format!("{file}:{line}")),

@@ -1,0 +1,221 @@
+//! Finds threads of task nodes that a static remembers, such as those of a global pool.
+//!
+//! Such a thread dies with its node, and no later seed starts another. Nothing within one run need show that, since the thread may poll
+//! for its work. So a run that leaves a thread behind at a new [`Site`] becomes a *witness*, and is repeated: a program that does not
+//! start the thread again has remembered it. A pool may grow for some seeds, so a failing run repeats the witnesses of the sites that it lacks.
+//!
+//! Invariant: once such a thread is known, every run of the simulation is `undecided`.
+//! Not here: the signs of a shared pool within a run (`task/spawned.rs` in crate `sim-process`).
+
+use std::backtrace::Backtrace;
+use std::cell::{OnceCell, RefCell};
+use std::rc::Rc;
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Duration;
+
+use sim_ordered::{OrderedMap, OrderedSet};
+use sim_runner::isolation::awaiting_other_runs;
+use sim_runtime::Handle;
+use sim_runtime::device::{Device, DeviceId};
+use sim_runtime::frames::Frames;
+use sim_runtime::verdict::{Category, Failure, NEEDS_PROCESS, RunReport};
+
+use super::CoreTimeline;
+
+/// Only a run that hangs keeps a failing one waiting for so long, and that has a verdict of its own.
+const LONGEST_WAIT: Duration = Duration::from_secs(20);
+
+/// A hash of the stack with which a thread is started.
+pub type Site = u64;
+
+/// What the runs of one simulation have found.
+#[derive(Default)]
+pub(super) struct Pools {
+    state: Mutex<State>,
+    has_changed: Condvar,
+    /// Describes the first thread that was not started again.
+    remembered: OnceLock<String>,
+}
+
+#[derive(Default)]
+struct State {
+    backtraces: OrderedMap<Site, Arc<Backtrace>>,
+    witnesses: Vec<Arc<Witness>>,
+    /// The sites at which those have left threads behind.
+    witnessed: OrderedSet<Site>,
+    /// The runs that have found a site, and are not judged yet. Other runs may already be using their threads.
+    finders: usize,
+}
+
+struct Witness {
+    timeline: CoreTimeline,
+    census: Census,
+}
+
+/// Counts a run among [`State::finders`].
+struct Finder(Arc<Pools>);
+
+impl Drop for Finder {
+    fn drop(&mut self) {
+        self.0.state().finders -= 1;
+        self.0.has_changed.notify_all();
+    }
+}
+
+/// The threads of a run.
+#[derive(Clone, Default)]
+pub(super) struct Census {
+    starts: usize,
+    /// How many of each site have not ended by themselves.
+    living: OrderedMap<Site, usize>,
+}
+
+impl Census {
+    fn left_behind(&self) -> impl Iterator<Item = Site> {
+        self.living.iter().filter(|(_, count)| **count > 0).map(|(site, _)| *site)
+    }
+
+    /// A site that `repeat` lacks. That alone proves nothing, since a recorded run polls its tasks through further functions.
+    fn forgotten_in(&self, repeat: &Self) -> Option<Site> {
+        self.left_behind().find(|site| repeat.starts < self.starts && !repeat.living.contains_key(site))
+    }
+}
+
+/// Counts the threads that the task nodes of one run start.
+#[derive(Default)]
+pub struct StartedThreads {
+    pools: OnceCell<Arc<Pools>>,
+    pub(super) census: RefCell<Census>,
+    finder: RefCell<Option<Finder>>,
+}
+
+impl Device for StartedThreads {
+    const ID: DeviceId = DeviceId(14);
+
+    fn new(_world: &Handle) -> Self {
+        Self::default()
+    }
+
+    fn fire(&self, _world: &Handle, _token: u64) {}
+}
+
+impl StartedThreads {
+    /// The caller is about to start a thread.
+    pub fn note_start(world: &Handle, site: Site) {
+        let this = world.device::<Self>();
+        let mut census = this.census.borrow_mut();
+        let is_first = !census.living.contains_key(&site);
+        *census.living.entry(site).or_default() += 1;
+        census.starts += 1;
+
+        let Some(pools) = this.pools.get().filter(|_| is_first) else { return };
+        let mut state = pools.state();
+        if state.backtraces.contains_key(&site) {
+            return;
+        }
+        state.backtraces.insert(site, Arc::new(Backtrace::force_capture()));
+        this.finder.borrow_mut().get_or_insert_with(|| {
+            state.finders += 1;
+            Finder(pools.clone())
+        });
+    }
+
+    /// Such a thread has ended, while its node lives.
+    pub fn note_end(world: &Handle, site: Site) {
+        world.device::<Self>().census.borrow_mut().living.entry(site).and_modify(|living| *living -= 1);
+    }
+}
+
+impl Pools {
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Before a run begins.
+    pub(super) fn watch(self: &Arc<Self>, world: &Handle) -> Rc<StartedThreads> {
+        let threads = world.device::<StartedThreads>();
+        threads.pools.get_or_init(|| self.clone());
+        threads
+    }
+
+    /// Makes `report` undecided if the program remembers a thread. `repeat` makes another run of a timeline.
+    pub(super) fn judge(
+        &self,
+        timeline: &CoreTimeline,
+        threads: &StartedThreads,
+        report: &mut RunReport,
+        repeat: &dyn Fn(&CoreTimeline) -> Census,
+    ) {
+        let census = threads.census.take();
+        let finder = threads.finder.take();
+        let new_witness = self.add_witness(timeline, &census);
+
+        // A node that was refused stands still, maybe with a lock that a second run would need.
+        let category = report.findings.category();
+        if let Some(witness) = new_witness.filter(|_| category != Category::Undecided) {
+            self.repeat(&witness, repeat);
+        }
+        drop(finder);
+
+        if category.is_failure() {
+            let has_other_threads = |witness: &&Arc<Witness>| {
+                witness.census.left_behind().any(|site| !census.living.contains_key(&site))
+            };
+            self.witnesses()
+                .iter()
+                .filter(has_other_threads)
+                .for_each(|witness| self.repeat(witness, repeat));
+        }
+        if let Some(evidence) = self.remembered.get() {
+            report.findings.failures = vec![Failure {
+                category: Category::Undecided,
+                property: NEEDS_PROCESS.to_owned(),
+                shape: "remembered thread".to_owned(),
+                evidence: evidence.clone(),
+                time_ns: report.virtual_ns,
+                record: report.records,
+            }];
+        }
+    }
+
+    /// `None` unless the run is the first to leave a thread behind at some site.
+    fn add_witness(&self, timeline: &CoreTimeline, census: &Census) -> Option<Arc<Witness>> {
+        census.left_behind().find(|site| !self.state().witnessed.contains(site))?;
+
+        let witness = Arc::new(Witness { timeline: timeline.clone(), census: census.clone() });
+        let mut state = self.state();
+        state.witnessed.extend(census.left_behind());
+        state.witnesses.push(witness.clone());
+        Some(witness)
+    }
+
+    /// Waits for those of runs that are under way.
+    fn witnesses(&self) -> Vec<Arc<Witness>> {
+        if self.state().finders > 0 {
+            let has_finders = |state: &mut State| state.finders > 0;
+            awaiting_other_runs(|| {
+                drop(self.has_changed.wait_timeout_while(self.state(), LONGEST_WAIT, has_finders))
+            });
+        }
+        self.state().witnesses.clone()
+    }
+
+    fn repeat(&self, witness: &Witness, repeat: &dyn Fn(&CoreTimeline) -> Census) {
+        if self.remembered.get().is_some() {
+            return;
+        }
+        let Some(site) = witness.census.forgotten_in(&repeat(&witness.timeline)) else { return };
+
+        let backtrace = self.state().backtraces[&site].clone();
+        let line = awaiting_other_runs(|| Frames::line_of_caller(&backtrace.to_string()));
+        let place = line.map(|line| format!(", at {line}")).unwrap_or_default();
+        self.remembered.get_or_init(|| {
+            format!(
+                "a node starts a thread in seed {}{place}, but not when that seed is repeated. So a static remembers a thread that \
+                 dies with its node, as a global pool does\n  \
+                 help: start the thread within the node's future, or use `on_tokio` in place of `on_tokio_task`",
+                witness.timeline.seed
+            )
+        });
+    }
+}

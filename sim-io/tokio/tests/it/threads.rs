@@ -126,6 +126,13 @@ fn a_crash_after_a_switch_fails_its_seed_with_its_output() {
         let text = output_of(test, &[], false);
         assert_has(&text, &[words, "printed before the crash", "threads switch within a poll", "race: "]);
         assert_lacks(&text, &[AS_PROCESS]);
+
+        let last_step = text.split_once("runs then").and_then(|(_, rest)| rest.split_once("race: "));
+        assert_eq!(
+            last_step.is_some_and(|(stack, _)| stack.contains("tests/it/threads.rs:")),
+            words == "with SIGSEGV",
+            "{text}"
+        );
     }
 }
 

@@ -167,6 +167,11 @@ impl Forked {
                 self.inquire(timeline, Inquiry { continuation: None, stacks: Some(Moment::End) });
             lines += &text::of_waits(&course.stands);
         }
+        if run.first.property == DIES && course.steps > 0 {
+            let stacks = Some(Moment::Step(course.steps));
+            lines +=
+                &text::of_last_step(&self.inquire(timeline, Inquiry { continuation: None, stacks }).1.stands);
+        }
         if course.has_switches {
             lines += &race::find(self, &failed).unwrap_or_default();
         }

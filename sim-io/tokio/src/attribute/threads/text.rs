@@ -45,6 +45,19 @@ pub(super) fn of_race(rise: Rise, stands: &[Stand]) -> Option<String> {
     Some(text)
 }
 
+/// The thread that runs from the last step of a run until its process ends.
+pub(super) fn of_last_step(stands: &[Stand]) -> String {
+    let last = threads_of(stands).find(|thread| thread.is_next);
+    let text = |it: Thread<'_>| {
+        format!(
+            "\n  {} runs then, and has made its last atomic operation or system call{}",
+            it.name,
+            lines(it.frames)
+        )
+    };
+    last.map(text).unwrap_or_default()
+}
+
 /// The threads and tasks that wait at the end of a run.
 pub(super) fn of_waits(stands: &[Stand]) -> String {
     let blocked = threads_of(stands)

@@ -10,7 +10,7 @@
 use std::cell::Cell;
 use std::ffi::c_int;
 use std::rc::Rc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use sim_io::simulation::pools::StartedThreads;
@@ -26,6 +26,9 @@ const WAKES_OTHER_NODE: &str = "has started a thread that wakes another node, as
 
 /// The spawned threads of earlier runs that have not ended.
 static LEFT_BEHIND: AtomicUsize = AtomicUsize::new(0);
+
+/// Until then no wake needs a look at the sleepers, which costs a trivial seed 1 % in a debug build.
+static HAS_SPAWNED: AtomicBool = AtomicBool::new(false);
 
 /// A thread of any run in this process that waits on a futex. Its node and it are named by their addresses.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -68,6 +71,7 @@ impl TaskThread {
             self.refuse("starts a thread, and earlier runs have left too many that wait for ever");
         }
 
+        HAS_SPAWNED.store(true, Ordering::Relaxed);
         self.site_of_spawn.set(callers.hash);
         sim_guard::unwatched(|| StartedThreads::note_start(&self.node.world, callers.hash));
     }
@@ -86,6 +90,9 @@ impl TaskThread {
     pub(super) fn check_wake(&self, futex: u64) {
         if self.node.is_over.get() {
             return self.node.all.has_woken.set(true);
+        }
+        if !HAS_SPAWNED.load(Ordering::Relaxed) {
+            return;
         }
 
         let first = Sleeper { futex, node: 0, thread: 0, is_spawned: false };

@@ -21,7 +21,7 @@ use sim_runtime::{Handle, NodeId, Options, World, waiting_loops};
 
 use super::core::Pacer;
 use super::operator::Operator;
-use super::pools::StartedThreads;
+use super::pools::Counted;
 use super::scripts::HostScript;
 use super::throughput::Comparison;
 use super::{
@@ -206,14 +206,13 @@ impl Core {
         observe: Box<dyn FnOnce(&mut World) + '_>,
     ) -> CoreRecorded {
         let repeat = |timeline: &CoreTimeline| {
-            let census =
-                |context| self.play_once(timeline, &context, false, Box::new(|_| {})).1.census.take();
+            let census = |context| self.play_once(timeline, &context, false, Box::new(|_| {})).1.census;
             as_repeat(|| isolated(census))
         };
         let (mut recorded, threads) = self.play_once(timeline, context, is_recorded, observe);
         // An examination changes the course of a run.
         if !context.is_examined() {
-            self.pools.judge(timeline, &threads, &mut recorded.report, &repeat);
+            self.pools.judge(timeline, threads, &mut recorded.report, &repeat);
         }
         recorded
     }
@@ -224,7 +223,7 @@ impl Core {
         context: &RunContext,
         is_recorded: bool,
         observe: Box<dyn FnOnce(&mut World) + '_>,
-    ) -> (CoreRecorded, Rc<StartedThreads>) {
+    ) -> (CoreRecorded, Counted) {
         let table = self.custom_faults.table.clone();
         if let Err(why) = check::custom_faults(timeline, &table) {
             panic!("invalid timeline: {why}");
@@ -295,7 +294,7 @@ impl Core {
             all.built_in().faults
         };
         let tape = recording.map(|recording| recording.into_tape(faults())).unwrap_or_default();
-        (Recorded { timeline: timeline.clone(), report, tape, run, struck, cut_off }, threads)
+        (Recorded { timeline: timeline.clone(), report, tape, run, struck, cut_off }, threads.take())
     }
 
     /// Gives each interim report the verdict that the run would have if it ended then.

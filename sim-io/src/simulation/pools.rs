@@ -85,8 +85,14 @@ impl Census {
 #[derive(Default)]
 pub struct StartedThreads {
     pools: OnceCell<Arc<Pools>>,
-    pub(super) census: RefCell<Census>,
+    census: RefCell<Census>,
     finder: RefCell<Option<Finder>>,
+}
+
+/// The threads of a run that is over.
+pub(super) struct Counted {
+    pub(super) census: Census,
+    finder: Option<Finder>,
 }
 
 impl Device for StartedThreads {
@@ -124,6 +130,11 @@ impl StartedThreads {
     pub fn note_end(world: &Handle, site: Site) {
         world.device::<Self>().census.borrow_mut().living.entry(site).and_modify(|living| *living -= 1);
     }
+
+    /// After the run. A thread that never ends keeps its world, and so this device.
+    pub(super) fn take(&self) -> Counted {
+        Counted { census: self.census.take(), finder: self.finder.take() }
+    }
 }
 
 impl Pools {
@@ -142,12 +153,10 @@ impl Pools {
     pub(super) fn judge(
         &self,
         timeline: &CoreTimeline,
-        threads: &StartedThreads,
+        Counted { census, finder }: Counted,
         report: &mut RunReport,
         repeat: &dyn Fn(&CoreTimeline) -> Census,
     ) {
-        let census = threads.census.take();
-        let finder = threads.finder.take();
         let new_witness = self.add_witness(timeline, &census);
 
         // A node that was refused stands still, maybe with a lock that a second run would need.
@@ -213,7 +222,7 @@ impl Pools {
             format!(
                 "a node starts a thread in seed {}{place}, but not when that seed is repeated. So a static remembers a thread that \
                  dies with its node, as a global pool does\n  \
-                 help: start the thread within the node's future, or use `on_tokio` in place of `on_tokio_task`",
+                 help: give each start of a node its own threads and pools, or use `on_tokio` in place of `on_tokio_task`",
                 witness.timeline.seed
             )
         });

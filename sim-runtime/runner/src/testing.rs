@@ -657,8 +657,11 @@ fn explain<S: Scenario<Config: PartialEq, Plan: PartialEq>>(
     for line in &story {
         println!("{}", printable(line));
     }
-    if let Some((file, page)) = page.zip(scenario.page(&timeline)) {
-        write_page(&file, &page);
+    if let Some(file) = page {
+        match scenario.page(&timeline) {
+            Some(page) => write_page(&file, &page),
+            None => println!("  not written: {}: this run has no page", file.display()),
+        }
     }
     summarise(test, seed, what, story, summary);
     if has_story && limit.is_none() {

@@ -52,6 +52,8 @@ pub(crate) enum Ending {
 #[derive(Clone, Default)]
 pub(crate) struct Progress {
     pub(crate) steps: Cell<u64>,
+    /// Those at the end of the latest poll of a task.
+    pub(crate) steps_until_rest: Cell<u64>,
     pub(crate) has_switches: Cell<bool>,
 }
 

@@ -1,7 +1,7 @@
 //! The threads that a task node of a `Simulation` starts itself. Like its jobs, each is a task of the simulator, and runs until it waits.
 //!
 //! A static can keep a pool beyond its node. Its threads would then do the work of other nodes, or be missing in a later run. So the
-//! run ends as undecided if a thread starts within the initialiser of a `Once`, or if it wakes another node or is woken by one.
+//! run ends as undecided if such a thread wakes another node, or is woken by one.
 //!
 //! Invariant: a thread that outlasts its run stays among the sleepers, and its stack stays mapped.
 //! Not here: the threads of a test's body, which is alone in its process (`threads`); the pools that only a second run shows
@@ -61,19 +61,15 @@ pub(super) fn note_left_behind(threads: usize) {
 impl TaskThread {
     /// The thread is about to start one that is no job.
     pub(super) fn check_spawn(&self) {
-        let callers = callers::read();
-        if callers.is_initialising {
-            self.refuse(
-                "starts a thread for a value that is initialised once, such as a global pool, which all nodes and seeds would share",
-            );
-        }
         if LEFT_BEHIND.load(Ordering::Relaxed) > MOST_LEFT_BEHIND {
             self.refuse("starts a thread, and earlier runs have left too many that wait for ever");
         }
 
         HAS_SPAWNED.store(true, Ordering::Relaxed);
-        self.site_of_spawn.set(callers.hash);
-        sim_guard::unwatched(|| StartedThreads::note_start(&self.node.world, callers.hash));
+        sim_guard::unwatched(|| {
+            self.site_of_spawn.set(callers::hash());
+            StartedThreads::note_start(&self.node.world, self.site_of_spawn.get());
+        });
     }
 
     /// Calls `wait`, in which the thread waits on `futex`.

@@ -102,7 +102,7 @@ fn note_own_runtime() {
 
     if task::is_spawned() && !own_runtimes::can_repeat() {
         task::refuse_in_task(
-            "has a runtime of its own, whose seeds repeat only on x86-64, with a tokio that is not optimised",
+            "has a runtime of its own, whose seeds repeat only on x86-64, in a build that has not inlined tokio's function for them",
         );
     }
     if task::is_inside()

@@ -238,17 +238,35 @@ fn a_failure_becomes_certain_at_the_order_of_tokios_tasks() {
 
 /// `tests/peers/tokio/versions` also runs this with an optimised tokio.
 #[test]
-fn a_runtime_on_a_further_thread_is_undecided_where_its_seed_would_not_repeat() {
-    let program = || {
-        let runtime = Builder::new_current_thread().build().unwrap();
-        runtime.block_on(runtime.spawn(async {})).unwrap();
+#[allow(clippy::disallowed_methods, clippy::disallowed_macros, reason = "they are simulated in a node")]
+fn a_runtime_on_a_further_thread_repeats_or_is_undecided() {
+    let choose = |log: Log| async move {
+        for _ in 0..32 {
+            log.note(tokio::select! { () = async {} => 'a', () = async {} => 'b' });
+        }
     };
-    #[allow(clippy::disallowed_methods, reason = "the threads of a node are simulated")]
-    let node = move |_| on_tokio_task(async move { std::thread::spawn(program).join().unwrap() });
+    let program = move |log| {
+        let runtime = Builder::new_current_thread().build().unwrap();
+        runtime.block_on(runtime.spawn(choose(log))).unwrap();
+    };
+    let run = || {
+        let log = Log::default();
+        let shared = log.clone();
+        let node = move |_| {
+            let log = shared.clone();
+            on_tokio_task(async move { std::thread::spawn(move || program(log)).join().unwrap() })
+        };
+        let report = Simulation::new("own runtime").workloads(1, node).run_seed(1);
+        report.findings.first().cloned().map_or_else(|| Ok(log.text()), Err)
+    };
 
-    let report = Simulation::new("own runtime").workloads(1, node).run_seed(1);
-    let refusal =
-        report.findings.first().map(|it| (it.category, it.evidence.contains("a runtime of its own")));
-    let can_repeat = cfg!(all(debug_assertions, target_arch = "x86_64"));
-    assert_eq!(refusal, (!can_repeat).then_some((Category::Undecided, true)));
+    match run() {
+        Ok(choices) => assert_eq!(run(), Ok(choices)),
+        Err(failure) => {
+            assert!(!cfg!(all(debug_assertions, target_arch = "x86_64")), "{failure:?}");
+            assert!(
+                failure.category == Category::Undecided && failure.evidence.contains("a runtime of its own")
+            );
+        }
+    }
 }

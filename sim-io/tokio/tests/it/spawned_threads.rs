@@ -9,7 +9,7 @@ use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::SeqCst};
-use std::sync::{Arc, Condvar, LazyLock, Mutex, mpsc};
+use std::sync::{Arc, Condvar, LazyLock, Mutex, OnceLock, mpsc};
 use std::thread;
 use std::time::Duration;
 
@@ -221,7 +221,7 @@ fn a_runtime_with_workers_repeats_beside_other_runs() {
 fn a_pool_that_outlives_its_node_makes_the_run_undecided() {
     static LAZY: LazyLock<Pool> = LazyLock::new(Pool::new);
     let with_lazy = alone(|| async { _ = LAZY.double(1).await });
-    assert_needs_process(&with_lazy, 1, "initialised once");
+    assert_needs_process(&with_lazy, 1, NOT_AGAIN);
 
     static LOCKED: Mutex<Option<Pool>> = Mutex::new(None);
     let with_locked = alone(|| async {
@@ -300,6 +300,22 @@ fn a_static_pool_that_polls_makes_the_run_undecided() {
         })
     };
     assert_needs_process(&Simulation::new("shared").workloads(2, user), 1, "wakes another node");
+}
+
+#[test]
+fn a_pool_that_its_node_starts_on_first_use_is_not_shared() {
+    passes_and_repeats(&alone(|| async {
+        let pool = OnceLock::new();
+        assert_eq!(pool.get_or_init(Pool::new).double(1).await, Ok(2));
+        std::mem::forget(pool);
+    }));
+}
+
+#[test]
+fn a_check_of_determinism_leaves_a_shared_pool_to_its_own_report() {
+    let text = output_of("checked_pool", &[], false);
+    assert_has(&text, &["seed 1: undecided: a task node needs a process", NOT_AGAIN]);
+    assert_lacks(&text, &["nondeterministic"]);
 }
 
 #[test]
@@ -389,6 +405,13 @@ mod simulations {
     fn polled_pool() -> Simulation {
         static POOL: Mutex<Option<PolledPool>> = Mutex::new(None);
         alone(|| async { PolledPool::run(&POOL, 1).await.unwrap() })
+    }
+
+    #[sim_tokio::test(check_determinism = 3)]
+    #[ignore = "another test runs it"]
+    fn checked_pool() -> Simulation {
+        static POOL: LazyLock<Pool> = LazyLock::new(Pool::new);
+        alone(|| async { assert_eq!(POOL.double(2).await, Ok(4)) })
     }
 
     #[sim_tokio::test(seeds = 1)]

@@ -127,13 +127,29 @@ fn a_crash_after_a_switch_fails_its_seed_with_its_output() {
         assert_has(&text, &[words, "printed before the crash", "threads switch within a poll", "race: "]);
         assert_lacks(&text, &[AS_PROCESS]);
 
-        let last_step = text.split_once("runs then").and_then(|(_, rest)| rest.split_once("race: "));
+        let last_step = text.split_once("it happens on").and_then(|(_, rest)| rest.split_once("race: "));
         assert_eq!(
             last_step.is_some_and(|(stack, _)| stack.contains("tests/it/threads.rs:")),
             words == "with SIGSEGV",
             "{text}"
         );
     }
+}
+
+#[test]
+fn a_page_that_cannot_be_made_is_reported() {
+    let folder = tempfile::tempdir().unwrap();
+    let page = folder.path().join("run.html");
+    assert_has(
+        &output_of("fault_after_a_switch", &[("SIM_HTML", page.to_str().unwrap())], false),
+        &["has no page"],
+    );
+}
+
+#[test]
+fn a_hang_beside_a_thread_that_never_rests_names_its_await() {
+    let text = output_of("lost_wake_beside_ticker", &[("SIM_WORK_LIMIT", "300")], false);
+    assert_has(&text, &["undecided: work limit", "the test may hang", &line_of("// beside the ticker")]);
 }
 
 #[test]
@@ -218,6 +234,25 @@ mod bodies {
         let blocked = tokio::spawn(async move { tokio::task::block_in_place(|| receiver.recv()) });
         tokio::spawn(async move { sender.send(7) });
         assert_eq!(blocked.await.unwrap(), Ok(7));
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "another test runs it"]
+    async fn lost_wake_beside_ticker() {
+        thread::spawn(|| {
+            loop {
+                thread::sleep(Duration::from_secs(1))
+            }
+        });
+        let shared = Arc::new((AtomicBool::new(false), tokio::sync::Notify::new()));
+        let of_thread = shared.clone();
+        thread::spawn(move || {
+            of_thread.0.store(true, SeqCst);
+            of_thread.1.notify_waiters();
+        });
+        if !shared.0.load(SeqCst) {
+            shared.1.notified().await; // beside the ticker
+        }
     }
 
     #[sim_tokio::test]

@@ -16,6 +16,7 @@ use serde_json::Value;
 use sim_ordered::OrderedSet;
 use sim_runtime::ambient::{HostCall, HostVariation, Variables};
 use sim_runtime::status;
+use sim_runtime::verdict::NEEDS_PROCESS;
 
 use super::cause::{Cause, Evidence, explain};
 use super::divergence::{ANYTHING, Answer, Difference, Divergence, Side};
@@ -60,6 +61,8 @@ pub(super) struct OfSeed {
     pub(super) divergences: Vec<Divergence>,
     /// Perturbations whose process gave no answer.
     pub(super) silent: OrderedSet<Perturbation>,
+    /// The first run has ended because a task node needs a process, so nothing was compared.
+    pub(super) is_refused: bool,
 }
 
 /// The first run of a timeline.
@@ -129,6 +132,16 @@ impl<'a, S: Scenario<Config: PartialEq, Plan: PartialEq>> Checker<'a, S> {
         self.seeds.lock().unwrap_or_else(PoisonError::into_inner).push(seed);
         let timeline = self.scenario.timeline(seed);
         let mut baseline = self.baseline(&timeline);
+        if baseline
+            .run
+            .report
+            .iter()
+            .flat_map(|it| &it.findings.failures)
+            .any(|it| it.property == NEEDS_PROCESS)
+        {
+            return OfSeed { is_refused: true, ..OfSeed::default() };
+        }
+
         let mut of_seed = OfSeed::default();
         let mut parted = Vec::new();
         for (number, &perturbation) in (1..).zip(self.perturbations) {

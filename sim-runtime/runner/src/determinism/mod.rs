@@ -48,7 +48,7 @@ use std::thread;
 
 use sim_ordered::OrderedSet;
 use sim_runtime::status;
-use sim_runtime::verdict::Category;
+use sim_runtime::verdict::{Category, NEEDS_PROCESS};
 
 use crate::scenario::Scenario;
 
@@ -121,16 +121,20 @@ pub struct Checked {
 }
 
 impl Checked {
-    fn add(&mut self, OfSeed { divergences, silent }: OfSeed) {
+    fn add(&mut self, OfSeed { divergences, silent, is_refused }: OfSeed) {
         self.seeds += 1;
         let order = |divergence: &Divergence| (divergence.seed, divergence.perturbation);
         for divergence in divergences {
             let at = self.divergences.partition_point(|other| order(other) <= order(&divergence));
             self.divergences.insert(at, divergence);
         }
-        for perturbation in silent {
+        let (skipped, why) = match is_refused {
+            true => (self.perturbations.clone(), NEEDS_PROCESS),
+            false => (Vec::from_iter(silent), "a process gave no answer"),
+        };
+        for perturbation in skipped {
             if self.skipped.iter().all(|(other, _)| *other != perturbation) {
-                self.skipped.push((perturbation, "a process gave no answer".to_owned()));
+                self.skipped.push((perturbation, why.to_owned()));
             }
         }
     }

@@ -18,9 +18,9 @@ use crate::signal_names::signal_name;
 pub enum Moment {
     /// When this step has chosen its thread. The run ends there.
     Step(u64),
-    /// At the end of the run, also those of the tasks that wait.
+    /// At the end of the run.
     End,
-    /// At the end of a run that has used up its work.
+    /// At the end of a run that has used up its work, and without those of the tasks that wait.
     EndOfWork,
 }
 
@@ -34,10 +34,12 @@ pub struct Inquiry {
 }
 
 /// What the threads of a run have done.
-#[derive(Clone, Debug)]
+#[derive(Clone, Default, Debug)]
 pub struct Course {
     /// Their points and waits.
     pub steps: u64,
+    /// Those until the last poll of a task had ended.
+    pub steps_until_rest: u64,
     /// Whether they could switch at each point.
     pub has_switches: bool,
     /// At the moment of the inquiry.
@@ -82,8 +84,12 @@ pub fn run_in_fork<T: Serialize + DeserializeOwned>(
         serde_json::to_vec(&(run(), STANDS.take())).expect("it is plain data")
     })?;
 
-    let mut course =
-        Course { steps: progress.steps.get(), has_switches: progress.has_switches.get(), stands: Vec::new() };
+    let mut course = Course {
+        steps: progress.steps.get(),
+        steps_until_rest: progress.steps_until_rest.get(),
+        has_switches: progress.has_switches.get(),
+        stands: Vec::new(),
+    };
     let ending = match ending {
         fork::Ending::Returned(bytes) => {
             let result;

@@ -62,7 +62,9 @@ pub fn poll_task(task: usize, poll: impl FnOnce() -> bool) {
 
     let Some((was_between_polls, outer)) = before else { return };
     with_threads(|threads, thread| {
-        threads.state.borrow_mut().schedule.set_between_polls(thread.member.number.get(), was_between_polls);
+        let schedule = &mut threads.state.borrow_mut().schedule;
+        schedule.set_between_polls(thread.member.number.get(), was_between_polls);
+        threads.progress.inspect(|progress| progress.steps_until_rest.set(schedule.steps));
         threads.stacks.end_poll(outer, has_ended);
     });
 }

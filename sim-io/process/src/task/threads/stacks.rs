@@ -101,7 +101,7 @@ impl Stacks {
 
     /// Returns the task within whose poll this one begins.
     pub(super) fn begin_poll(&self, task: usize) -> Option<usize> {
-        if !matches!(self.wanted, Some(Moment::End)) {
+        if matches!(self.wanted, None | Some(Moment::EndOfWork)) {
             return None;
         }
         let waits = &mut *self.waits.borrow_mut();

@@ -152,9 +152,10 @@ impl Forked {
         }
 
         if work::is_used_up(&run.first) {
+            let lines = self.of_tasks_at_rest(&failed) + &text::of_busy_threads(&course.stands);
             // To check that would take as long again. Each view of the waits checks its own run.
             self.0.repeats_here.store(!course.has_switches, Ordering::Relaxed);
-            return text::of_busy_threads(&course.stands);
+            return lines;
         }
         if !course.has_switches && self.repeats_in_one_process(&failed) {
             self.0.repeats_here.store(true, Ordering::Relaxed);
@@ -176,6 +177,15 @@ impl Forked {
             lines += &race::find(self, &failed).unwrap_or_default();
         }
         lines
+    }
+
+    /// The waits of a run in which only threads have gone on, such as one that sleeps in a loop. Without switches, the usual report has them.
+    fn of_tasks_at_rest(&self, Failed { timeline, course, .. }: &Failed) -> String {
+        if !course.has_switches || course.steps_until_rest > course.steps / 2 {
+            return String::new();
+        }
+        let stacks = Some(Moment::Step(course.steps_until_rest + 1));
+        text::of_resting_tasks(&self.inquire(timeline, Inquiry { continuation: None, stacks }).1.stands)
     }
 
     fn failed(&self, run: &FailedRun) -> Option<Failed> {
@@ -220,7 +230,7 @@ impl Forked {
             Ok(result) => result,
             Err(error) => {
                 let report = lost(Category::Undecided, UNFIT_MACHINE, format!("cannot fork: {error}"), false);
-                return (report, Course { steps: 0, has_switches: false, stands: Vec::new() });
+                return (report, Course::default());
             }
         };
 
@@ -229,7 +239,9 @@ impl Forked {
                 state.body.record().add(record);
                 in_own_words(report.into_report(context))
             }
-            Ending::Died(how) => lost(Category::Crash, DIES, format!("with {how}"), course.has_switches),
+            Ending::Died(how) => {
+                lost(Category::Crash, DIES, format!("it dies with {how}"), course.has_switches)
+            }
             Ending::Hung => {
                 let seconds = state.hung_after.as_secs();
                 let evidence = format!(

@@ -50,7 +50,7 @@ pub(super) fn of_last_step(stands: &[Stand]) -> String {
     let last = threads_of(stands).find(|thread| thread.is_next);
     let text = |it: Thread<'_>| {
         format!(
-            "\n  {} runs then, and has made its last atomic operation or system call{}",
+            "\n  it happens on {}, whose last atomic operation or system call is{}",
             it.name,
             lines(it.frames)
         )
@@ -63,12 +63,25 @@ pub(super) fn of_waits(stands: &[Stand]) -> String {
     let blocked = threads_of(stands)
         .filter(Thread::is_at_work)
         .map(|it| (format!("{} is blocked", it.name), it.frames));
-    let waiting = stands.iter().filter_map(|stand| match stand {
+    listed(blocked.chain(waits_of(stands)))
+}
+
+/// The tasks that have stopped running long before the end of a run that has used up its work.
+pub(super) fn of_resting_tasks(stands: &[Stand]) -> String {
+    match listed(waits_of(stands)) {
+        waits if waits.is_empty() => waits,
+        waits => format!(
+            "\n  no task has ended a poll in the second half of the run, so the test may hang:{waits}"
+        ),
+    }
+}
+
+fn waits_of(stands: &[Stand]) -> impl Iterator<Item = (String, &[Frame])> {
+    stands.iter().filter_map(|stand| match stand {
         Stand::Wait { is_of_main: true, frames } => Some(("the test waits".to_owned(), &**frames)),
         Stand::Wait { frames, .. } => Some(("a task waits".to_owned(), &**frames)),
         Stand::Thread { .. } => None,
-    });
-    listed(blocked.chain(waiting))
+    })
 }
 
 /// The threads that still run at the end of a run that has used up its work.

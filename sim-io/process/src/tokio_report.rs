@@ -14,6 +14,8 @@ pub struct Report {
     pub left_out: Vec<String>,
     /// Whether tokio has offered any task. That is seen only while their order is varied.
     pub has_tasks: bool,
+    /// Whether it has begun a job of its blocking pool. The same holds for that.
+    pub has_jobs: bool,
     /// The executables whose symbols show a known tokio, and whether their tasks have had the expected layout.
     pub programs: Vec<(PathBuf, bool)>,
 }

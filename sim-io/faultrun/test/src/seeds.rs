@@ -3,7 +3,7 @@
 //! | seed | holds | delays | time, order of folders, random bytes |
 //! |---|---|---|---|
 //! | 1 | no | no | at the recorded date, by name, fixed |
-//! | 5, 9, 13 and so on | no | in all processes | drawn |
+//! | 5, 9, 13 and so on | only before the jobs of tokio's blocking pool | in all processes | drawn |
 //! | the others | yes | in processes with one thread | drawn |
 //!
 //! Not here: the seeds that keep the order of tokio's tasks, which are 1, 9, 17 and so on (`tokio_order` in crate `sim-runtime`).
@@ -15,6 +15,8 @@ use sim_io::circumstances::{Circumstances, LONGEST_DELAY, Selection};
 use sim_io::holds::{HOLD_THREADS, LONGEST_US};
 use sim_io::nemesis::{PlannedCustomFault, Target, When};
 use sim_io::simulation::SimulationTimeline;
+
+use super::suite::Suite;
 
 /// The seed that is most like a run on an idle machine.
 pub(super) const UNDISTURBED: u64 = 1;
@@ -50,6 +52,7 @@ impl Seeds {
         timeline: &mut SimulationTimeline<()>,
         node: NodeId,
         until: Duration,
+        suite: &Suite,
         selection: Option<Selection>,
     ) {
         let seed = timeline.seed;
@@ -65,7 +68,8 @@ impl Seeds {
                 let is_held = has_holds && seed % SEEDS_PER_UNHELD != UNDISTURBED;
                 let mut drawn = Circumstances::draw(seed, date, is_held);
                 drawn.lateness.take_if(|_| !has_holds);
-                (is_held, Circumstances { max_delay, ..drawn })
+                let has_late_jobs = has_holds && !is_held && suite.has_jobs;
+                (is_held || has_late_jobs, Circumstances { max_delay, has_late_jobs, ..drawn })
             }
         };
 

@@ -100,7 +100,6 @@ impl TestCommand {
         let has_selection = self.focus.is_none();
         let command = Arc::new(self);
         let searched = command.clone();
-        let selection = move |seed| if has_selection { searched.suite.selection(seed) } else { None };
         let unmarked = Simulation::new("test");
         let marked = command.known.iter().fold(unmarked, |it, pattern| it.known_failure(pattern));
         let mut network = usual_network().without_faults();
@@ -115,7 +114,8 @@ impl TestCommand {
             })
             .custom_fault(sim_process::hold_threads().weight(0))
             .draw_any_faults(move |_, timeline| {
-                seeds.draw(timeline, NODE, LONGEST_RUN, selection(timeline.seed))
+                let selection = if has_selection { searched.suite.selection(timeline.seed) } else { None };
+                seeds.draw(timeline, NODE, LONGEST_RUN, &searched.suite, selection)
             })
             .network(network)
             .disk(DiskConfig { journalled: true, ..usual_disk() })
@@ -268,6 +268,7 @@ impl TestCommand {
             all.has_unnamed_test |= report.has_unnamed_test;
             all.left_out.extend(report.left_out);
             all.has_tasks |= report.has_tasks;
+            all.has_jobs |= report.has_jobs;
 
             let has_time = output.counted_time() < LONGEST_RUN / 2;
             match (ending, harness) {
@@ -283,12 +284,9 @@ impl TestCommand {
         };
 
         if let Some(survey) = &self.survey {
-            survey.lock().unwrap_or_else(PoisonError::into_inner).add(
-                all.tests,
-                work,
-                work_of_each,
-                is_complete && !all.has_unnamed_test,
-            );
+            let mut survey = survey.lock().unwrap_or_else(PoisonError::into_inner);
+            survey.add(all.tests, work, work_of_each, is_complete && !all.has_unnamed_test);
+            survey.has_jobs |= all.has_jobs;
         }
         progress.left_out += all.left_out.len() as u64;
         let programs =

@@ -52,6 +52,9 @@ pub(super) struct Suite {
     /// Whether its runner is nextest, and has run no test that is missing here. Runs can then do without nextest.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_exhaustive: bool,
+    /// Whether a test has begun a job of tokio's blocking pool.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_jobs: bool,
 }
 
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
@@ -75,6 +78,8 @@ pub(super) struct Survey {
     work_of_each: u64,
     /// The targets whose tests have not all run.
     incomplete: BTreeSet<String>,
+    /// See [`Suite::has_jobs`].
+    pub(super) has_jobs: bool,
 }
 
 impl Survey {
@@ -120,6 +125,7 @@ impl Survey {
             targets,
             busy: BusyTests::default(),
             is_exhaustive: false,
+            has_jobs: self.has_jobs,
         }
     }
 }

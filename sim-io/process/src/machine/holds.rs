@@ -47,6 +47,8 @@ pub(crate) enum Position {
     Exit,
     /// Before it reads a clock. Only a delay is there.
     Reading,
+    /// Before it begins a job of tokio's blocking pool.
+    Job,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq)]

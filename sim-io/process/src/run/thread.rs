@@ -70,6 +70,9 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
                 if !is_logging && !process.has_ended() {
                     due = holds::draw(&ctx.machine, &ctx.thread, Some(&call));
                 }
+                if HostCall::of(&call) == Some(HostCall::Tokio) && !process.has_ended() {
+                    due = holds::late_jobs::draw(&ctx.machine, &ctx.thread);
+                }
                 if !process.has_ended() {
                     let waited = Duration::from_nanos(Handle::current().now_ns() - began_ns);
                     let delay = lateness::draw(&ctx.machine, &ctx.thread, &call, waited);
@@ -115,6 +118,7 @@ async fn handle(ctx: &Context, is_logging: bool) -> Result<Answer> {
     }
     let is_local = is_logging || row.is_some_and(|row| row.is_local);
     if let Some(delay) = delay(ctx, row) {
+        tokio::note_delay(ctx, delay);
         sleep(delay).await;
         ctx.thread.polling.note_end_of_delay();
     } else if !is_local && !ctx.process.launch.queue.is_empty() {

@@ -48,6 +48,12 @@ pub(super) fn delay(ctx: &Context) -> Option<Duration> {
     ctx.process.launch.tokio.as_ref()?.delay(ctx.thread.id())
 }
 
+pub(crate) fn note_delay(ctx: &Context, time: Duration) {
+    if let Some(watch) = &ctx.process.launch.tokio {
+        watch.note_delay(ctx.thread.id(), time);
+    }
+}
+
 pub(super) fn is_of_test(ctx: &Context) -> bool {
     ctx.process.launch.tokio.as_ref().is_some_and(|watch| watch.is_of_test(ctx.thread.id()))
 }

@@ -11,6 +11,7 @@
 //! | `threads` | the test to which a thread belongs |
 //! | `program` | answers the questions of one process |
 //! | `runtime` | what is kept for one runtime or `LocalSet`, and which of its polls are ordered |
+//! | `jobs` | the work that overtakes a late job of the blocking pool |
 //! | `examined` | reports polls and wakers to a run that looks for the cause of a hang |
 //! | `stacks` | the frames of one poll |
 //! | `memory` | lets such a run read a program, and finds the tasks and jobs that have not begun |
@@ -19,7 +20,7 @@
 //! | `suspect` | hands such a test over to the proof that it never ends |
 //! | `running` | the names of the tests that are running, also without tokio |
 //!
-//! Invariant: a question takes no virtual time, and lets no other thread run.
+//! Invariant: a question takes no virtual time, and lets no other thread run. A hold can follow the one that begins a job.
 //! Not here: the stub (`native::tokio`), and the scheduler that it drives (crate `sim-tasks`).
 
 mod stacks;
@@ -27,6 +28,7 @@ pub(crate) mod memory;
 mod examined;
 mod threads;
 mod runtime;
+mod jobs;
 mod program;
 mod work;
 mod last_waits;
@@ -37,6 +39,7 @@ use std::cell::RefCell;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::task::Waker;
 use std::time::Duration;
 
 use sim_ordered::OrderedMap;
@@ -45,6 +48,8 @@ use sim_runtime::freedom;
 use sim_runtime::rng::hash_name;
 use sim_runtime::waits::{self, RemoteProcess};
 
+use self::jobs::Jobs;
+pub(crate) use self::jobs::{Lag, Operation};
 use self::program::Running;
 use self::running::Harnesses;
 pub(crate) use self::stacks::{Frame, FrameReader};
@@ -77,6 +82,7 @@ struct State {
     processes: OrderedMap<Pid, Running>,
     threads: OrderedMap<Tid, WatchedThread>,
     tests: Tests,
+    jobs: Jobs,
     left_out: Vec<String>,
     /// Whether each of those programs has had the known layout so far.
     programs: OrderedMap<PathBuf, bool>,
@@ -139,6 +145,7 @@ impl TokioWatch {
             has_unnamed_test: state.tests.has_unnamed,
             left_out: state.left_out.clone(),
             has_tasks: state.tests.has_tasks,
+            has_jobs: state.jobs.has_any(),
             programs: state.programs.iter().map(|(path, is_known)| (path.clone(), *is_known)).collect(),
         }
     }
@@ -291,9 +298,10 @@ impl TokioWatch {
 
     /// `thread` makes a system call.
     pub(crate) fn note_call(&self, thread: Tid, is_during_hold: bool) {
-        let State { processes, threads, tests, work, .. } = &mut *self.0.borrow_mut();
+        let State { processes, threads, tests, jobs, work, .. } = &mut *self.0.borrow_mut();
         let Some(thread) = threads.get_mut(&thread) else { return };
         *work += POLLS_PER_CALL * u64::from(!is_during_hold);
+        jobs.note(thread, Operation::Call);
 
         let Some(process) = processes.get_mut(&thread.process) else { return };
         if !is_during_hold {
@@ -306,11 +314,51 @@ impl TokioWatch {
         }
     }
 
+    /// The key of the job that `thread` begins after its last question, if any.
+    pub(crate) fn take_job(&self, thread: Tid) -> Option<u64> {
+        let State { threads, tests, jobs, .. } = &mut *self.0.borrow_mut();
+        let thread = threads.get_mut(&thread)?;
+        if !std::mem::take(&mut thread.begins_job) {
+            return None;
+        }
+        Some(jobs.begin(thread, tests))
+    }
+
+    /// That job is late from now on. `waker` is woken after the `lag`.
+    pub(crate) fn hold_job(&self, thread: Tid, lag: Lag, waker: Waker) {
+        let State { threads, jobs, .. } = &mut *self.0.borrow_mut();
+        if let Some(thread) = threads.get(&thread) {
+            jobs.hold(thread, lag, waker);
+        }
+    }
+
+    pub(crate) fn release_job(&self, thread: Tid) {
+        let State { threads, jobs, .. } = &mut *self.0.borrow_mut();
+        if let Some(thread) = threads.get(&thread) {
+            jobs.release(thread);
+        }
+    }
+
+    /// See [`Jobs::note_delay`].
+    pub(crate) fn note_delay(&self, thread: Tid, time: Duration) {
+        let State { threads, jobs, .. } = &mut *self.0.borrow_mut();
+        if let Some(thread) = threads.get(&thread) {
+            jobs.note_delay(thread, time);
+        }
+    }
+
+    /// See [`Jobs::busy_until_ns`].
+    pub(crate) fn busy_until_ns(&self, thread: Tid) -> Option<u64> {
+        let state = self.0.borrow();
+        state.jobs.busy_until_ns(state.threads.get(&thread)?)
+    }
+
     /// `thread` has ended, or starts another program.
     pub(crate) fn note_end(&self, thread: Tid) {
-        let State { processes, threads, tests, harnesses, .. } = &mut *self.0.borrow_mut();
+        let State { processes, threads, tests, jobs, harnesses, .. } = &mut *self.0.borrow_mut();
         harnesses.note_end(thread);
         let Some(mut thread) = threads.remove(&thread) else { return };
+        jobs.forget(&thread);
         tests.end(&thread);
 
         if let Some(examined) = thread.examined.as_mut().filter(|_| Handle::try_current().is_some()) {

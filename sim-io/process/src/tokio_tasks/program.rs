@@ -287,6 +287,8 @@ impl Answer<'_> {
         tests.note_concurrency(self.thread);
         let Some(id) = task.scheduler else {
             self.thread.has_run_job = true;
+            // Otherwise only an examined run would see the job, and would differ from the run that it examines.
+            self.thread.begins_job = self.process.varies_order;
             self.poll(&task, TokioTask::Job { id: task.id, code: task.code });
             return Ok(());
         };

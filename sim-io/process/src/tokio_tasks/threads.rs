@@ -45,6 +45,8 @@ pub(super) struct WatchedThread {
     is_thread_of_harness: bool,
     /// Each worker of a runtime with several threads is a job of `spawn_blocking`.
     pub(super) has_run_job: bool,
+    /// Whether the reply to its last question begins a job.
+    pub(super) begins_job: bool,
     /// With the address of the task that it has polled last.
     pub(super) wanted_stacks: Option<(u64, WantedStacks)>,
     pub(super) examined: Option<ExaminedThread>,
@@ -63,6 +65,7 @@ impl WatchedThread {
             test: None,
             is_thread_of_harness: false,
             has_run_job: false,
+            begins_job: false,
             wanted_stacks: None,
             examined: None,
             samples: Samples::default(),

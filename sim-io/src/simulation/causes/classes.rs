@@ -197,6 +197,7 @@ impl Inquiry<'_> {
                 *it = Circumstances {
                     lateness: None,
                     selection: it.selection,
+                    has_late_jobs: it.has_late_jobs,
                     ..Circumstances::of(&other.overrides)
                 }
             })

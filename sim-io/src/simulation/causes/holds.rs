@@ -11,7 +11,8 @@ use std::time::Duration;
 use sim_runtime::words::counted;
 
 use super::{Cause, Inquiry, Part, under_seed};
-use crate::holds::{FunctionSite, HIT, Hold, PATTERN, PLACE, is_selection};
+use crate::circumstances::Circumstances;
+use crate::holds::{FunctionSite, HIT, Hold, JOB, PATTERN, PLACE, is_selection};
 use crate::simulation::fewer_holds::{distinct, pin};
 use crate::simulation::{Core, CoreTimeline};
 use crate::story::race::{HoldEffect, ORDER_ONLY};
@@ -21,6 +22,13 @@ pub(super) const FEW_HOLDS: usize = 3;
 /// A new search makes so many runs.
 const SEARCH_RUNS: u64 = 12;
 const MOST_ROUNDS: usize = 3;
+
+pub(super) fn with_only_holds(timeline: &CoreTimeline, kept: &[Hold]) -> CoreTimeline {
+    let mut fewer = timeline.clone();
+    pin(&mut fewer, PATTERN, &distinct(kept, |hold| hold.pattern));
+    pin(&mut fewer, HIT, &distinct(kept, |hold| hold.hit));
+    fewer
+}
 
 impl Inquiry<'_> {
     pub(super) fn remove_most_holds(&mut self) {
@@ -38,10 +46,7 @@ impl Inquiry<'_> {
 
     /// The best timeline with only these of its holds.
     pub(super) fn with_holds(&self, kept: &[Hold]) -> CoreTimeline {
-        let mut fewer = self.trials.best().clone();
-        pin(&mut fewer, PATTERN, &distinct(kept, |hold| hold.pattern));
-        pin(&mut fewer, HIT, &distinct(kept, |hold| hold.hit));
-        fewer
+        with_only_holds(self.trials.best(), kept)
     }
 
     fn remove_last_holds(&mut self) {
@@ -116,8 +121,12 @@ impl Core {
         let lines = Vec::from_iter(last.rev().map(ToString::to_string));
         let at = if lines.is_empty() { String::new() } else { format!(" at {}", lines.join(" and ")) };
         let all: Duration = seen.holds.iter().map(|hold| hold.lasts).sum();
+        let has_late_jobs = Circumstances::of(&shrunk.overrides).has_late_jobs;
 
         Part::Threads.cause(match seen.holds.len() {
+            1.. if has_late_jobs => {
+                format!("depends on the order of its threads: {JOB} begins late, and later work overtakes it")
+            }
             1 if self.effect_of_holds(shrunk, &seen) == Some(HoldEffect::Order) => {
                 format!("depends on the order of its threads: another one runs while one stops{at}")
             }

@@ -149,6 +149,7 @@ impl Core {
             if inquiry.trials.is_stopped() {
                 return (inquiry.trials.result(), Vec::new());
             }
+            inquiry.keep_test_of_late_jobs();
             inquiry.remove_most_holds();
             let shrunk = self.shrink_holds(inquiry.trials.result(), settings, watch);
             if !inquiry.fails_by_chance(&shrunk.timeline) {

@@ -16,9 +16,11 @@ use sim_runtime::tokio_order;
 use sim_runtime::verdict::{Failure, RunReport};
 
 use super::classes::{COINCIDENCE, Sighting};
+use super::holds::with_only_holds;
 use super::runs::{Observed, RunCache, Seen};
-use super::{Cause, Inquiry, Part, changed, undisturbed, with_other, without_holds};
+use super::{Cause, Inquiry, Part, changed, under_seed, undisturbed, with_other, without_holds};
 use crate::circumstances::{Circumstances, Selection};
+use crate::holds::{Hold, JOB};
 use crate::simulation::{Core, CoreTimeline};
 
 /// Random bytes decide the choices of `select!`, and a test gets other ones when it runs alone. So many are tried.
@@ -32,6 +34,23 @@ const OTHER_PARTS: [Part; 2] = [Part::RandomBytes, Part::Time];
 
 fn alone(timeline: &CoreTimeline, failure: &Failure) -> CoreTimeline {
     changed(timeline, |it| it.selection = Some(Selection::One(hash_name(&failure.shape))))
+}
+
+/// If `timeline` has late jobs: runs of the failed test alone in which the same jobs are late. `holds` returns those of `timeline`.
+///
+/// A job is known by its test, unlike any other hold. But the other tests have moved the order of threads, so several seeds are needed.
+fn alone_with_late_jobs(
+    timeline: &CoreTimeline,
+    failure: &Failure,
+    holds: impl FnOnce() -> Vec<Hold>,
+) -> Vec<CoreTimeline> {
+    let single = alone(timeline, failure);
+    if !Circumstances::of(&timeline.overrides).has_late_jobs || single == *timeline {
+        return Vec::new();
+    }
+
+    let pinned = with_only_holds(&single, &holds());
+    (0..VALUES_FOR_RUN).map(|number| under_seed(&pinned, number)).collect()
 }
 
 /// With a pinned order, a seed takes no freedom either.
@@ -130,6 +149,13 @@ impl Inquiry<'_> {
         Some(cause_of_order(need.occurrence().unwrap_or(Occurrence::WithOtherOrder)))
     }
 
+    /// Goes on with only the failed test, if its late jobs let it fail by itself.
+    pub(super) fn keep_test_of_late_jobs(&mut self) {
+        let failure = self.trials.result().failure;
+        let candidates = alone_with_late_jobs(self.trials.best(), &failure, || self.seen().holds.clone());
+        self.trials.keep_first(&candidates);
+    }
+
     /// Goes on in tokio's usual order, if the failure can do without any other. Returns whether it can.
     pub(super) fn keep_usual_order(&mut self) -> bool {
         !tokio_order::is_changed_in(&self.seen().report.coverage)
@@ -194,9 +220,13 @@ impl TestRun {
         let single = alone(timeline, failure);
         let plain = undisturbed(&single);
         let others = (0..VALUES_FOR_RUN).map(|number| with_other(&plain, &[Part::RandomBytes], number));
-        let mut candidates = [plain.clone(), single].into_iter().chain(others).chain([timeline.clone()]);
+        let found = [plain.clone(), single].into_iter().chain(others).find_map(with_report);
 
-        let (timeline, report, took) = candidates.find_map(with_report)?;
+        let holds = || as_repeat(|| core.run_seen(timeline, None)).holds;
+        let with_late_jobs =
+            || alone_with_late_jobs(timeline, failure, holds).into_iter().find_map(with_report);
+        let (timeline, report, took) =
+            found.or_else(with_late_jobs).or_else(|| with_report(timeline.clone()))?;
         Some(Self { core, timeline, report, took })
     }
 
@@ -266,6 +296,20 @@ impl TestRun {
             return Some(NO_WAITS.to_owned());
         }
         view.map(|view| view.text()).or_else(of_timeout)
+    }
+
+    /// A sentence on the late jobs of this run, if the test passes without them.
+    pub fn late_jobs(&self) -> Option<String> {
+        if !Circumstances::of(&self.timeline.overrides).has_late_jobs {
+            return None;
+        }
+
+        let seen = |timeline: &CoreTimeline| as_repeat(|| self.core.run_seen(timeline, None));
+        let are_needed =
+            seen(&without_holds(&self.timeline)).has_passed(self.failure(), &seen(&self.timeline));
+        are_needed.then(|| {
+            format!("{JOB} began late, and later work overtook it; is it awaited, or its file flushed?")
+        })
     }
 
     /// The decisions about tasks that the failure needs, as sentences.

@@ -40,6 +40,7 @@ impl Circumstances {
             lateness: Some(Lateness { style, is_for_all_threads: !has_holds, pinned: None }),
             max_delay: None,
             selection: None,
+            has_late_jobs: false,
         }
     }
 

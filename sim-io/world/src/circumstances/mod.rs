@@ -7,6 +7,7 @@
 //! | random bytes, and so the seeds of hash tables | those of the seed |
 //! | [`Lateness`] | no wake-up is late, and no time passes between two readings of a clock |
 //! | a [`Selection`] of its tests | all tests run |
+//! | late jobs of tokio's blocking pool | the fault `hold_threads` holds threads anywhere |
 //!
 //! Each part is an override of the timeline. Invariant: the first three do not depend on the seed or on each other, so a search for
 //! the cause of a failure can change one alone.
@@ -34,6 +35,7 @@ const MAX_DELAY: &str = "max delay";
 const DELAY: &str = "delay";
 const SELECTION: &str = "selected tests";
 const TURN: &str = "turn of tests";
+const LATE_JOBS: &str = "late jobs";
 
 /// Those of one timeline.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -50,6 +52,8 @@ pub struct Circumstances {
     pub max_delay: Option<Duration>,
     /// A command that cannot select tests runs all of them.
     pub selection: Option<Selection>,
+    /// Whether the fault `hold_threads` holds threads before the jobs of tokio's blocking pool, and nowhere else.
+    pub has_late_jobs: bool,
 }
 
 /// Some of the tests of a command.
@@ -175,13 +179,14 @@ impl Circumstances {
                 .next_back()
                 .map(|edit| edit.key.map_or(Selection::Concurrent, Selection::One))
                 .or(turn),
+            has_late_jobs: value(LATE_JOBS).is_some_and(|bits| bits != 0),
         }
     }
 
     /// Replaces those that `overrides` have.
     pub fn put_in(&self, overrides: &mut Vec<Override>) {
         overrides.retain(|edit| {
-            ![START, FOLDER_ORDER, RANDOM_BYTES, MAX_DELAY, LATENESS, DELAY, SELECTION, TURN]
+            ![START, FOLDER_ORDER, RANDOM_BYTES, MAX_DELAY, LATENESS, DELAY, SELECTION, TURN, LATE_JOBS]
                 .contains(&&*edit.condition)
         });
         let mut add = |name: &str, key, set| {
@@ -195,6 +200,7 @@ impl Circumstances {
             (FOLDER_ORDER, self.folder_order),
             (RANDOM_BYTES, self.random_bytes),
             (MAX_DELAY, max_delay_ns),
+            (LATE_JOBS, self.has_late_jobs.then_some(1)),
         ] {
             bits.into_iter().for_each(|bits| add(name, None, Set::Bits(bits)));
         }
@@ -240,6 +246,7 @@ mod tests {
             let turn = Selection::Turn { number: seed, is_narrow: seed % 8 == 3 };
             drawn.selection = [None, Some(Selection::Concurrent), Some(Selection::One(seed)), Some(turn)]
                 [seed as usize % 4];
+            drawn.has_late_jobs = seed % 5 == 0;
 
             let mut overrides = Vec::new();
             Circumstances::draw(seed + 1, Duration::ZERO, true).put_in(&mut overrides);

@@ -11,6 +11,7 @@
 //! | `focus` | holds by the names of functions |
 //! | `planting` | the sites that get a breakpoint |
 //! | `bytecodes` | CPython and the JVM |
+//! | `late_jobs` | the jobs of tokio's blocking pool |
 //!
 //! A site has its breakpoint for a *turn* of a few hits, and then rests until the budget allows another.
 //! Invariant: a hit without a hold takes no virtual time, and lets no other thread run.
@@ -20,6 +21,7 @@ mod budget;
 mod focus;
 mod planting;
 mod bytecodes;
+pub(super) mod late_jobs;
 
 use std::time::Duration;
 
@@ -49,6 +51,7 @@ pub(super) enum Due {
     /// See [`bytecodes::sequel`].
     Sequel(Duration),
     Delay(lateness::Due),
+    LateJob(late_jobs::LateJob),
 }
 
 fn decide(condition: Condition, key: u64) -> Option<Decision> {
@@ -56,7 +59,12 @@ fn decide(condition: Condition, key: u64) -> Option<Decision> {
     (!sample.is_disabled()).then(|| Decision { key, value: sample.bits() })
 }
 
+/// That of all holds but those of late jobs.
 fn window(machine: &Machine, thread: &Thread) -> Option<Window> {
+    any_window(machine, thread).filter(|_| !late_jobs::is_set())
+}
+
+fn any_window(machine: &Machine, thread: &Thread) -> Option<Window> {
     let of_fault = machine.shared.hold_faults.borrow().get(&machine.files.node).copied();
     let has_switches = match thread.process.launch.timing.switches {
         Switches::None => false,
@@ -197,7 +205,7 @@ fn note_hit(thread: &Thread, places: &mut Places, window: Window, position: Posi
         Position::Call(number) => number as u64,
         Position::Start => u64::MAX,
         Position::Exit => u64::MAX - 1,
-        Position::Reading => return None,
+        Position::Reading | Position::Job => return None,
     };
     let counted = places.all.entry(position).or_insert(Place { key, ..Place::default() });
     counted.hits += 1;
@@ -238,21 +246,32 @@ fn counter(thread: &Thread) -> &'static str {
 }
 
 pub(super) async fn hold(machine: &Machine, thread: &Thread, due: Due) {
-    let (position, hold) = match due {
-        Due::Hold(position, hold) => (position, Hold { lasts: machine.holds.allow(hold.lasts), ..hold }),
+    match due {
+        Due::Hold(position, hold) => {
+            let lasts = machine.holds.allow(hold.lasts);
+            begin(thread, position, Hold { lasts, ..hold });
+            sleep(lasts).await;
+        }
+        Due::LateJob(job) => {
+            begin(thread, Position::Job, job.hold);
+            job.wait(thread).await;
+        }
         Due::Delay(due) => return lateness::delay(machine, thread, due).await,
         Due::Sequel(lasts) => return sleep(machine.holds.allow(lasts)).await,
-    };
+    }
+    witness::resume(thread);
+}
+
+/// Tells the run about a hold.
+fn begin(thread: &Thread, position: Position, hold: Hold) {
     let world = Handle::current();
     world.count(counter(thread), 1);
     Holds::of(&world).all.borrow_mut().push(hold);
     if thread.process.launch.timing.switches != Switches::None {
         world.note_switch(hold.place, hold.hit);
     }
-    if position != Position::Start {
+    if !matches!(position, Position::Start | Position::Job) {
         focus::note_line(thread);
     }
     witness::begin_hold(thread, position, hold.lasts);
-    sleep(hold.lasts).await;
-    witness::resume(thread);
 }

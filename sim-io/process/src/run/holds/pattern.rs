@@ -80,7 +80,7 @@ impl Pattern {
     pub(super) fn probability_when_aimed(self, position: Position) -> u64 {
         match position {
             Position::Site(_) => ALWAYS / self.aim().1,
-            Position::Start | Position::Exit | Position::Call(_) | Position::Reading => 0,
+            Position::Start | Position::Exit | Position::Call(_) | Position::Reading | Position::Job => 0,
         }
     }
 
@@ -145,7 +145,7 @@ impl Pattern {
             (Position::Call(_), _) if happens(bits, pick(self.0, "calls", &[0, ALWAYS / 8, ALWAYS / 2])) => {
                 usual / (1 + place.hits / FREQUENT_HITS).min(32)
             }
-            (Position::Call(_) | Position::Reading, _) => 0,
+            (Position::Call(_) | Position::Reading | Position::Job, _) => 0,
         }
     }
 

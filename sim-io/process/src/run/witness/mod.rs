@@ -12,6 +12,7 @@ pub(super) mod calls;
 
 use std::time::Duration;
 
+use sim_io::holds::JOB;
 use sim_io::thread_log::{Step, StepKind, ThreadLog};
 use sim_runtime::Handle;
 use sim_runtime::remark::Topic;
@@ -65,7 +66,7 @@ pub(super) fn begin_hold(thread: &Thread, position: Position, lasts: Duration) {
         return;
     }
     let location = match position {
-        Position::Start => Location::default(),
+        Position::Start | Position::Job => Location::default(),
         Position::Reading => {
             let mut location = Location::of(thread, false);
             // The first frame is that of our vDSO.
@@ -78,6 +79,7 @@ pub(super) fn begin_hold(thread: &Thread, position: Position, lasts: Duration) {
     let operand = is_native.then(|| accesses::operand(thread, &location)).flatten();
     let moment = match (position, operand) {
         (Position::Start, _) => " at its start".to_owned(),
+        (Position::Job, _) => format!(" before {JOB}"),
         (Position::Reading, _) => " before it reads a clock".to_owned(),
         (Position::Exit, _) => " before it ends its process".to_owned(),
         (Position::Call(number), _) => {
@@ -88,7 +90,9 @@ pub(super) fn begin_hold(thread: &Thread, position: Position, lasts: Duration) {
         (_, Some(Operand::Passed(_))) => " before a call".to_owned(),
         (_, None) => String::new(),
     };
-    let text = format!("is held for {lasts:.1?}{moment}");
+    // A job is late by some work of other threads, and not by a time.
+    let length = if position == Position::Job { String::new() } else { format!(" for {lasts:.1?}") };
+    let text = format!("is held{length}{moment}");
     world.remark(Topic::Hold, &|| {
         let caller = location.own_callers().next().or(location.callers.first());
         format!(

@@ -143,14 +143,16 @@ impl Case<'_> {
             && self.is_shown
             && self.kind.class == FailureClass::TaskOrder
             && run.took() < LONGEST_RUN_FOR_DECISIONS;
-        if !wants_waits && !wants_decisions {
+        let wants_jobs = is_in_time && self.is_shown && self.kind.class == FailureClass::Race;
+        if !wants_waits && !wants_decisions && !wants_jobs {
             return Ok(Some(()));
         }
 
         let evidence = unless_interrupted(move || {
             let waits = wants_waits.then(|| run.waits()).flatten();
             let decisions = if wants_decisions { run.decisions() } else { Vec::new() };
-            let added = Vec::from_iter(waits.into_iter().chain(decisions)).join("\n");
+            let jobs = wants_jobs.then(|| run.late_jobs()).flatten();
+            let added = Vec::from_iter(waits.into_iter().chain(decisions).chain(jobs)).join("\n");
             (!added.is_empty()).then(|| before_stacks(&run.failure().evidence, &added))
         })?;
         let Some(evidence) = evidence else { return Ok(None) };

@@ -28,7 +28,7 @@ fn project(name: &str, source: &str) -> Project {
         "package = {{ name = 'unit', version = '0.1.0-{name}', edition = '2021' }}
          lib = {{ test = false, doctest = false }}
          test = [{{ name = '{name}', harness = {} }}]
-         dependencies.tokio = {{ version = '{}', features = ['macros', 'rt-multi-thread', 'sync', 'test-util', 'time'] }}
+         dependencies.tokio = {{ version = '{}', features = ['fs', 'io-util', 'macros', 'rt-multi-thread', 'sync', 'test-util', 'time'] }}
          [profile.dev]\n{profile}",
         source.contains("::test]"),
         version.as_deref().unwrap_or("1"),
@@ -155,6 +155,32 @@ fn slow_a_delay_is_placed_at_the_await_and_classed_by_its_test_alone() {
         shell(&project, &format!("faultrun shrink --jobs 1 {}", tests[0]["timeline"].as_str().unwrap()));
     let cause = shrunk.expect(1, &[]).stdout.lines().find(|it| it.contains("cause:")).unwrap().to_owned();
     assert!(cause.contains(&format!("tests/margin.rs:{line}")), "{cause}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn slow_later_work_overtakes_a_job_that_nobody_awaits() {
+    let project = project("jobs", include_str!("jobs.rs.txt"));
+    let (ended, tests) = failed_tests(&project, "--seeds 400 -- cargo test --offline");
+    // A search on a busy machine may lack the runs for a class.
+    if tests.iter().all(|test| test["class"]["name"] == "race") {
+        assert_has(&ended.stdout, &["`tokio::fs` began late"]);
+    }
+
+    // Other holds find these too, but not in the seeds 5, 9, 13 and so on.
+    let first_with_late_jobs = |name: &str| {
+        let mut seeds = named(&tests, name)["seeds"].as_array().unwrap().iter().flat_map(Value::as_u64);
+        seeds.find(|seed| seed % 4 == 1).unwrap_or_else(|| panic!("no late job fails `{name}`: {tests:#?}"))
+    };
+    let [seed, ..] = ["broken::size_and_copy", "broken::clean_up", "broken::count", "broken::read_back"]
+        .map(first_with_late_jobs);
+    assert_eq!(tests.len(), 4, "a correct test has failed: {tests:#?}");
+
+    let (_, tests) = failed_tests(&project, &format!("--seeds {seed}..{} -- cargo test --offline", seed + 1));
+    let file = named(&tests, "broken::size_and_copy")["timeline"].as_str().unwrap();
+    assert_repeats(&project, TARGET, file);
+    let shrunk = shell(&project, &format!("faultrun shrink --jobs 1 {file}")).expect(1, &[]);
+    assert_has(&shrunk.stdout, &["`tokio::fs` begins late", "is held before a job of `spawn_blocking`"]);
 }
 
 #[test]

@@ -438,6 +438,9 @@ pub mod tokio_tasks {
         pub fn spare_lone_threads(&self) {}
 
         /// Has no effect.
+        pub fn spare_tools(&self) {}
+
+        /// Has no effect.
         pub fn look_for_recurrence(&self) {}
 
         /// There is none.

@@ -248,6 +248,10 @@ impl TestCommand {
         let mut work = 0;
         let work_of_each = self.limit_of_each_test().cost_in(&Handle::current());
         let selection = Current::of(&Handle::current()).given.borrow().selection;
+        // Timelines of earlier releases have no turn, and keep their holds.
+        let is_turn = matches!(selection, Some(Selection::Turn { .. }));
+        let replaces_nextest = harness == Some(Harness::Libtest) && !self.executables_of_nextest.is_empty();
+
         let (flow, is_complete) = loop {
             let watch = (self.order != TaskOrder::Unseen)
                 .then(|| TokioWatch::new(self.order == TaskOrder::Varied, self.focus, work_of_each));
@@ -256,8 +260,11 @@ impl TestCommand {
                 if self.survey.is_some() {
                     watch.look_for_recurrence();
                 }
-                if spares_lone_threads(selection) {
+                if spares_lone_threads(selection) || is_turn && replaces_nextest {
                     watch.spare_lone_threads();
+                }
+                if is_turn {
+                    watch.spare_tools();
                 }
             }
             let ending = self.run_process(&step, watch.as_ref(), rules, output, progress).await;

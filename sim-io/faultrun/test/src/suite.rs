@@ -31,6 +31,17 @@ pub(super) fn spares_lone_threads(selection: Option<Selection>) -> bool {
     }
 }
 
+/// Whether a run with `selection` needs nextest, so that its tests run at the same time.
+///
+/// Such a run takes as long as ten others. Its tests share no memory, so it is only every second one of those that hold all threads.
+fn needs_nextest(selection: Selection) -> bool {
+    match selection {
+        Selection::Turn { number, .. } => !spares_lone_threads(Some(selection)) && number.is_multiple_of(4),
+        Selection::Concurrent => true,
+        Selection::One(_) => false,
+    }
+}
+
 /// It has only the targets all of whose tests are known. The others always run whole.
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -211,10 +222,7 @@ impl Suite {
         selection: Option<Selection>,
     ) -> Option<Vec<Step>> {
         let selection = selection?;
-        let runs_tests_together = self.len() > 1
-            && !matches!(selection, Selection::One(_))
-            && !spares_lone_threads(Some(selection));
-        if runs_tests_together {
+        if self.len() > 1 && needs_nextest(selection) {
             return None;
         }
 

@@ -117,9 +117,9 @@ pub(crate) struct ThreadHolds {
 }
 
 impl Thread {
-    /// Whether it gets no holds, because no other thread of its test could overtake it.
+    /// Whether it gets no holds, because it belongs to a runner, or no other thread of its test could overtake it.
     pub(crate) fn is_spared(&self) -> bool {
-        self.process.launch.tokio.as_ref().is_some_and(|watch| watch.is_spared(self.id()))
+        self.process.launch.tokio.as_ref().is_some_and(|watch| watch.is_spared(self.process.id, self.id()))
     }
 
     /// Whether delays take the place of its holds.

@@ -42,7 +42,7 @@ use std::rc::Rc;
 use std::task::Waker;
 use std::time::Duration;
 
-use sim_ordered::OrderedMap;
+use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::Handle;
 use sim_runtime::freedom;
 use sim_runtime::rng::hash_name;
@@ -76,6 +76,9 @@ struct State {
     varies_order: bool,
     looks_for_recurrence: bool,
     spares_lone_threads: bool,
+    spares_tools: bool,
+    /// The processes whose programs only build or start tests.
+    tools: OrderedSet<Pid>,
     harnesses: Harnesses,
     focus: Option<u64>,
     /// Only those with a known tokio, and their threads.
@@ -123,8 +126,16 @@ impl TokioWatch {
         self.0.borrow_mut().spares_lone_threads = true;
     }
 
-    pub(crate) fn is_spared(&self, thread: Tid) -> bool {
+    /// From now on, nextest, cargo and the like get no holds.
+    pub fn spare_tools(&self) {
+        self.0.borrow_mut().spares_tools = true;
+    }
+
+    pub(crate) fn is_spared(&self, process: Pid, thread: Tid) -> bool {
         let state = self.0.borrow();
+        if state.spares_tools && state.tools.contains(&process) {
+            return true;
+        }
         if !state.spares_lone_threads {
             return false;
         }
@@ -225,8 +236,10 @@ impl TokioWatch {
     pub(crate) fn note_program(&self, real: &Tracee, thread: NewThread, path: &Path, file: &File) {
         let state = &mut *self.0.borrow_mut();
         if is_tool(path) {
+            state.tools.insert(thread.process);
             return;
         }
+        state.tools.remove(&thread.process);
         state.harnesses.note_program(thread.id, file);
         let Some(program) = Program::of(file) else { return };
         waits::note_runtime();

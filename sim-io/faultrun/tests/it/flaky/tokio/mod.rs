@@ -547,7 +547,7 @@ fn nextest_runs_only_in_some_seeds_unless_its_configuration_needs_it() {
     let project = project("parent", include_str!("parent.rs.txt"));
     let seeds_with_nextest = |before: &str, filter: &str| {
         let search =
-            format!("faultrun test --json result.json --seeds 5 -- cargo nextest run --offline {filter}");
+            format!("faultrun test --json result.json --seeds 10 -- cargo nextest run --offline {filter}");
         shell(&project, &format!("{before} {search}")).expect(1, &["nextest has started it"]);
         let result: Value = serde_json::from_str(&project.read("result.json")).unwrap();
         named(result["tests"].as_array().unwrap(), "other")["seeds"].to_string()
@@ -557,7 +557,7 @@ fn nextest_runs_only_in_some_seeds_unless_its_configuration_needs_it() {
     assert_eq!(seeds_with_nextest("", "-j1"), "[1,4]");
     assert_eq!(seeds_with_nextest("", "other"), "[1]");
     let configure = "mkdir .config; echo 'profile.default.slow-timeout = \"9s\"' >.config/nextest.toml;";
-    assert_eq!(seeds_with_nextest(configure, "other"), "[1,2,3,4,5]");
+    assert_eq!(seeds_with_nextest(configure, "other"), "[1,2,3,4,5,6,7,8,9,10]");
 }
 
 #[test]

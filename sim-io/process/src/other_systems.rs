@@ -438,7 +438,7 @@ pub mod tokio_tasks {
         pub fn spare_lone_threads(&self) {}
 
         /// Has no effect.
-        pub fn spare_tools(&self) {}
+        pub fn spend_only_on_tests(&self) {}
 
         /// Has no effect.
         pub fn look_for_recurrence(&self) {}

@@ -248,7 +248,7 @@ impl TestCommand {
         let mut work = 0;
         let work_of_each = self.limit_of_each_test().cost_in(&Handle::current());
         let selection = Current::of(&Handle::current()).given.borrow().selection;
-        // Timelines of earlier releases have no turn, and keep their holds.
+        // Timelines of earlier releases have no turn, and must keep their holds and times.
         let is_turn = matches!(selection, Some(Selection::Turn { .. }));
         let replaces_nextest = harness == Some(Harness::Libtest) && !self.executables_of_nextest.is_empty();
 
@@ -264,7 +264,7 @@ impl TestCommand {
                     watch.spare_lone_threads();
                 }
                 if is_turn {
-                    watch.spare_tools();
+                    watch.spend_only_on_tests();
                 }
             }
             let ending = self.run_process(&step, watch.as_ref(), rules, output, progress).await;

@@ -39,6 +39,10 @@ const IDLE_POLL: Duration = Duration::from_micros(250);
 const UNBATCHED_POLLS: u32 = 4_096;
 const POLLS_OF_BATCH: u32 = 32;
 
+/// So many reads in a row at the end of a file are a loop that has missed that end.
+const FREE_EMPTY_READS: u32 = 64;
+const LONGEST_EMPTY_READ: Duration = Duration::from_millis(10);
+
 /// Counts the calls of a program since it has rested.
 #[derive(Default)]
 pub(crate) struct CallPace {
@@ -86,6 +90,8 @@ pub(crate) struct Polling {
     /// The time for which it was held in spins, if it has spun.
     pub(crate) spun: Cell<Option<Duration>>,
     pub(crate) series: SpinSeries,
+    /// Its last calls that have all read nothing at the end of a file. Blocking does not end those.
+    empty_reads: Cell<u32>,
 }
 
 impl Polling {
@@ -131,6 +137,17 @@ impl Polling {
         };
         self.is_poll_delayed.set(true);
         Some(delay)
+    }
+
+    /// A call of the thread has returned.
+    pub(crate) fn note_result(&self, is_empty_read: bool) {
+        self.empty_reads.update(|reads| if is_empty_read { reads.saturating_add(1) } else { 0 });
+    }
+
+    /// The delay of the next call, if the thread keeps reading at the end of a file. It grows by a step with each read.
+    pub(crate) fn delay_of_empty_reads(&self) -> Option<Duration> {
+        let beyond = self.empty_reads.get().checked_sub(FREE_EMPTY_READS)?;
+        Some((STEP * (beyond + 1)).min(LONGEST_EMPTY_READ))
     }
 
     /// The delay of a call is over. That of a poll is no blocking, however late the timers of the seed are.

@@ -66,6 +66,7 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
                 let result = handle(&ctx, is_logging).await;
                 note_attempt(&ctx.machine.attempts, &ctx.call, &result);
                 guest::note_result(&ctx, &result);
+                tokio::note_result(&ctx, &result);
                 debugged::note_result(&ctx, &result);
                 if !is_logging && !process.has_ended() {
                     due = holds::draw(&ctx.machine, &ctx.thread, Some(&call));

@@ -11,6 +11,7 @@ use crate::inspect::{Caller, Location};
 use crate::machine::Thread;
 use crate::machine::pace::Probe;
 use crate::native::host_call::HostCall;
+use crate::native::seccomp::Answer;
 use crate::tokio_tasks::{Frame, FrameReader, NewThread};
 
 pub(super) fn note_program(ctx: &Context, path: &Path, file: &File) {
@@ -45,7 +46,17 @@ pub(crate) fn note_call(ctx: &Context) {
 }
 
 pub(super) fn delay(ctx: &Context) -> Option<Duration> {
-    ctx.process.launch.tokio.as_ref()?.delay(ctx.thread.id())
+    let (watch, thread) = (ctx.process.launch.tokio.as_ref()?, ctx.thread.id());
+    let of_reads = ctx.thread.polling.delay_of_empty_reads().filter(|_| watch.is_left_behind(thread));
+    watch.delay(thread).max(of_reads)
+}
+
+pub(crate) fn note_result(ctx: &Context, result: &Result<Answer>) {
+    const READS: [i64; 4] = [libc::SYS_read, libc::SYS_readv, libc::SYS_recvfrom, libc::SYS_recvmsg];
+
+    if HostCall::of(&ctx.call).is_none() {
+        ctx.thread.polling.note_result(READS.contains(&ctx.call.number) && *result == Ok(Answer::Value(0)));
+    }
 }
 
 pub(crate) fn note_delay(ctx: &Context, time: Duration) {

@@ -76,7 +76,7 @@ struct State {
     varies_order: bool,
     looks_for_recurrence: bool,
     spares_lone_threads: bool,
-    spares_tools: bool,
+    is_only_for_tests: bool,
     /// The processes whose programs only build or start tests.
     tools: OrderedSet<Pid>,
     harnesses: Harnesses,
@@ -126,14 +126,22 @@ impl TokioWatch {
         self.0.borrow_mut().spares_lone_threads = true;
     }
 
-    /// From now on, nextest, cargo and the like get no holds.
-    pub fn spare_tools(&self) {
-        self.0.borrow_mut().spares_tools = true;
+    /// From now on, nextest, cargo and the like get no holds. A thread that has outlived its test, and keeps reading at the end of a
+    /// file, becomes slow: it would make 100,000 calls for each second that the other tests wait.
+    pub fn spend_only_on_tests(&self) {
+        self.0.borrow_mut().is_only_for_tests = true;
+    }
+
+    /// Whether `thread` may be slowed because its test has ended.
+    pub(crate) fn is_left_behind(&self, thread: Tid) -> bool {
+        let state = self.0.borrow();
+        let test = state.threads.get(&thread).and_then(|thread| thread.test);
+        state.is_only_for_tests && test.is_some_and(|test| !state.tests.all[test].is_running)
     }
 
     pub(crate) fn is_spared(&self, process: Pid, thread: Tid) -> bool {
         let state = self.0.borrow();
-        if state.spares_tools && state.tools.contains(&process) {
+        if state.is_only_for_tests && state.tools.contains(&process) {
             return true;
         }
         if !state.spares_lone_threads {

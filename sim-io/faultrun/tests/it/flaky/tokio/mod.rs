@@ -185,6 +185,14 @@ fn slow_later_work_overtakes_a_job_that_nobody_awaits() {
 
 #[test]
 #[ignore = "slow"]
+fn slow_a_thread_that_outlives_its_test_makes_few_empty_reads() {
+    let project = project("leftover", include_str!("leftover.rs.txt"));
+    let (_, tests) = failed_tests(&project, "--seeds 4 -- cargo test --offline");
+    assert_eq!(named(&tests, "waits")["seeds"].to_string(), "[1]", "{tests:#?}");
+}
+
+#[test]
+#[ignore = "slow"]
 fn slow_a_slow_test_takes_turns_and_is_named() {
     let project = project("shares", include_str!("shares.rs.txt"));
     let (ended, tests) = failed_tests(&project, "--seeds 8 -- cargo test --offline -- quick stress");

@@ -80,6 +80,9 @@ pub(crate) struct Places {
     /// The sites that have had their turn, and have no breakpoint now.
     pub(crate) resting: Vec<u64>,
     pub(crate) turns: u64,
+    /// The sites at which a thread is held now, and those at which a hold has made another thread spin at great cost.
+    pub(crate) held: Vec<u64>,
+    pub(crate) stalling: OrderedSet<u64>,
     pub(crate) are_mappings_known: bool,
     /// The starts of the mappings whose sites have been chosen.
     pub(crate) mappings: OrderedSet<u64>,

@@ -162,6 +162,7 @@ async fn check_memory(machine: &Machine, thread: &Thread) {
 /// stays longer at each position, for as long as no other thread changes its memory.
 async fn hold(machine: &Machine, thread: &Thread, mut cycle: Cycle) -> Result<(), Interruption> {
     Handle::current().count("threads held in a spin", 1);
+    holds::spins::note(thread, &cycle);
     let follows_call = thread.polling.spun.get().is_none();
     machine
         .wait_totals

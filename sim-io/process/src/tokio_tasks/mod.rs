@@ -127,9 +127,14 @@ impl TokioWatch {
     }
 
     /// From now on, nextest, cargo and the like get no holds. A thread that has outlived its test, and keeps reading at the end of a
-    /// file, becomes slow: it would make 100,000 calls for each second that the other tests wait.
+    /// file, becomes slow: it would make 100,000 calls for each second that the other tests wait. A site whose hold has caused a
+    /// long spin gets no further ones.
     pub fn spend_only_on_tests(&self) {
         self.0.borrow_mut().is_only_for_tests = true;
+    }
+
+    pub(crate) fn is_only_for_tests(&self) -> bool {
+        self.0.borrow().is_only_for_tests
     }
 
     /// Whether `thread` may be slowed because its test has ended.

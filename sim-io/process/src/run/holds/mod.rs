@@ -11,6 +11,7 @@
 //! | `focus` | holds by the names of functions |
 //! | `planting` | the sites that get a breakpoint |
 //! | `bytecodes` | CPython and the JVM |
+//! | `spins` | holds that make other threads spin |
 //! | `late_jobs` | the jobs of tokio's blocking pool |
 //!
 //! A site has its breakpoint for a *turn* of a few hits, and then rests until the budget allows another.
@@ -22,6 +23,7 @@ mod focus;
 mod planting;
 mod bytecodes;
 pub(super) mod late_jobs;
+pub(super) mod spins;
 
 use std::time::Duration;
 
@@ -181,7 +183,7 @@ pub(super) fn at_site(machine: &Machine, thread: &Thread, address: u64) -> Optio
         }
         !is_alone
     };
-    if !may_hold {
+    if !may_hold || places.stalling.contains(&address) {
         return None;
     }
     if interpreter.is_none() {
@@ -250,7 +252,11 @@ pub(super) async fn hold(machine: &Machine, thread: &Thread, due: Due) {
         Due::Hold(position, hold) => {
             let lasts = machine.holds.allow(hold.lasts);
             begin(thread, position, Hold { lasts, ..hold });
+            let space = thread.process.space();
+            let site = if let Position::Site(address) = position { Some(address) } else { None };
+            space.holds.places.borrow_mut().held.extend(site);
             sleep(lasts).await;
+            space.holds.places.borrow_mut().held.retain(|held| Some(*held) != site);
         }
         Due::LateJob(job) => {
             begin(thread, Position::Job, job.hold);

@@ -193,6 +193,15 @@ fn slow_a_thread_that_outlives_its_test_makes_few_empty_reads() {
 
 #[test]
 #[ignore = "slow"]
+fn slow_a_site_whose_hold_causes_a_long_spin_is_held_no_more() {
+    let project = project("backoff", include_str!("backoff.rs.txt"));
+    shell(&project, "faultrun test --json result.json --seeds 60 -- cargo test --offline").expect(0, &[]);
+    let result: Value = serde_json::from_str(&project.read("result.json")).unwrap();
+    assert!(result["coverage"].to_string().contains("threads held in a spin"), "{result}");
+}
+
+#[test]
+#[ignore = "slow"]
 fn slow_a_slow_test_takes_turns_and_is_named() {
     let project = project("shares", include_str!("shares.rs.txt"));
     let (ended, tests) = failed_tests(&project, "--seeds 8 -- cargo test --offline -- quick stress");

@@ -121,7 +121,12 @@ impl Race {
         if !self.shows_all_holds() {
             return None;
         }
-        if self.long_hold().is_some() {
+        // Such a hold changes no order. The thread's own timers, as those of tokio, leave no step when they expire.
+        let is_lonely = |hold: Hold| {
+            let steps = &self.steps[hold.steps];
+            hold.lasts >= ORDER_ONLY && steps.iter().all(|step| is_same_thread(step, &steps[0]))
+        };
+        if self.long_hold().is_some() || self.holds > 0 && self.shown_holds().all(is_lonely) {
             return Some(HoldEffect::Time);
         }
 

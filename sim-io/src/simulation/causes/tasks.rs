@@ -267,23 +267,35 @@ impl TestRun {
         &self.core
     }
 
-    /// What is known of the test by itself, if it fails so. `whole` is about runs with all tests.
+    /// The runs in which the test fails by itself, as they are found. `whole` is about runs with all tests.
     ///
     /// Other tests move all holds and delays, so the failure may need another seed. Those of the controls are tried while `may_go_on`.
-    pub fn sighting_alone(&self, whole: &Sighting, may_go_on: &dyn Fn() -> bool) -> Option<Sighting> {
-        let mut controls = Vec::from_iter(whole.controls.iter().map(|it| alone(it, self.failure())));
-        if let Some(Selection::One(_)) = Circumstances::of(&self.timeline.overrides).selection {
-            return Some(Sighting { timeline: self.timeline.clone(), controls, ..whole.clone() });
-        }
+    pub fn sightings_alone<'a>(
+        &'a self,
+        whole: &'a Sighting,
+        may_go_on: &'a dyn Fn() -> bool,
+    ) -> impl Iterator<Item = Sighting> + 'a {
+        let controls = Vec::from_iter(whole.controls.iter().map(|it| alone(it, self.failure())));
+        let is_alone =
+            matches!(Circumstances::of(&self.timeline.overrides).selection, Some(Selection::One(_)));
+        let own = is_alone.then(|| Sighting {
+            timeline: self.timeline.clone(),
+            controls: controls.clone(),
+            ..whole.clone()
+        });
 
-        let fails = |timeline: &CoreTimeline| {
-            let findings = self.core.replay(timeline).findings;
-            findings.has_new_failure() && findings.first().map(Failure::fingerprint) == Some(whole.kind)
+        let places = (0..controls.len()).take_while(|_| may_go_on());
+        let of_control = move |place: usize| {
+            let findings = self.core.replay(&controls[place]).findings;
+            if !findings.has_new_failure() || findings.first().map(Failure::fingerprint) != Some(whole.kind) {
+                return None;
+            }
+            // All holds now fall on this test, so chance repeats its failure more often than in the search.
+            let rate = whole.rate.max(1.0 / (place + 2) as f64);
+            let mut controls = controls.clone();
+            Some(Sighting { timeline: controls.remove(place), controls, rate, ..whole.clone() })
         };
-        let passed = controls.iter().take_while(|_| may_go_on()).position(fails)?;
-        // All holds now fall on this test, so chance repeats its failure more often than in the search.
-        let rate = whole.rate.max(1.0 / (passed + 2) as f64);
-        Some(Sighting { timeline: controls.remove(passed), controls, rate, ..whole.clone() })
+        own.into_iter().chain(places.filter_map(of_control))
     }
 
     /// The tasks that wait in a test that does not end, or whose timeout has run out.

@@ -25,6 +25,8 @@ const LEAST_TIME: Duration = Duration::from_secs(15);
 const LONGEST_RUN_FOR_DECISIONS: Duration = Duration::from_millis(500);
 /// The runs of one test for a class other than the order of tasks. Holds need the most, about 50.
 const MOST_RUNS_FOR_CLASS: u64 = 100;
+/// The failing runs of one test alone from which its class is sought.
+const MOST_SIGHTINGS: usize = 3;
 
 /// Sets the class of the `kinds` whose test shows it alone, and extends the evidence of those that a report shows whole.
 pub(super) fn explain(
@@ -120,18 +122,32 @@ impl Case<'_> {
         let run = self.run.clone();
         let classify = move || {
             let began = Instant::now();
-            let sighting = run.sighting_alone(&whole, &|| began.elapsed() < time / 2)?;
+            let classify = |sighting: Sighting| {
+                // The classifier keeps this run, which shows how many fit into the time.
+                let first = Instant::now();
+                let classifier = Classifier::default();
+                classifier.classify(run.core(), &sighting, 1);
+                let affordable =
+                    time.saturating_sub(began.elapsed()).div_duration_f64(first.elapsed()) as u64;
+                classifier.classify(run.core(), &sighting, affordable.min(MOST_RUNS_FOR_CLASS)).0
+            };
 
-            // The classifier keeps this run, which shows how many fit into the time.
-            let first = Instant::now();
-            let classifier = Classifier::default();
-            classifier.classify(run.core(), &sighting, 1);
-            let affordable = time.saturating_sub(began.elapsed()).div_duration_f64(first.elapsed()) as u64;
-            Some(classifier.classify(run.core(), &sighting, affordable.min(MOST_RUNS_FOR_CLASS)).0)
+            // A run can fail for the sum of many holds, which shows no class. Another often needs only one.
+            let has_time = || began.elapsed() < time / 2;
+            let alone = run.sightings_alone(&whole, &has_time).take(MOST_SIGHTINGS);
+            let mut found = Classification::default();
+            for sighting in alone.chain(std::iter::once(whole.clone()).filter(|_| has_time())) {
+                let Classification { class, can_happen } = classify(sighting);
+                if class != FailureClass::Unknown {
+                    return Classification { class, can_happen };
+                }
+                found.can_happen = found.can_happen.or(can_happen);
+            }
+            found
         };
 
         let Some(found) = unless_interrupted(move || as_repeat(classify))? else { return Ok(None) };
-        let Classification { class, can_happen } = found.unwrap_or_default();
+        let Classification { class, can_happen } = found;
         self.kind.class = class;
         self.kind.can_happen = self.kind.can_happen.or(can_happen);
         Ok(Some(()))

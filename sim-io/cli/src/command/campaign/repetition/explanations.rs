@@ -25,6 +25,7 @@ const LEAST_TIME: Duration = Duration::from_secs(15);
 const LONGEST_RUN_FOR_DECISIONS: Duration = Duration::from_millis(500);
 /// The runs of one test for a class other than the order of tasks. Holds need the most, about 50.
 const MOST_RUNS_FOR_CLASS: u64 = 100;
+const USUAL_RUNS_FOR_CLASS: u32 = 50;
 /// The failing runs of one test alone from which its class is sought.
 const MOST_SIGHTINGS: usize = 3;
 
@@ -36,6 +37,8 @@ pub(super) fn explain(
     kinds: &mut [Tallied],
 ) -> Result<(), Error> {
     let allowed = LEAST_TIME.max(Duration::from_millis(outcome.wall_ms) / 4);
+    let usual_run =
+        Duration::from_millis(outcome.wall_ms * campaign.settings.jobs as u64 / outcome.runs.max(1));
     let has_time = |since: Instant| since.elapsed() < allowed && !is_overdue();
 
     // A hang says nothing without its waits, and the search for them has bounds of its own.
@@ -79,7 +82,7 @@ pub(super) fn explain(
     let open = Vec::from_iter(cases.iter_mut().filter(is_open));
     for (waiting, case) in (1..=open.len() as u32).rev().zip(open).take_while(|_| has_time(began)) {
         let share = allowed.saturating_sub(began.elapsed()) / waiting;
-        if case.classify_alone(classes::sighting(campaign, outcome, case.kind), share)?.is_none() {
+        if case.classify_alone(classes::sighting(campaign, outcome, case.kind), usual_run, share)?.is_none() {
             return Ok(());
         }
     }
@@ -117,8 +120,13 @@ impl Case<'_> {
         Ok(needs_order.map(drop))
     }
 
-    /// Looks for any other class, for about this `time`. Runs of the `whole` command would afford few tests a class.
-    fn classify_alone(&mut self, whole: Sighting, time: Duration) -> Result<Option<()>, Error> {
+    /// Looks for any other class, for about this `time`. Runs of the `whole` command often take too long for that.
+    fn classify_alone(
+        &mut self,
+        whole: Sighting,
+        whole_took: Duration,
+        time: Duration,
+    ) -> Result<Option<()>, Error> {
         let run = self.run.clone();
         let classify = move || {
             let began = Instant::now();
@@ -133,10 +141,12 @@ impl Case<'_> {
             };
 
             // A run can fail for the sum of many holds, which shows no class. Another often needs only one.
+            // The seed itself may have a single delay in their place, and in a small suite it is as quick.
             let has_time = || began.elapsed() < time / 2;
+            let is_quick = whole_took * USUAL_RUNS_FOR_CLASS < time;
             let alone = run.sightings_alone(&whole, &has_time).take(MOST_SIGHTINGS);
             let mut found = Classification::default();
-            for sighting in alone.chain(std::iter::once(whole.clone()).filter(|_| has_time())) {
+            for sighting in is_quick.then(|| whole.clone()).into_iter().chain(alone) {
                 let Classification { class, can_happen } = classify(sighting);
                 if class != FailureClass::Unknown {
                     return Classification { class, can_happen };

@@ -257,13 +257,14 @@ fn a_runtime_on_a_further_thread_repeats_or_is_undecided() {
             on_tokio_task(async move { std::thread::spawn(move || program(log)).join().unwrap() })
         };
         let report = Simulation::new("own runtime").workloads(1, node).run_seed(1);
-        report.findings.first().cloned().map_or_else(|| Ok(log.text()), Err)
+        report.findings.first().map_or_else(|| Ok(log.text()), |failure| Err(failure.clone()))
     };
 
     match run() {
         Ok(choices) => assert_eq!(run(), Ok(choices)),
         Err(failure) => {
-            assert!(!cfg!(all(debug_assertions, target_arch = "x86_64")), "{failure:?}");
+            let must_repeat = cfg!(debug_assertions) && std::env::consts::ARCH == "x86_64";
+            assert!(!must_repeat, "{failure:?}");
             assert!(
                 failure.category == Category::Undecided && failure.evidence.contains("a runtime of its own")
             );

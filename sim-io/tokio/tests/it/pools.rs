@@ -679,7 +679,8 @@ fn buggy_second_node_times_out_on_a_shard_without_a_worker() {
     assert_fails(&several(|id| async move {
         let queues: Vec<Arc<Queue>> = SHARDS.iter().map(|_| Arc::new(Mutex::new(VecDeque::new()))).collect();
         // The bug: shard 0 gets no worker.
-        for queue in queues.iter().skip(1).cloned() {
+        for queue in queues.iter().skip(1) {
+            let queue = queue.clone();
             thread::spawn(move || {
                 WORKERS.fetch_add(1, SeqCst);
                 while !IS_PAUSED.load(SeqCst) {

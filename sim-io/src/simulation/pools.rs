@@ -4,14 +4,16 @@
 //! for its work. So a run that leaves a thread behind at a new [`Site`] becomes a *witness*, and is repeated: a program that does not
 //! start the thread again has remembered it. A pool may grow for some seeds, so a failing run repeats the witnesses of the sites that it lacks.
 //!
-//! Invariant: once such a thread is known, every run of the simulation is `undecided`.
+//! Invariant: once such a thread is known, every run of the simulation is `undecided`, and so is every failure of another one in
+//! this process.
 //! Not here: the signs of a shared pool within a run (`task/spawned.rs` in crate `sim-process`).
+
+mod process;
 
 use std::backtrace::Backtrace;
 use std::cell::{OnceCell, RefCell};
 use std::rc::Rc;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
-use std::time::Duration;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runner::isolation::awaiting_other_runs;
@@ -20,10 +22,8 @@ use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::frames::Frames;
 use sim_runtime::verdict::{Category, Failure, NEEDS_PROCESS, RunReport};
 
+use self::process::{Finder, Suspicion};
 use super::CoreTimeline;
-
-/// Only a run that hangs keeps a failing one waiting for so long, and that has a verdict of its own.
-const LONGEST_WAIT: Duration = Duration::from_secs(20);
 
 /// A hash of the stack with which a thread is started.
 pub type Site = u64;
@@ -32,7 +32,7 @@ pub type Site = u64;
 #[derive(Default)]
 pub(super) struct Pools {
     state: Mutex<State>,
-    has_changed: Condvar,
+    suspicion: Suspicion,
     /// Describes the first thread that was not started again.
     remembered: OnceLock<String>,
 }
@@ -43,23 +43,11 @@ struct State {
     witnesses: Vec<Arc<Witness>>,
     /// The sites at which those have left threads behind.
     witnessed: OrderedSet<Site>,
-    /// The runs that have found a site, and are not judged yet. Other runs may already be using their threads.
-    finders: usize,
 }
 
 struct Witness {
     timeline: CoreTimeline,
     census: Census,
-}
-
-/// Counts a run among [`State::finders`].
-struct Finder(Arc<Pools>);
-
-impl Drop for Finder {
-    fn drop(&mut self) {
-        self.0.state().finders -= 1;
-        self.0.has_changed.notify_all();
-    }
 }
 
 /// The threads of a run.
@@ -120,10 +108,7 @@ impl StartedThreads {
             return;
         }
         state.backtraces.insert(site, Arc::new(Backtrace::force_capture()));
-        this.finder.borrow_mut().get_or_insert_with(|| {
-            state.finders += 1;
-            Finder(pools.clone())
-        });
+        this.finder.borrow_mut().get_or_insert_with(Finder::new);
     }
 
     /// Such a thread has ended, while its node lives.
@@ -159,32 +144,46 @@ impl Pools {
     ) {
         let new_witness = self.add_witness(timeline, &census);
 
-        // A node that was refused stands still, maybe with a lock that a second run would need.
-        let category = report.findings.category();
-        if let Some(witness) = new_witness.filter(|_| category != Category::Undecided) {
-            self.repeat(&witness, repeat);
+        let is_refused = report.findings.first().is_some_and(|failure| failure.property == NEEDS_PROCESS);
+        match new_witness {
+            // A node that was refused stands still, maybe with a lock that a second run would need.
+            Some(_) if is_refused => self.suspicion.raise(),
+            Some(witness) => self.repeat(&witness, repeat),
+            None => {}
         }
         drop(finder);
 
-        if category.is_failure() {
+        if report.findings.category().is_failure() {
+            Finder::await_all();
+            let witnesses = self.state().witnesses.clone();
             let has_other_threads = |witness: &&Arc<Witness>| {
                 witness.census.left_behind().any(|site| !census.living.contains_key(&site))
             };
-            self.witnesses()
-                .iter()
-                .filter(has_other_threads)
-                .for_each(|witness| self.repeat(witness, repeat));
+            witnesses.iter().filter(has_other_threads).for_each(|witness| self.repeat(witness, repeat));
         }
-        if let Some(evidence) = self.remembered.get() {
+        if let Some(evidence) = self.remembered.get().cloned().or_else(|| self.doubt(report)) {
             report.findings.failures = vec![Failure {
                 category: Category::Undecided,
                 property: NEEDS_PROCESS.to_owned(),
                 shape: "remembered thread".to_owned(),
-                evidence: evidence.clone(),
+                evidence,
                 time_ns: report.virtual_ns,
                 record: report.records,
             }];
         }
+    }
+
+    /// Says that a thread of another simulation may have caused the failure in `report`, if so.
+    fn doubt(&self, report: &RunReport) -> Option<String> {
+        let failure = report.findings.first().filter(|failure| failure.category.is_failure())?;
+        self.suspicion.is_raised_elsewhere().then(|| {
+            format!(
+                "another `Simulation` of this process is undecided, and a static may remember its dead threads. They can be the \
+                 cause of this failure: {}: {}\n  \
+                 help: run this test alone, or give it a process of its own with `#[sim_tokio::test]`",
+                failure.property, failure.evidence
+            )
+        })
     }
 
     /// `None` unless the run is the first to leave a thread behind at some site.
@@ -198,22 +197,12 @@ impl Pools {
         Some(witness)
     }
 
-    /// Waits for those of runs that are under way.
-    fn witnesses(&self) -> Vec<Arc<Witness>> {
-        if self.state().finders > 0 {
-            let has_finders = |state: &mut State| state.finders > 0;
-            awaiting_other_runs(|| {
-                drop(self.has_changed.wait_timeout_while(self.state(), LONGEST_WAIT, has_finders))
-            });
-        }
-        self.state().witnesses.clone()
-    }
-
     fn repeat(&self, witness: &Witness, repeat: &dyn Fn(&CoreTimeline) -> Census) {
         if self.remembered.get().is_some() {
             return;
         }
         let Some(site) = witness.census.forgotten_in(&repeat(&witness.timeline)) else { return };
+        self.suspicion.raise();
 
         let backtrace = self.state().backtraces[&site].clone();
         let line = awaiting_other_runs(|| Frames::line_of_caller(&backtrace.to_string()));

@@ -46,7 +46,8 @@ pub(crate) fn note_call(ctx: &Context) {
 }
 
 pub(super) fn delay(ctx: &Context) -> Option<Duration> {
-    let (watch, thread) = (ctx.process.launch.tokio.as_ref()?, ctx.thread.id());
+    let watch = ctx.process.launch.tokio.as_ref()?;
+    let thread = ctx.thread.id();
     let of_reads = ctx.thread.polling.delay_of_empty_reads().filter(|_| watch.is_left_behind(thread));
     watch.delay(thread).max(of_reads)
 }

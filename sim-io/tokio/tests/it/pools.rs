@@ -15,6 +15,7 @@ use tokio::sync::oneshot;
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 
+use crate::outputs::assert_has;
 use crate::task_nodes::alone;
 
 type Job = Box<dyn FnOnce() + Send>;
@@ -125,9 +126,9 @@ fn append(path: &str, line: &str) -> std::io::Result<()> {
     file.sync_all()
 }
 
-// Shared pools.
+// Shared pools. Each needs a process of its own, since it makes the failures of other simulations undecided.
 
-#[test]
+#[sim_tokio::test]
 fn shared_channel_that_is_set_before_its_thread_starts() {
     static JOBS: OnceLock<mpsc::Sender<Job>> = OnceLock::new();
 
@@ -159,7 +160,7 @@ fn shared_channel_that_is_set_before_its_thread_starts() {
     }));
 }
 
-#[test]
+#[sim_tokio::test]
 fn shared_batcher_with_a_condvar_that_is_notified_only_when_full() {
     struct State {
         is_started: bool,
@@ -203,7 +204,7 @@ fn shared_batcher_with_a_condvar_that_is_notified_only_when_full() {
     }));
 }
 
-#[test]
+#[sim_tokio::test]
 fn shared_mailbox_of_atomics_after_a_restart() {
     static IS_STARTED: AtomicBool = AtomicBool::new(false);
     static REQUEST: AtomicU32 = AtomicU32::new(0);
@@ -234,7 +235,7 @@ fn shared_mailbox_of_atomics_after_a_restart() {
     assert_undecided(&restarted(|_| async { assert_eq!(square(7).await, Some(49)) }));
 }
 
-#[test]
+#[sim_tokio::test]
 fn shared_pool_of_one_run_works_for_a_second_node() {
     let user = |me: Node| {
         let slot = me.shared::<Mutex<Option<Arc<Queue>>>>();
@@ -254,7 +255,7 @@ fn shared_pool_of_one_run_works_for_a_second_node() {
     assert_undecided(&Simulation::new("one pool").workloads(2, user));
 }
 
-#[test]
+#[sim_tokio::test]
 fn shared_queue_to_which_each_node_adds_a_worker() {
     static QUEUE: LazyLock<Queue> = LazyLock::new(|| Mutex::new(VecDeque::new()));
 
@@ -276,7 +277,7 @@ fn shared_queue_to_which_each_node_adds_a_worker() {
     }));
 }
 
-#[test]
+#[sim_tokio::test]
 fn shared_runtime_in_the_background_that_drains_on_a_tick() {
     static CLIENT: RwLock<Option<tokio::sync::mpsc::UnboundedSender<Job>>> = RwLock::new(None);
 
@@ -311,7 +312,7 @@ fn shared_runtime_in_the_background_that_drains_on_a_tick() {
     }));
 }
 
-#[test]
+#[sim_tokio::test]
 fn shared_log_writer_that_is_leaked_and_flushed_with_a_deadline() {
     #[derive(Default)]
     struct Writer {
@@ -354,7 +355,7 @@ fn shared_log_writer_that_is_leaked_and_flushed_with_a_deadline() {
     }));
 }
 
-#[test]
+#[sim_tokio::test]
 fn shared_elastic_pool_that_counts_dead_threads_as_idle() {
     static QUEUE: Queue = Mutex::new(VecDeque::new());
     static IDLE: AtomicU32 = AtomicU32::new(0);
@@ -392,7 +393,7 @@ fn shared_elastic_pool_that_counts_dead_threads_as_idle() {
     }));
 }
 
-#[test]
+#[sim_tokio::test]
 fn shared_timer_thread_that_wakes_futures() {
     static TICKS: AtomicU64 = AtomicU64::new(0);
     static SLEEPERS: Mutex<Vec<Waker>> = Mutex::new(Vec::new());
@@ -425,7 +426,7 @@ fn shared_timer_thread_that_wakes_futures() {
     }));
 }
 
-#[test]
+#[sim_tokio::test]
 fn shared_registry_of_pools_that_is_filled_at_startup() {
     static POOLS: Mutex<BTreeMap<&'static str, Vec<Arc<Queue>>>> = Mutex::new(BTreeMap::new());
 
@@ -451,6 +452,45 @@ fn shared_registry_of_pools_that_is_filled_at_startup() {
         }
         assert_eq!(result, Some(10), "all attempts have timed out");
     }));
+}
+
+fn with_global_pool(then: fn()) -> Simulation {
+    static POOL: LazyLock<Arc<Queue>> = LazyLock::new(own_pool);
+    alone(move || async move {
+        assert_eq!(double_in(&POOL, 1).await, 2);
+        then();
+    })
+}
+
+#[track_caller]
+fn assert_doubted(simulation: &Simulation) {
+    let report = simulation.run_seed(1);
+    let failure = report.findings.first().expect("the pool is dead");
+    assert!(failure.category == Category::Undecided, "{failure:?}");
+    assert_has(&failure.evidence, &["another `Simulation` of this process", "run this test alone"]);
+}
+
+#[sim_tokio::test]
+fn shared_pool_of_an_earlier_simulation() {
+    assert_undecided(&with_global_pool(|| {}));
+    assert_doubted(&with_global_pool(|| {}));
+    assert_passes(&alone(|| async { assert_eq!(double_in(&own_pool(), 1).await, 2) }));
+}
+
+#[sim_tokio::test]
+fn shared_pool_of_a_simulation_that_was_refused_for_another_reason() {
+    let refused = with_global_pool(|| drop(std::process::Command::new("true").spawn()));
+    assert_eq!(refused.run_seed(1).findings.category(), Category::Undecided);
+    assert_doubted(&with_global_pool(|| {}));
+}
+
+#[sim_tokio::test]
+fn shared_pool_of_simulations_that_run_at_once() {
+    thread::scope(|scope| {
+        for _ in 0..4 {
+            scope.spawn(|| assert_undecided(&with_global_pool(|| {})));
+        }
+    });
 }
 
 // Correct programs.

@@ -79,16 +79,18 @@ fn threads_wait_for_each_other_in_virtual_time() {
     }));
 }
 
+fn assume_an_order_of_threads() {
+    let (sender, receiver) = mpsc::channel();
+    for number in 0..2 {
+        let sender = sender.clone();
+        thread::spawn(move || sender.send(number));
+    }
+    assert_eq!(receiver.recv(), Ok(0));
+}
+
 #[test]
 fn the_seed_decides_which_thread_runs_first() {
-    let simulation = alone(|| async {
-        let (sender, receiver) = mpsc::channel();
-        for number in 0..2 {
-            let sender = sender.clone();
-            thread::spawn(move || sender.send(number));
-        }
-        assert_eq!(receiver.recv(), Ok(0));
-    });
+    let simulation = alone(|| async { assume_an_order_of_threads() });
     let failures = (1..=40).filter(|seed| simulation.run_seed(*seed).findings.first().is_some()).count();
     assert!((1..40).contains(&failures), "{failures}");
 }
@@ -276,7 +278,7 @@ impl PolledPool {
 
 const NOT_AGAIN: &str = "but not when that seed is repeated";
 
-#[test]
+#[sim_tokio::test]
 fn a_static_pool_that_polls_makes_the_run_undecided() {
     static SINGLE: Mutex<Option<PolledPool>> = Mutex::new(None);
     let single = alone(|| async { PolledPool::run(&SINGLE, 1).await.unwrap() });
@@ -321,12 +323,7 @@ fn a_check_of_determinism_leaves_a_shared_pool_to_its_own_report() {
 #[test]
 fn a_failure_beside_a_thread_that_each_seed_starts_stays_a_failure() {
     let simulation = alone(|| async {
-        let (sender, receiver) = mpsc::channel();
-        for number in 0..2 {
-            let sender = sender.clone();
-            thread::spawn(move || sender.send(number));
-        }
-        assert_eq!(receiver.recv(), Ok(0));
+        assume_an_order_of_threads();
         PolledPool::run(&Mutex::default(), 1).await.unwrap();
     });
     let categories = Vec::from_iter((1..=20).map(|seed| simulation.run_seed(seed).findings.category()));

@@ -157,9 +157,8 @@ impl Case<'_> {
         };
 
         let Some(found) = unless_interrupted(move || as_repeat(classify))? else { return Ok(None) };
-        let Classification { class, can_happen } = found;
-        self.kind.class = class;
-        self.kind.can_happen = self.kind.can_happen.or(can_happen);
+        self.kind.class = found.class;
+        self.kind.can_happen = self.kind.can_happen.or(found.can_happen);
         Ok(Some(()))
     }
 

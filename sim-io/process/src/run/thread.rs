@@ -58,7 +58,7 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
                 let ctx = Context { machine, process: process.clone(), thread, credentials, memory, call };
                 guest::note_call(&ctx);
                 tokio::note_call(&ctx);
-                if recurrence::look(&ctx) {
+                if recurrence::is_due(&ctx) && Box::pin(recurrence::look(&ctx)).await {
                     std::future::pending().await
                 }
                 let is_logging = is_logging(&ctx);

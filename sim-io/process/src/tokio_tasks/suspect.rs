@@ -26,12 +26,12 @@ impl TokioWatch {
         self.0.borrow_mut().looks_for_recurrence = true;
     }
 
-    /// `None` unless a proof is wanted for `thread`, and is possible. That needs a thread which `is_alone`.
-    pub(crate) fn suspect(&self, thread: Tid, is_alone: &dyn Fn() -> bool) -> Option<Suspect> {
-        if !self.0.borrow().looks_for_recurrence || !self.is_out_of_work(thread) || !is_alone() {
-            return None;
-        }
+    pub(crate) fn wants_proof(&self, thread: Tid) -> bool {
+        self.0.borrow().looks_for_recurrence && self.is_out_of_work(thread)
+    }
 
+    /// `None` unless the program of `thread` allows a proof.
+    pub(crate) fn suspect(&self, thread: Tid) -> Option<Suspect> {
         let State { processes, threads, .. } = &mut *self.0.borrow_mut();
         let thread = threads.get(&thread)?;
         let process = processes.get_mut(&thread.process).filter(|process| !process.is_examined())?;

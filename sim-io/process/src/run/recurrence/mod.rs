@@ -21,6 +21,7 @@ mod state;
 mod rounds;
 
 use std::ffi::c_int;
+use std::time::Duration;
 
 use sim_ordered::OrderedSet;
 
@@ -44,10 +45,21 @@ const PERIODS: usize = 2;
 /// `select!` draws its first branch. A state that depends on the draws is unlikely to recur so often.
 const PERIODS_WITH_DRAWS: usize = 32;
 
-/// Looks at the thread of `ctx` if its test has just used up its work. Returns whether it has, and so has lost its state.
-pub(super) fn look(ctx: &Context) -> bool {
-    let Some(watch) = ctx.process.launch.tokio.as_ref() else { return false };
-    let Some(suspect) = watch.suspect(ctx.thread.id(), &|| is_alone(ctx)) else { return false };
+/// The harness starts its other tests within this time, unless it waits for one to end.
+const TURN_OF_HARNESS: Duration = Duration::from_millis(1);
+
+/// Whether the test of the thread of `ctx` has just used up its work, and a proof is wanted.
+pub(super) fn is_due(ctx: &Context) -> bool {
+    ctx.process.launch.tokio.as_ref().is_some_and(|watch| watch.wants_proof(ctx.thread.id()))
+}
+
+/// Tries the proof for such a thread. Returns whether it has, and so whether the thread has lost its state.
+pub(super) async fn look(ctx: &Context) -> bool {
+    // The proof changes the memory and stops the clocks of the whole process, so no test may begin after it.
+    sim_runtime::time::sleep(TURN_OF_HARNESS).await;
+
+    let Some(watch) = ctx.process.launch.tokio.as_ref().filter(|_| is_alone(ctx)) else { return false };
+    let Some(suspect) = watch.suspect(ctx.thread.id()) else { return false };
 
     if Rounds::begin(ctx, watch, suspect).and_then(|mut rounds| prove(&mut rounds)).is_some() {
         watch.note_recurrence(ctx.thread.id());

@@ -40,9 +40,13 @@ fn project(name: &str, source: &str) -> Project {
     }
     let project = project.with("Cargo.toml", &manifest).with("src/lib.rs", include_str!("lib.rs.txt"));
     let project = project.with(&format!("tests/{name}.rs"), source);
-    let offline = if version.is_some() { "" } else { "--offline" };
-    shell(&project, &format!("cargo test --no-run {offline}")).expect(0, &[]);
+    shell(&project, &format!("cargo test --no-run {}", offline())).expect(0, &[]);
     project
+}
+
+/// The flag for cargo. Another tokio than ours has to be downloaded.
+fn offline() -> &'static str {
+    if std::env::var_os("TOKIO_VERSION").is_some() { "" } else { "--offline" }
 }
 
 /// The place of the line of [`HANGS`] that ends with the comment `mark`.
@@ -110,10 +114,10 @@ fn slow_with_a_paused_clock_a_yield_lets_the_ready_tasks_run() {
 #[ignore = "slow"]
 fn slow_the_runtimes_of_two_copies_of_tokio_are_told_apart() {
     let project = project("copies", "#[test] fn plain() {} // ::test]");
-    let fork = r#"cargo vendor --offline --quiet all >/dev/null && mv all/tokio fork && rm -r all &&
+    let fork = r#"mv all/tokio fork && rm -r all &&
         sed -i '0,/^version = .*/s//version = "1.999.0"/' fork/Cargo.toml &&
         sed -i '1a dependencies.fork = { package = "tokio", path = "fork", features = ["rt", "sync"] }' Cargo.toml"#;
-    shell(&project, fork).expect(0, &[]);
+    shell(&project, &format!("cargo vendor {} --quiet all >/dev/null && {fork}", offline())).expect(0, &[]);
 
     let project = project.with("tests/copies.rs", include_str!("copies.rs.txt"));
     let (_, tests) = failed_tests(&project, "--seeds 24 -- cargo test --offline --test copies");

@@ -18,7 +18,7 @@ use sim_runtime::verdict::{Failure, RunReport};
 use super::classes::{COINCIDENCE, Sighting};
 use super::holds::with_only_holds;
 use super::runs::{Observed, RunCache, Seen};
-use super::{Cause, Inquiry, Part, changed, under_seed, undisturbed, with_other, without_holds};
+use super::{Cause, Inquiry, Part, changed, drawn_anew, under_seed, undisturbed, with_other, without_holds};
 use crate::circumstances::{Circumstances, Selection};
 use crate::holds::{Hold, JOB};
 use crate::simulation::{Core, CoreTimeline};
@@ -27,6 +27,9 @@ use crate::simulation::{Core, CoreTimeline};
 const VALUES_FOR_RUN: u64 = 8;
 const VALUES_FOR_CLASS: u64 = 16;
 const VALUES_FOR_CAUSE: u64 = 64;
+/// So many runs with only delays are tried for a class, and so many of those that fail are used.
+const RUNS_WITH_DELAYS: u64 = 48;
+const SIGHTINGS_WITH_DELAYS: usize = 3;
 /// A failure that needs an order passes without it under so many other values.
 const CONTROLS: u64 = 4;
 
@@ -269,7 +272,8 @@ impl TestRun {
 
     /// The runs in which the test fails by itself, as they are found. `whole` is about runs with all tests.
     ///
-    /// Other tests move all holds and delays, so the failure may need another seed. Those of the controls are tried while `may_go_on`.
+    /// Other tests move all holds and delays, so the failure may need another seed. Those are tried while `may_go_on`. Runs without
+    /// holds come first: each takes a fraction of the time, and a few delays show a class that a hundred holds do not.
     pub fn sightings_alone<'a>(
         &'a self,
         whole: &'a Sighting,
@@ -284,10 +288,21 @@ impl TestRun {
             ..whole.clone()
         });
 
+        let fails = |timeline: &CoreTimeline| {
+            let findings = self.core.replay(timeline).findings;
+            findings.has_new_failure() && findings.first().map(Failure::fingerprint) == Some(whole.kind)
+        };
+
+        let unheld = without_holds(&alone(&whole.timeline, self.failure()));
+        let has_delays = Circumstances::of(&unheld.overrides).lateness.is_some();
+        let numbers = (0..RUNS_WITH_DELAYS).take_while(move |_| has_delays && may_go_on());
+        let of_test = Sighting { controls: controls.clone(), ..whole.clone() };
+        let with_delays = numbers.map(move |number| drawn_anew(&unheld, number)).filter(fails);
+        let with_delays = with_delays.map(move |timeline| Sighting { timeline, ..of_test.clone() });
+
         let places = (0..controls.len()).take_while(|_| may_go_on());
         let of_control = move |place: usize| {
-            let findings = self.core.replay(&controls[place]).findings;
-            if !findings.has_new_failure() || findings.first().map(Failure::fingerprint) != Some(whole.kind) {
+            if !fails(&controls[place]) {
                 return None;
             }
             // All holds now fall on this test, so chance repeats its failure more often than in the search.
@@ -295,7 +310,7 @@ impl TestRun {
             let mut controls = controls.clone();
             Some(Sighting { timeline: controls.remove(place), controls, rate, ..whole.clone() })
         };
-        own.into_iter().chain(places.filter_map(of_control))
+        with_delays.take(SIGHTINGS_WITH_DELAYS).chain(own).chain(places.filter_map(of_control))
     }
 
     /// The tasks that wait in a test that does not end, or whose timeout has run out.

@@ -27,7 +27,7 @@ const LONGEST_RUN_FOR_DECISIONS: Duration = Duration::from_millis(500);
 const MOST_RUNS_FOR_CLASS: u64 = 100;
 const USUAL_RUNS_FOR_CLASS: u32 = 50;
 /// The failing runs of one test alone from which its class is sought.
-const MOST_SIGHTINGS: usize = 3;
+const MOST_SIGHTINGS: usize = 6;
 
 /// Sets the class of the `kinds` whose test shows it alone, and extends the evidence of those that a report shows whole.
 pub(super) fn explain(

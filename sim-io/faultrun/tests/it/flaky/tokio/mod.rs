@@ -458,8 +458,10 @@ fn slow_only_a_busy_test_whose_state_recurs_is_stuck() {
     // The proof needs a tokio that is not optimised, and the debug registers of x86-64.
     let has_proof =
         cfg!(target_arch = "x86_64") && std::env::var("TOKIO_PROFILE").as_deref() != Ok("release");
-    let tests = search(if has_proof { 1 } else { 3 }, "");
-    assert_eq!(tests.len(), RECURRING.matches("#[tokio::test").count(), "{tests:#?}");
+    // In tokio 1.44, a runtime with a paused clock reads no real one, so this test is one computation without a call.
+    let is_old = project.read("Cargo.lock").contains("name = \"tokio\"\nversion = \"1.44.");
+    let tests = search(if has_proof { 1 } else { 3 }, if is_old { "--skip endless::yields" } else { "" });
+    assert_eq!(tests.len() + usize::from(is_old), RECURRING.matches("#[tokio::test").count(), "{tests:#?}");
     for test in &tests {
         let is_endless = test["name"].as_str().unwrap().starts_with("endless::");
         let words = if is_endless && has_proof { "return to the same state" } else { "units of work" };

@@ -23,6 +23,7 @@
 //! | `verdict` | the failures that an exit and its output show |
 //! | `known` | the failures that a project has accepted |
 //! | `rust_tests` | tests of Rust that hang, and panics of their tasks |
+//! | `captured` | the messages of tests that have failed beside one that hangs |
 //! | `busy` | the tests that use up their work before the search |
 //! | `unjudged` | the failures of runs that have not ended |
 //! | `waiting` | when a process is taken not to end |
@@ -52,6 +53,7 @@ mod roster;
 mod verdict;
 mod known;
 mod rust_tests;
+mod captured;
 mod busy;
 mod unjudged;
 mod waiting;

@@ -29,7 +29,7 @@ use super::suite::{Suite, Survey, spares_lone_threads};
 use super::tokio_tasks::{TaskOrder, TokioUse};
 use super::verdict::{ENDLESS_TEST, TEST, Verdict, of_error, of_test};
 use super::waiting::{LONGEST_RUN, NODE, Output, Unfinished, Watched, wait_for};
-use super::{busy, known, roster, rust_tests, unjudged, view};
+use super::{busy, captured, known, roster, rust_tests, unjudged, view};
 use faultrun_common::devices::{usual_disk, usual_network};
 use faultrun_common::test_output::TestTotals;
 use faultrun_common::test_output::pipelines::Pipelines;
@@ -342,6 +342,7 @@ impl TestCommand {
         let lines = Vec::from_iter(printed.iter().map(String::as_str));
         roster::read(&lines, &self.secrets);
         let watched = watch.map(|watch| watch.report().tests).unwrap_or_default();
+        let has_ended = ended.is_ok();
         let (verdicts, ending) = match ended {
             Ok(Ok(())) => {
                 progress.has_passed_test = true;
@@ -370,24 +371,29 @@ impl TestCommand {
             }
         };
 
-        // A test that has failed beside a hung one has run again, and has its message now.
+        let with_details = |verdict| {
+            let verdict = match watched.len() {
+                0 => verdict,
+                1 => rust_tests::with_first_panic(rust_tests::with_returned_error(verdict, &lines), &lines),
+                _ => rust_tests::with_first_panic(verdict, &lines),
+            };
+            let mut verdict = if has_ended { verdict } else { captured::with_message(verdict, &lines) };
+            known::sign(&mut verdict, &step.folder, &self.secrets);
+            verdict
+        };
+        let verdicts = Vec::from_iter(verdicts.into_iter().map(with_details));
+
+        // A test that has failed beside a hung one has run again.
         let is_repeated = |earlier: &Verdict| {
-            let is_same =
-                |later: &Verdict| (later.property, &later.shape) == (earlier.property, &earlier.shape);
-            !progress.hung_tests.is_empty()
-                && !earlier.details.sentence.contains('\n')
-                && verdicts.iter().any(is_same)
+            let is_same = |later: &Verdict| {
+                (later.property, &later.shape) == (earlier.property, &earlier.shape)
+                    && (captured::lacks_message(earlier)
+                        || later.details.signature == earlier.details.signature)
+            };
+            !progress.hung_tests.is_empty() && earlier.property == TEST && verdicts.iter().any(is_same)
         };
         transcript.verdicts.retain(|earlier| !is_repeated(earlier));
-        let with_details = |verdict| match watched.len() {
-            0 => verdict,
-            1 => rust_tests::with_first_panic(rust_tests::with_returned_error(verdict, &lines), &lines),
-            _ => rust_tests::with_first_panic(verdict, &lines),
-        };
-        for mut verdict in verdicts.into_iter().map(with_details) {
-            known::sign(&mut verdict, &step.folder, &self.secrets);
-            transcript.verdicts.push(verdict);
-        }
+        transcript.verdicts.extend(verdicts);
         ending
     }
 

@@ -244,13 +244,20 @@ impl Output {
 
     pub(super) fn add(&self, line: &str) {
         self.end_silence();
-        let plain: String = without_colours(line).trim_end().chars().take(KEPT_CHARS).collect();
-        self.has_news.update(|has_news| has_news || !plain.trim_start().starts_with("SLOW ["));
+        let plain = plain_line(line);
+        let is_slow = plain.as_ref().is_some_and(|plain| plain.trim_start().starts_with("SLOW ["));
+        self.has_news.update(|has_news| has_news || !is_slow);
 
         let lines = &mut self.transcript.lock().lines;
         if lines.len() == KEPT_LINES {
             lines.pop_front();
         }
-        lines.extend((!plain.is_empty()).then_some(plain));
+        lines.extend(plain);
     }
+}
+
+/// As the readers of failures expect it. `None` if it is blank.
+pub(super) fn plain_line(line: &str) -> Option<String> {
+    let plain: String = without_colours(line).trim_end().chars().take(KEPT_CHARS).collect();
+    (!plain.is_empty()).then_some(plain)
 }

@@ -294,7 +294,9 @@ impl TestRun {
         };
 
         let unheld = without_holds(&alone(&whole.timeline, self.failure()));
-        let has_delays = Circumstances::of(&unheld.overrides).lateness.is_some();
+        // Late jobs are few, and say more than a delay.
+        let drawn = Circumstances::of(&unheld.overrides);
+        let has_delays = drawn.lateness.is_some() && !drawn.has_late_jobs;
         let numbers = (0..RUNS_WITH_DELAYS).take_while(move |_| has_delays && may_go_on());
         let of_test = Sighting { controls: controls.clone(), ..whole.clone() };
         let with_delays = numbers.map(move |number| drawn_anew(&unheld, number)).filter(fails);

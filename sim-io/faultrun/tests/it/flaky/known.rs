@@ -74,6 +74,38 @@ fn a_known_test_fails_the_command_only_in_a_new_way() {
 }
 
 #[test]
+fn a_known_failure_keeps_its_message_beside_a_hang() {
+    let search =
+        |project: &Project| shell(project, "rustc --test unit.rs && faultrun test --seeds 24 ./unit");
+    let source = SOURCE.replace("// other test", "if is_odd(1) { loop { std::thread::park() } }");
+    let project = Project::empty().with("unit.rs", &source);
+
+    let found = search(&project).expect(1, &[]);
+    let lines = offered(&found);
+    let of_test = Vec::from_iter(lines.lines().filter(|line| line.contains("`gets`")));
+    assert!(matches!(of_test[..], [line] if line.contains("assert_eq!")), "{}", found.stdout);
+
+    let project = project.with(FILE, of_test[0]);
+    let ended = search(&project).expect(1, &["\nknown: gets: "]);
+    assert!(!ended.stdout.contains("\nfailed: gets: "), "{}", ended.stdout);
+
+    // With a hang in every run, another message is still new.
+    let source =
+        source.replace("if is_odd(1)", "").replace("// second assertion", "assert!(is_odd(1), \"new\");");
+    let ended = search(&project.with("unit.rs", &source)).expect(1, &["\nknown: gets: ", "\nfailed: gets: "]);
+    assert!(offered(&ended).contains("`: new\n"), "{}", ended.stdout);
+}
+
+#[test]
+fn the_line_for_a_failure_without_its_message_accepts_no_other() {
+    let source =
+        "#[test] fn gets() -> Result<(), u8> { Err(7) } #[test] fn waits() { loop { std::thread::park() } }";
+    let project = Project::empty().with("unit.rs", source);
+    let found = shell(&project, "rustc --test unit.rs && faultrun test --seeds 2 ./unit").expect(1, &[]);
+    assert!(offered(&found).contains("the test `gets` fails: its message is missing"), "{}", found.stdout);
+}
+
+#[test]
 fn a_known_failure_does_not_hide_a_line_that_looks_the_same() {
     let source = "#[test] fn gets() {
         let get = |name| std::env::args().all(|it| it != name).then_some(());

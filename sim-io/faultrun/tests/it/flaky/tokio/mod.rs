@@ -166,10 +166,7 @@ fn slow_a_delay_is_placed_at_the_await_and_classed_by_its_test_alone() {
 fn slow_later_work_overtakes_a_job_that_nobody_awaits() {
     let project = project("jobs", include_str!("jobs.rs.txt"));
     let (ended, tests) = failed_tests(&project, "--seeds 400 -- cargo test --offline");
-    // A search on a busy machine may lack the runs for a class.
-    if tests.iter().all(|test| test["class"]["name"] == "race") {
-        assert_has(&ended.stdout, &["`tokio::fs` began late"]);
-    }
+    assert_has(&ended.stdout, &["class: race", "`tokio::fs` began late"]);
 
     // Other holds find these too, but not in the seeds 5, 9, 13 and so on.
     let first_with_late_jobs = |name: &str| {

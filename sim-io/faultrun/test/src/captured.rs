@@ -5,14 +5,14 @@
 //!
 //! Invariant: a failure without its message has a signature of its own, since that of a bare name would accept every failure of the test.
 
-use faultrun_common::test_output::runners::failed_tests;
+use faultrun_common::test_output::runners::{failed_tests, has_failed_summary};
 use sim_process::inspect::{Mapping, ProcessView, processes};
 
 use super::rust_tests;
 use super::verdict::{TEST, Verdict, of_test};
 use super::waiting::{NODE, plain_line};
 
-const MISSING: &str = "\n  its message is missing, since its runner has not ended";
+const MISSING: &str = "\n  its runner has not ended, and has printed no message";
 
 /// Of one process.
 const MOST_READ_BYTES: u64 = 256 << 20;
@@ -21,7 +21,7 @@ const WORD_BYTES: usize = 8;
 
 /// Adds the message to the `verdict` of a command that still runs, and has printed these `lines`.
 pub(super) fn with_message(mut verdict: Verdict, lines: &[&str]) -> Verdict {
-    if verdict.property != TEST || verdict.details.sentence.contains('\n') {
+    if verdict.property != TEST || verdict.details.sentence.contains('\n') || has_failed_summary(lines) {
         return verdict;
     }
 

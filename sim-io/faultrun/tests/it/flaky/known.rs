@@ -102,7 +102,7 @@ fn the_line_for_a_failure_without_its_message_accepts_no_other() {
         "#[test] fn gets() -> Result<(), u8> { Err(7) } #[test] fn waits() { loop { std::thread::park() } }";
     let project = Project::empty().with("unit.rs", source);
     let found = shell(&project, "rustc --test unit.rs && faultrun test --seeds 2 ./unit").expect(1, &[]);
-    assert!(offered(&found).contains("the test `gets` fails: its message is missing"), "{}", found.stdout);
+    assert!(offered(&found).contains("the test `gets` fails: its runner has not ended"), "{}", found.stdout);
 }
 
 #[test]

@@ -163,10 +163,18 @@ fn slow_a_delay_is_placed_at_the_await_and_classed_by_its_test_alone() {
 
 #[test]
 #[ignore = "slow"]
-fn slow_later_work_overtakes_a_job_that_nobody_awaits() {
-    let project = project("jobs", include_str!("jobs.rs.txt"));
-    let (ended, tests) = failed_tests(&project, "--seeds 400 -- cargo test --offline");
+fn slow_the_report_names_a_late_job() {
+    let project = project("job", include_str!("jobs.rs.txt"));
+    let (ended, tests) = failed_tests(&project, "--seeds 30 -- cargo test --offline read_back");
     assert_has(&ended.stdout, &["class: race", "`tokio::fs` began late"]);
+    assert_eq!(tests.len(), 1, "the correct test has failed: {tests:#?}");
+}
+
+#[test]
+#[ignore = "`.ci/long unedited_tokio`"]
+fn long_later_work_overtakes_a_job_that_nobody_awaits() {
+    let project = project("jobs", include_str!("jobs.rs.txt"));
+    let (_, tests) = failed_tests(&project, "--seeds 400 -- cargo test --offline");
 
     // Other holds find these too, but not in the seeds 5, 9, 13 and so on.
     let first_with_late_jobs = |name: &str| {
@@ -185,8 +193,8 @@ fn slow_later_work_overtakes_a_job_that_nobody_awaits() {
 }
 
 #[test]
-#[ignore = "slow"]
-fn slow_a_thread_that_outlives_its_test_makes_few_empty_reads() {
+#[ignore = "`.ci/long unedited_tokio`"]
+fn long_a_thread_that_outlives_its_test_makes_few_empty_reads() {
     let project = project("leftover", include_str!("leftover.rs.txt"));
     let (_, tests) = failed_tests(&project, "--seeds 4 -- cargo test --offline");
     assert_eq!(named(&tests, "waits")["seeds"].to_string(), "[1]", "{tests:#?}");
@@ -440,8 +448,8 @@ fn slow_a_test_that_never_rests_is_undecided_and_stops_no_other() {
 }
 
 #[test]
-#[ignore = "slow"]
-fn slow_only_a_busy_test_whose_state_recurs_is_stuck() {
+#[ignore = "`.ci/long unedited_tokio`"]
+fn long_only_a_busy_test_whose_state_recurs_is_stuck() {
     const RECURRING: &str = include_str!("recurring.rs.txt");
     let project = project("recurring", RECURRING);
     let search = |status, filter: &str| {

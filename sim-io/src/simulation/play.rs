@@ -21,7 +21,7 @@ use sim_runtime::{Handle, NodeId, Options, World, waiting_loops};
 
 use super::core::Pacer;
 use super::operator::Operator;
-use super::pools::Counted;
+use super::pools::{Counted, Repeat};
 use super::scripts::HostScript;
 use super::throughput::Comparison;
 use super::{
@@ -205,8 +205,12 @@ impl Core {
         is_recorded: bool,
         observe: Box<dyn FnOnce(&mut World) + '_>,
     ) -> CoreRecorded {
-        let repeat = |timeline: &CoreTimeline| {
-            let census = |context| self.play_once(timeline, &context, false, Box::new(|_| {})).1.census;
+        let repeat = |timeline: &CoreTimeline, how: Repeat| {
+            let core = match how {
+                Repeat::Unchanged => self,
+                Repeat::WithSeparateValues { end_ns } => &self.with_separate_values(end_ns),
+            };
+            let census = |context| core.play_once(timeline, &context, false, Box::new(|_| {})).1.census;
             as_repeat(|| isolated(census))
         };
         let (mut recorded, threads) = self.play_once(timeline, context, is_recorded, observe);
@@ -273,6 +277,7 @@ impl Core {
         let scripted = Script::of(&world.handle()).struck(world.handle().now_ns());
         let sample = world.handle().device::<Net>().take_sample();
         let traffic = (sample.count, self.in_words().frequent(sample.messages.into()));
+        threads.note_nodes(&world.handle(), &run);
         let mut report = world.finish();
         report.findings.traffic = traffic;
         if self.premises_fail {

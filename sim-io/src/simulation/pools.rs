@@ -5,10 +5,11 @@
 //! start the thread again has remembered it. A pool may grow for some seeds, so a failing run repeats the witnesses of the sites that it lacks.
 //!
 //! Invariant: once such a thread is known, every run of the simulation is `undecided`, and so is every failure of another one in
-//! this process.
+//! this process. `shared_values` finds threads that are remembered for one run only; those harm no other simulation.
 //! Not here: the signs of a shared pool within a run (`task/spawned.rs` in crate `sim-process`).
 
 mod process;
+mod shared_values;
 
 use std::backtrace::Backtrace;
 use std::cell::{OnceCell, RefCell};
@@ -17,23 +18,33 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runner::isolation::awaiting_other_runs;
-use sim_runtime::Handle;
 use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::frames::Frames;
 use sim_runtime::verdict::{Category, Failure, NEEDS_PROCESS, RunReport};
+use sim_runtime::{Handle, Owner};
 
 use self::process::{Finder, Suspicion};
-use super::CoreTimeline;
+use self::shared_values::{Gap, Starters};
+use super::{CoreRun, CoreTimeline};
 
 /// A hash of the stack with which a thread is started.
 pub type Site = u64;
+
+/// How a timeline runs again.
+#[derive(Copy, Clone)]
+pub(super) enum Repeat {
+    Unchanged,
+    WithSeparateValues { end_ns: u64 },
+}
+
+type RunAgain<'a> = &'a dyn Fn(&CoreTimeline, Repeat) -> Census;
 
 /// What the runs of one simulation have found.
 #[derive(Default)]
 pub(super) struct Pools {
     state: Mutex<State>,
     suspicion: Suspicion,
-    /// Describes the first thread that was not started again.
+    /// Describes the first thread that was found to be remembered.
     remembered: OnceLock<String>,
 }
 
@@ -43,6 +54,8 @@ struct State {
     witnesses: Vec<Arc<Witness>>,
     /// The sites at which those have left threads behind.
     witnessed: OrderedSet<Site>,
+    /// Those of the runs that were repeated with separate values.
+    examined_gaps: OrderedSet<Gap>,
 }
 
 struct Witness {
@@ -56,6 +69,9 @@ pub(super) struct Census {
     starts: usize,
     /// How many of each site have not ended by themselves.
     living: OrderedMap<Site, usize>,
+    starters: Starters,
+    /// The starts of nodes that may have used the thread of another.
+    users: Vec<Owner>,
 }
 
 impl Census {
@@ -90,7 +106,10 @@ impl Device for StartedThreads {
         Self::default()
     }
 
-    fn fire(&self, _world: &Handle, _token: u64) {}
+    /// Only a run with separate values sets a timer.
+    fn fire(&self, world: &Handle, _token: u64) {
+        world.end_run();
+    }
 }
 
 impl StartedThreads {
@@ -101,6 +120,7 @@ impl StartedThreads {
         let is_first = !census.living.contains_key(&site);
         *census.living.entry(site).or_default() += 1;
         census.starts += 1;
+        census.starters.insert((world.owner(), site));
 
         let Some(pools) = this.pools.get().filter(|_| is_first) else { return };
         let mut state = pools.state();
@@ -114,6 +134,12 @@ impl StartedThreads {
     /// Such a thread has ended, while its node lives.
     pub fn note_end(world: &Handle, site: Site) {
         world.device::<Self>().census.borrow_mut().living.entry(site).and_modify(|living| *living -= 1);
+    }
+
+    /// At the end of the run.
+    pub(super) fn note_nodes(&self, world: &Handle, run: &CoreRun) {
+        let mut census = self.census.borrow_mut();
+        census.users = shared_values::possible_users(world, run, &census.starters);
     }
 
     /// After the run. A thread that never ends keeps its world, and so this device.
@@ -140,7 +166,7 @@ impl Pools {
         timeline: &CoreTimeline,
         Counted { census, finder }: Counted,
         report: &mut RunReport,
-        repeat: &dyn Fn(&CoreTimeline) -> Census,
+        repeat: RunAgain<'_>,
     ) {
         let new_witness = self.add_witness(timeline, &census);
 
@@ -160,6 +186,9 @@ impl Pools {
                 witness.census.left_behind().any(|site| !census.living.contains_key(&site))
             };
             witnesses.iter().filter(has_other_threads).for_each(|witness| self.repeat(witness, repeat));
+        }
+        if !is_refused {
+            self.separate_values(timeline, &census, report, repeat);
         }
         if let Some(evidence) = self.remembered.get().cloned().or_else(|| self.doubt(report)) {
             report.findings.failures = vec![Failure {
@@ -197,16 +226,47 @@ impl Pools {
         Some(witness)
     }
 
-    fn repeat(&self, witness: &Witness, repeat: &dyn Fn(&CoreTimeline) -> Census) {
+    /// Repeats each failing run that has a gap, and a passing one that has a new gap.
+    fn separate_values(
+        &self,
+        timeline: &CoreTimeline,
+        census: &Census,
+        report: &RunReport,
+        repeat: RunAgain<'_>,
+    ) {
+        let gaps = shared_values::gaps(&census.users, &census.starters);
+        if gaps.is_empty() || self.remembered.get().is_some() {
+            return;
+        }
+        let new_gaps = gaps.into_iter().filter(|gap| self.state().examined_gaps.insert(*gap)).count();
+        if new_gaps == 0 && !report.findings.category().is_failure() {
+            return;
+        }
+
+        let separate = repeat(timeline, Repeat::WithSeparateValues { end_ns: report.virtual_ns });
+        let line_of = |site| self.line_of(site);
+        if let Some(evidence) =
+            shared_values::evidence(&census.users, &census.starters, &separate.starters, &line_of)
+        {
+            self.remembered.get_or_init(|| format!("in seed {}, {evidence}", timeline.seed));
+        }
+    }
+
+    fn line_of(&self, site: Site) -> Option<String> {
+        let backtrace = self.state().backtraces[&site].clone();
+        awaiting_other_runs(|| Frames::line_of_caller(&backtrace.to_string()))
+    }
+
+    fn repeat(&self, witness: &Witness, repeat: RunAgain<'_>) {
         if self.remembered.get().is_some() {
             return;
         }
-        let Some(site) = witness.census.forgotten_in(&repeat(&witness.timeline)) else { return };
+        let Some(site) = witness.census.forgotten_in(&repeat(&witness.timeline, Repeat::Unchanged)) else {
+            return;
+        };
         self.suspicion.raise();
 
-        let backtrace = self.state().backtraces[&site].clone();
-        let line = awaiting_other_runs(|| Frames::line_of_caller(&backtrace.to_string()));
-        let place = line.map(|line| format!(", at {line}")).unwrap_or_default();
+        let place = self.line_of(site).map(|line| format!(", at {line}")).unwrap_or_default();
         self.remembered.get_or_init(|| {
             format!(
                 "a node starts a thread in seed {}{place}, but not when that seed is repeated. So a static remembers a thread that \

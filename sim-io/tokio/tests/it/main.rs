@@ -15,6 +15,7 @@ mod ordinary_calls;
 mod outputs;
 mod paused_clock;
 mod pools;
+mod shared_pools;
 mod real_machine;
 mod spawned_threads;
 mod surroundings;

@@ -18,10 +18,10 @@ use tokio::time::{sleep, timeout};
 use crate::outputs::assert_has;
 use crate::task_nodes::alone;
 
-type Job = Box<dyn FnOnce() + Send>;
-type Queue = Mutex<VecDeque<Job>>;
+pub(crate) type Job = Box<dyn FnOnce() + Send>;
+pub(crate) type Queue = Mutex<VecDeque<Job>>;
 
-fn ms(count: u64) -> Duration {
+pub(crate) fn ms(count: u64) -> Duration {
     Duration::from_millis(count)
 }
 
@@ -37,20 +37,20 @@ fn outcomes(simulation: &Simulation) -> Vec<Option<(bool, String)>> {
 }
 
 #[track_caller]
-fn assert_undecided(simulation: &Simulation) {
+pub(crate) fn assert_undecided(simulation: &Simulation) {
     let all = outcomes(simulation);
     assert!(all.iter().flatten().all(|it| it.0), "a false failure: {all:#?}");
     assert!(all.iter().flatten().any(|it| it.0), "no seed is undecided");
 }
 
 #[track_caller]
-fn assert_passes(simulation: &Simulation) {
+pub(crate) fn assert_passes(simulation: &Simulation) {
     let all = outcomes(simulation);
     assert!(all.iter().all(|it| it.is_none()), "a correct program has a finding: {all:#?}");
 }
 
 #[track_caller]
-fn assert_fails(simulation: &Simulation) {
+pub(crate) fn assert_fails(simulation: &Simulation) {
     let all = outcomes(simulation);
     assert!(all.iter().flatten().all(|it| !it.0), "a seed is undecided: {all:#?}");
     assert!(all.iter().flatten().any(|it| !it.0), "the bug is not found");
@@ -107,7 +107,7 @@ fn poll_for_ever(queue: &Queue, pause: Duration) {
 }
 
 /// A pool that belongs to its caller. Its thread polls, and is never joined.
-fn own_pool() -> Arc<Queue> {
+pub(crate) fn own_pool() -> Arc<Queue> {
     let queue: Arc<Queue> = Arc::default();
     let of_worker = queue.clone();
     thread::spawn(move || poll_for_ever(&of_worker, ms(10)));
@@ -120,7 +120,7 @@ async fn double_in(queue: &Queue, number: u32) -> u32 {
     answered.await.unwrap()
 }
 
-fn append(path: &str, line: &str) -> std::io::Result<()> {
+pub(crate) fn append(path: &str, line: &str) -> std::io::Result<()> {
     let mut file = std::fs::OpenOptions::new().create(true).append(true).open(path)?;
     file.write_all(format!("{line}\n").as_bytes())?;
     file.sync_all()

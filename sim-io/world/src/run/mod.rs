@@ -32,7 +32,7 @@ use std::rc::Rc;
 
 use sim_runtime::export::is_exporting;
 use sim_runtime::sync::watch;
-use sim_runtime::{Handle, NodeId};
+use sim_runtime::{Handle, NodeId, Owner};
 
 pub use self::phase::{CurrentPhase, Phase, RunSettings, read_phase_with};
 use self::phase::{phase_of_process, process_reaches};
@@ -55,6 +55,8 @@ pub type CoreNode = Node<AnyParameters>;
 pub struct Run<P = ()> {
     config: Rc<SimulationConfig<P>>,
     state: Rc<State>,
+    /// Whose values [`Run::shared`] gives; `None` for those of all.
+    scope: Option<Owner>,
 }
 
 struct State {
@@ -63,7 +65,12 @@ struct State {
     /// Empty where the program does not name its nodes.
     names: BTreeMap<NodeId, String>,
     phase: watch::Sender<Phase>,
-    values: RefCell<Vec<Rc<dyn Any>>>,
+    values: RefCell<Vec<SharedValue>>,
+}
+
+struct SharedValue {
+    scope: Option<Owner>,
+    value: Rc<dyn Any>,
 }
 
 thread_local! {
@@ -85,7 +92,7 @@ impl Drop for State {
 
 impl<P> Clone for Run<P> {
     fn clone(&self) -> Self {
-        Self { config: self.config.clone(), state: self.state.clone() }
+        Self { config: self.config.clone(), state: self.state.clone(), scope: self.scope }
     }
 }
 
@@ -100,7 +107,19 @@ impl CoreRun {
     pub fn new(config: CoreConfig, names: BTreeMap<NodeId, String>) -> Self {
         let (phase, _) = watch::channel(Phase::Faults);
         let state = State { typed_config: OnceCell::new(), names, phase, values: RefCell::default() };
-        Self { config: Rc::new(config), state: Rc::new(state) }
+        Self { config: Rc::new(config), state: Rc::new(state), scope: None }
+    }
+
+    /// The same run, in which [`Run::shared`] gives values that only `owner` has.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_values_of(self, owner: Owner) -> Self {
+        Self { scope: Some(owner), ..self }
+    }
+
+    #[doc(hidden)]
+    pub fn has_shared_values(&self) -> bool {
+        !self.state.values.borrow().is_empty()
     }
 
     /// The same run, as the program sees it.
@@ -110,6 +129,7 @@ impl CoreRun {
         Run {
             config: config.downcast().expect("a run has one type of parameters"),
             state: self.state.clone(),
+            scope: self.scope,
         }
     }
 }
@@ -177,13 +197,12 @@ impl<P> Run<P> {
             "`shared` is not available in a node that runs as a process of its own: use `tracing` events"
         );
         let mut values = self.state.values.borrow_mut();
-        if let Some(known) =
-            values.iter().filter(|value| value.is::<T>()).find_map(|value| value.clone().downcast().ok())
-        {
+        let known = values.iter().find(|known| known.scope == self.scope && known.value.is::<T>());
+        if let Some(known) = known.and_then(|known| known.value.clone().downcast().ok()) {
             return known;
         }
         let value = Rc::<T>::default();
-        values.push(value.clone());
+        values.push(SharedValue { scope: self.scope, value: value.clone() });
         value
     }
 }

@@ -87,7 +87,8 @@ impl Memory {
         let triples = self.0.iter().flat_map(|(_, bytes)| bytes.as_chunks::<WORD_BYTES>().0.windows(3));
         triples.filter_map(|words| {
             let [first, second, len] = [0, 1, 2].map(|index| u64::from_ne_bytes(words[index]));
-            let (capacity, start) = (first.min(second), first.max(second));
+            let capacity = first.min(second);
+            let start = first.max(second);
             let is_plausible = 0 < len && len <= capacity && capacity <= MOST_OUTPUT_BYTES;
             (is_plausible && start.checked_add(len).is_some()).then_some((start, len))
         })

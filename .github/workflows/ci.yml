@@ -8,6 +8,7 @@ jobs:
         # Further suites are in cases.yml and weekly.yml. The suite `histories` needs files that are not in the repository.
         command:
           - .ci/run
+          - .ci/long slow ports
           - .ci/long packaged instructions
           - .ci/long release wheel page limits
           - .ci/long tokio peers schedulers sdks compose sql

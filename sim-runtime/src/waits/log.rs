@@ -219,6 +219,8 @@ pub struct DroppedIo {
 pub struct WaitLog {
     /// In the order of their first polls, which is the same in each run. Other parts name a task by its index.
     pub tasks: Vec<TaskLog>,
+    /// By their addresses, which differ between runs. Empty unless stacks are taken.
+    pub blocked_threads: OrderedMap<usize, BlockedThread>,
     /// The stacks of waits.
     pub sites: OrderedMap<u64, Frames>,
     /// By [`TaskLog::process`]: the polls that have returned.
@@ -239,6 +241,17 @@ pub struct WaitLog {
     pub searched_processes: Vec<u32>,
     /// The number of the poll before which its [`Bounds`] have ended the run.
     pub cut_off_at: Option<u64>,
+}
+
+/// A thread that a task node has started, and that blocks outside any poll of a task.
+#[derive(Copy, Clone, Debug)]
+pub struct BlockedThread {
+    /// Its node.
+    pub owner: Owner,
+    /// Its stack, in [`WaitLog::sites`].
+    pub site: u64,
+    /// When that call began to wait.
+    pub since_ns: u64,
 }
 
 /// Passes a [`Plan`] to a world, and its log back. Clones share both.

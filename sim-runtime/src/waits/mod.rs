@@ -34,8 +34,8 @@ mod times;
 
 pub use self::experiment::{Experiment, Intervention, Trial};
 pub use self::log::{
-    Bounds, DroppedIo, Examination, Hosts, POLLS_PER_SAMPLE, Plan, SAMPLES, TaskKind, TaskLog, Until, Wait,
-    WaitEnd, WaitLog,
+    BlockedThread, Bounds, DroppedIo, Examination, Hosts, POLLS_PER_SAMPLE, Plan, SAMPLES, TaskKind, TaskLog,
+    Until, Wait, WaitEnd, WaitLog,
 };
 pub use self::memory::{MemoryReader, QueueEntry};
 pub use self::polls::{

@@ -11,13 +11,13 @@ use sim_ordered::{OrderedMap, OrderedSet};
 
 use super::experiment::Course;
 use super::log::{
-    Bounds, DroppedIo, Examination, POLLS_PER_SAMPLE, SAMPLES, TaskKind, TaskLog, Until, Wait, WaitEnd,
-    WaitLog,
+    BlockedThread, Bounds, DroppedIo, Examination, POLLS_PER_SAMPLE, SAMPLES, TaskKind, TaskLog, Until, Wait,
+    WaitEnd, WaitLog,
 };
 use super::memory::{MemoryReader, StoredWaker};
 use super::polls::{self, Step, TokioTask};
-use super::times;
 use super::transfers::{Io, WaitMark};
+use super::{site, times};
 use crate::cancel::Stack;
 use crate::context;
 use crate::device::DeviceApi;
@@ -558,6 +558,7 @@ impl Handle {
             }
             forget_old_waits(task);
         }
+        log.blocked_threads.retain(|_, thread| self.is_live(thread.owner));
 
         // To hold a thread for its stack changes the run, so that is done only at its end.
         let is_at_end = examination.plan.until == Until::End || log.spinning.is_some();
@@ -605,6 +606,29 @@ impl Handle {
         }
         let site = recorder.sites.get(&wait).copied();
         recorder.log.dropped.push_back(DroppedIo { task, io, wait, site, at_ns: self.now_ns() });
+    }
+
+    /// Calls `block`, in which the calling thread of a task node waits. The thread is no job, and has this `address`.
+    #[doc(hidden)]
+    pub fn as_blocked_thread(&self, address: usize, block: impl FnOnce()) {
+        let recorder = || self.recorder(false).filter(|it| it.borrow().takes_stacks());
+
+        // The task that it polls has a line of its own.
+        if let Some(recorder) = recorder().filter(|_| !polls::is_watched()) {
+            let site = site::of_caller(usize::MAX).unwrap_or_default();
+            if !recorder.borrow().stacks.contains_key(&site) {
+                let stack = Stack::of_caller(None);
+                recorder.borrow_mut().stacks.insert(site, stack);
+            }
+            let thread = BlockedThread { owner: self.owner(), site, since_ns: self.now_ns() };
+            recorder.borrow_mut().log.blocked_threads.insert(address, thread);
+        }
+
+        block();
+
+        if let Some(recorder) = recorder() {
+            recorder.borrow_mut().log.blocked_threads.remove(&address);
+        }
     }
 
     /// The current node runs a process.

@@ -174,6 +174,9 @@ impl TaskThread {
                 self.wait.set(Some(wait));
                 match &self.node.threads {
                     Some(threads) => threads.suspend(),
+                    None if self.is_spawned() && wait != Wait::EventLoop => {
+                        self.node.world.as_blocked_thread(std::ptr::from_ref(self).addr(), Fiber::suspend);
+                    }
                     None => Fiber::suspend(),
                 }
                 self.wait.set(None);

@@ -367,6 +367,22 @@ fn output_of(test: &str, variables: &[(&str, &str)], passes: bool) -> String {
 }
 
 #[test]
+fn a_deadlock_has_the_lines_of_its_threads_and_not_those_of_an_earlier_start() {
+    let line_of = |mark: &str| {
+        let ends_with_mark = |line: &str| line.ends_with(&format!("// {mark}"));
+        let index = include_str!("spawned_threads.rs").lines().position(ends_with_mark).expect(mark);
+        format!("spawned_threads.rs:{}", index + 1)
+    };
+    let text = output_of("deadlock", &[], false);
+    let line_at = |mark: &str| text.lines().find(|line| line.contains(&line_of(mark))).unwrap_or(&text);
+
+    for mark in ["Credit.", "Debit."] {
+        assert_has(line_at(mark), &["a thread of n1 blocks in", "lock", &line_of(mark)]);
+    }
+    assert_has(line_at("Idle."), &["3 threads of n1 block in", "park"]);
+}
+
+#[test]
 fn a_pass_says_that_races_are_not_covered_unless_the_node_keeps_its_order() {
     const WARNING: &str = "not covered: races between the threads of a task node";
     assert_has(&output_of("pool", &[], true), &[WARNING]);
@@ -386,6 +402,42 @@ mod simulations {
     #[ignore = "another test runs it"]
     fn pool() -> Simulation {
         alone(|| async { assert_eq!(Pool::new().double(2).await, Ok(4)) })
+    }
+
+    #[sim_tokio::test(seeds = 1)]
+    #[ignore = "another test runs it"]
+    fn deadlock() -> Simulation {
+        let server = |_: Node| {
+            on_tokio_task(async {
+                for _ in 0..3 {
+                    thread::spawn(|| {
+                        loop {
+                            thread::park(); // Idle.
+                        }
+                    });
+                }
+
+                let accounts = Arc::new([Mutex::new(0), Mutex::new(0)]);
+                let of_credit = accounts.clone();
+                thread::spawn(move || {
+                    let _held = of_credit[0].lock().unwrap();
+                    thread::sleep(MS);
+                    *of_credit[1].lock().unwrap() += 1; // Credit.
+                });
+                thread::spawn(move || {
+                    let _held = accounts[1].lock().unwrap();
+                    thread::sleep(MS);
+                    *accounts[0].lock().unwrap() -= 1; // Debit.
+                });
+                pending::<()>().await
+            })
+        };
+        let operator = |_: Node| async {
+            sim_tokio::runtime::time::sleep(100 * MS).await;
+            script::restart("n1");
+            pending::<()>().await
+        };
+        Simulation::new("deadlock").processes(1, server).workloads(1, operator)
     }
 
     #[sim_tokio::test(seeds = 3)]

@@ -15,6 +15,7 @@
 //! | `lost_wake` | tasks that can go on, and that nothing has woken |
 //! | `causes` | the cause, and its evidence |
 //! | `text` | the words |
+//! | `threads` | those for the threads that a task node has started |
 //! | `grown` | those for the waits that have grown in a slowdown |
 //! | `lost_work` | the code that repeats or ceases in a stall or a slowdown |
 //! | `excerpt` | the words for the stacks of both |
@@ -32,6 +33,7 @@ mod futurelock;
 mod lost_wake;
 mod causes;
 mod text;
+mod threads;
 mod grown;
 mod lost_work;
 mod excerpt;
@@ -258,6 +260,7 @@ impl Examiner<'_> {
         let stall = self.report.findings.details(failure).stall?;
         let (mut tasks, is_same) = self.tasks(Until::Time(failure.time_ns))?;
         tasks.all.retain(|_, task| task.is_shown() && stall.nodes.contains(&task.log.owner.node));
+        tasks.threads.retain(|(thread, _)| stall.nodes.contains(&thread.owner.node));
         let all = tasks.all.len();
         if all == 0 {
             return None;

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use sim_ordered::{CompactSort, OrderedMap};
-use sim_runtime::waits::{TaskKind, TaskLog, TokioTask, Until, Wait, WaitLog};
+use sim_runtime::waits::{BlockedThread, TaskKind, TaskLog, TokioTask, Until, Wait, WaitLog};
 
 use super::site::{Place, Resource, Site};
 
@@ -68,6 +68,8 @@ impl Task {
 pub(super) struct Tasks {
     /// By their indices.
     pub(super) all: OrderedMap<usize, Task>,
+    /// They are only shown: no cause depends on them.
+    pub(super) threads: Vec<(BlockedThread, Rc<Site>)>,
     pub(super) finished_polls: Vec<u64>,
     pub(super) now_ns: u64,
     /// See [`WaitLog::spinning`].
@@ -125,9 +127,11 @@ impl Tasks {
             }
         }
 
+        let with_site = |thread: &BlockedThread| Some((*thread, sites.get(&thread.site)?.clone()));
         let is_cut_off = log.cut_off_at.is_some();
         Self {
             all,
+            threads: log.blocked_threads.values().filter_map(with_site).collect(),
             finished_polls: log.finished_polls,
             now_ns: log.now_ns,
             spinning: log.spinning,

@@ -81,6 +81,7 @@ impl Writer<'_> {
             shown += group.count;
         }
         lines.extend((shown < all).then(|| format!("and {} more", grouped(all - shown))));
+        lines.extend(self.lines_of_threads());
 
         let mut places = self.tasks.all.values().flat_map(Task::places);
         lines.extend(

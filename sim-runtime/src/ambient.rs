@@ -276,8 +276,10 @@ impl Watcher for Core {
     }
 
     fn passed(&self, host_call: HostCall, what: &[u8]) {
-        if host_call == HostCall::Thread {
-            self.blocking.has_threads.set(true);
+        if host_call == HostCall::Thread
+            && let Ok(mut starters) = self.blocking.starters_of_threads.try_borrow_mut()
+        {
+            starters.insert(self.current.get().owner);
         }
         self.note_host_call(host_call, what);
     }
@@ -308,7 +310,7 @@ impl Watcher for Core {
     }
 
     fn has_threads(&self) -> bool {
-        self.blocking.has_threads.get()
+        self.blocking.starters_of_threads.try_borrow().is_ok_and(|starters| !starters.is_empty())
     }
 
     fn ends_process(&self, function: &'static str, is_in_signal_handler: bool) {

@@ -12,10 +12,12 @@
 //! Invariants: time never goes back; a poll that neither blocks nor spins takes no time.
 //! Not here: the libc functions that block (`sim-guard`), time between polls (`executor`).
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 
 use sim_guard::Clock;
+use sim_ordered::OrderedSet;
 
+use crate::node::Owner;
 use crate::world::Core;
 
 /// Readings of a clock that take no time, in each poll. A program that makes more in one poll works for a while in reality,
@@ -39,8 +41,8 @@ pub(crate) struct Blocking {
     readings: Cell<u64>,
     /// Time has moved during a poll, and the executor has not seen it yet.
     moved: Cell<bool>,
-    /// The program has started threads.
-    pub(crate) has_threads: Cell<bool>,
+    /// Those that have started real threads.
+    pub(crate) starters_of_threads: RefCell<OrderedSet<Owner>>,
 }
 
 impl Blocking {

@@ -94,20 +94,29 @@ pub fn end_run_undecided(property: &str, evidence: String) {
 
 /// Ends the run as `undecided`, because the current node is a task node and does `what`.
 pub fn needs_process(what: &str) {
-    end_task_node(NODE_PROCESS, what);
+    end_task_node(NODE_PROCESS, what, USE_PROCESS);
 }
 
 /// The same for a node that tries to end its process.
 #[doc(hidden)]
 pub fn needs_process_to_end(what: &str) {
-    end_task_node(ENDS_ITS_PROCESS, what);
+    end_task_node(ENDS_ITS_PROCESS, what, USE_PROCESS);
 }
 
-fn end_task_node(shape: &str, what: &str) {
-    const HELP: &str =
-        "use `on_tokio` in place of `on_tokio_task`, or run an `async fn` test without `SIM_TOKIO=task`";
+/// The same for a node that shares a thread with another. A process has no `me.shared()`, through which it may do so.
+#[doc(hidden)]
+pub fn needs_own_threads(what: &str) {
+    const HELP: &str = "give each start of a node its own threads and pools, and let only tasks wake other nodes. \
+        For a pool in a static, you can also use `on_tokio` in place of `on_tokio_task`";
+    end_task_node(NODE_PROCESS, what, HELP);
+}
+
+const USE_PROCESS: &str =
+    "use `on_tokio` in place of `on_tokio_task`, or run an `async fn` test without `SIM_TOKIO=task`";
+
+fn end_task_node(shape: &str, what: &str, help: &str) {
     let world = Handle::current();
-    let evidence = format!("{} {what}{HELP_IN_EVIDENCE}{HELP}", world.owner().node);
+    let evidence = format!("{} {what}{HELP_IN_EVIDENCE}{help}", world.owner().node);
     world.fail(Category::Undecided, NEEDS_PROCESS, shape, evidence);
     world.core.end();
 }

@@ -1,4 +1,4 @@
-//! Reports that a run wanted to switch threads between two instructions, where it cannot.
+//! Reports that a run wanted to switch threads between two instructions, where it cannot, or had a thread that it does not control.
 //!
 //! A pass would otherwise seem to cover a lost update that has no system call between its read and its write.
 
@@ -7,7 +7,8 @@ use crate::handle::Handle;
 
 const UNAVAILABLE: &str = "programs whose threads switched only at system calls";
 const IN_TURNS: &str = "threads of task nodes, which take turns at their waits";
-crate::declare_counters!(Nodes: UNAVAILABLE, IN_TURNS);
+const REAL: &str = "task nodes with a real thread, which was started outside their future";
+crate::declare_counters!(Nodes: UNAVAILABLE, IN_TURNS, REAL);
 
 /// Ends the description of a run that hangs, if that may be due to the simulator.
 pub const MAY_WAIT_FOR_THREAD: &str =
@@ -28,8 +29,23 @@ pub fn note_threads_in_turns() {
     }
 }
 
+/// The current node becomes a task node. The threads that it has started until now are real.
+pub fn note_task_node() {
+    let world = Handle::current();
+    if world.core.blocking.starters_of_threads.borrow().contains(&world.owner()) {
+        world.count(REAL, 1);
+    }
+}
+
 /// The warning for such runs.
 pub fn warning(coverage: &Coverage) -> Option<String> {
+    if coverage.get(REAL) > 0 {
+        return Some(
+            "warning: not covered: a thread that a node has started outside the future of `on_tokio_task`. It is a real thread, with \
+             real files and sockets, and no seed repeats it: start it within `on_tokio_task(async { .. })`"
+                .to_owned(),
+        );
+    }
     if coverage.get(IN_TURNS) > 0 && coverage.get(UNAVAILABLE) == 0 {
         return Some(
             "warning: not covered: races between the threads of a task node, which take turns only where they wait: \

@@ -208,7 +208,7 @@ impl Core {
         let repeat = |timeline: &CoreTimeline, how: Repeat| {
             let core = match how {
                 Repeat::Unchanged => self,
-                Repeat::WithSeparateValues { end_ns } => &self.with_separate_values(end_ns),
+                Repeat::WithSeparateValues { creator, end_ns } => &self.with_separate_values(creator, end_ns),
             };
             let census = |context| core.play_once(timeline, &context, false, Box::new(|_| {})).1.census;
             as_repeat(|| isolated(census))

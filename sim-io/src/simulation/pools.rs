@@ -5,7 +5,7 @@
 //! start the thread again has remembered it. A pool may grow for some seeds, so a failing run repeats the witnesses of the sites that it lacks.
 //!
 //! Invariant: once such a thread is known, every run of the simulation is `undecided`, and so is every failure of another one in
-//! this process. `shared_values` finds threads that are remembered for one run only; those harm no other simulation.
+//! this process. `shared_values` finds threads that are remembered for one run only, and those harm no other run.
 //! Not here: the signs of a shared pool within a run (`task/spawned.rs` in crate `sim-process`).
 
 mod process;
@@ -24,7 +24,7 @@ use sim_runtime::verdict::{Category, Failure, NEEDS_PROCESS, RunReport};
 use sim_runtime::{Handle, Owner};
 
 use self::process::{Finder, Suspicion};
-use self::shared_values::{Gap, Starters};
+use self::shared_values::{PossibleUser, Starters};
 use super::{CoreRun, CoreTimeline};
 
 /// A hash of the stack with which a thread is started.
@@ -34,7 +34,7 @@ pub type Site = u64;
 #[derive(Copy, Clone)]
 pub(super) enum Repeat {
     Unchanged,
-    WithSeparateValues { end_ns: u64 },
+    WithSeparateValues { creator: Owner, end_ns: u64 },
 }
 
 type RunAgain<'a> = &'a dyn Fn(&CoreTimeline, Repeat) -> Census;
@@ -44,7 +44,7 @@ type RunAgain<'a> = &'a dyn Fn(&CoreTimeline, Repeat) -> Census;
 pub(super) struct Pools {
     state: Mutex<State>,
     suspicion: Suspicion,
-    /// Describes the first thread that was found to be remembered.
+    /// Describes the first thread that was not started again.
     remembered: OnceLock<String>,
 }
 
@@ -54,8 +54,10 @@ struct State {
     witnesses: Vec<Arc<Witness>>,
     /// The sites at which those have left threads behind.
     witnessed: OrderedSet<Site>,
-    /// Those of the runs that were repeated with separate values.
-    examined_gaps: OrderedSet<Gap>,
+    /// A run with separate values has shown that each does not rely on that thread.
+    cleared: OrderedSet<PossibleUser>,
+    /// Such a run has shown a shared thread. From then on none counts as cleared, so that its seed repeats.
+    has_shared_thread: bool,
 }
 
 struct Witness {
@@ -70,8 +72,6 @@ pub(super) struct Census {
     /// How many of each site have not ended by themselves.
     living: OrderedMap<Site, usize>,
     starters: Starters,
-    /// The starts of nodes that may have used the thread of another.
-    users: Vec<Owner>,
 }
 
 impl Census {
@@ -120,7 +120,7 @@ impl StartedThreads {
         let is_first = !census.living.contains_key(&site);
         *census.living.entry(site).or_default() += 1;
         census.starts += 1;
-        census.starters.insert((world.owner(), site));
+        census.starters.note_start(world.owner(), site);
 
         let Some(pools) = this.pools.get().filter(|_| is_first) else { return };
         let mut state = pools.state();
@@ -133,13 +133,15 @@ impl StartedThreads {
 
     /// Such a thread has ended, while its node lives.
     pub fn note_end(world: &Handle, site: Site) {
-        world.device::<Self>().census.borrow_mut().living.entry(site).and_modify(|living| *living -= 1);
+        let this = world.device::<Self>();
+        let mut census = this.census.borrow_mut();
+        census.living.entry(site).and_modify(|living| *living -= 1);
+        census.starters.note_end(world.owner(), site);
     }
 
     /// At the end of the run.
     pub(super) fn note_nodes(&self, world: &Handle, run: &CoreRun) {
-        let mut census = self.census.borrow_mut();
-        census.users = shared_values::possible_users(world, run, &census.starters);
+        self.census.borrow_mut().starters.note_nodes(world, run);
     }
 
     /// After the run. A thread that never ends keeps its world, and so this device.
@@ -187,10 +189,10 @@ impl Pools {
             };
             witnesses.iter().filter(has_other_threads).for_each(|witness| self.repeat(witness, repeat));
         }
-        if !is_refused {
-            self.separate_values(timeline, &census, report, repeat);
-        }
-        if let Some(evidence) = self.remembered.get().cloned().or_else(|| self.doubt(report)) {
+        let of_static = self.remembered.get().cloned().or_else(|| self.doubt(report));
+        let of_value =
+            || if is_refused { None } else { self.shared_thread(timeline, &census.starters, report, repeat) };
+        if let Some(evidence) = of_static.or_else(of_value) {
             report.findings.failures = vec![Failure {
                 category: Category::Undecided,
                 property: NEEDS_PROCESS.to_owned(),
@@ -226,30 +228,37 @@ impl Pools {
         Some(witness)
     }
 
-    /// Repeats each failing run that has a gap, and a passing one that has a new gap.
-    fn separate_values(
+    /// Describes a thread that the nodes of this run share through a value. A passing run is repeated only for a new possible user.
+    fn shared_thread(
         &self,
         timeline: &CoreTimeline,
-        census: &Census,
+        starters: &Starters,
         report: &RunReport,
         repeat: RunAgain<'_>,
-    ) {
-        let gaps = shared_values::gaps(&census.users, &census.starters);
-        if gaps.is_empty() || self.remembered.get().is_some() {
-            return;
-        }
-        let new_gaps = gaps.into_iter().filter(|gap| self.state().examined_gaps.insert(*gap)).count();
-        if new_gaps == 0 && !report.findings.category().is_failure() {
-            return;
-        }
+    ) -> Option<String> {
+        let has_failed = report.findings.category().is_failure();
+        let mut separate_runs = OrderedMap::new();
 
-        let separate = repeat(timeline, Repeat::WithSeparateValues { end_ns: report.virtual_ns });
-        let line_of = |site| self.line_of(site);
-        if let Some(evidence) =
-            shared_values::evidence(&census.users, &census.starters, &separate.starters, &line_of)
-        {
-            self.remembered.get_or_init(|| format!("in seed {}, {evidence}", timeline.seed));
-        }
+        starters.sole_threads().find_map(|thread| {
+            let users = starters.possible_users(thread);
+            let is_cleared = {
+                let state = self.state();
+                !has_failed && !state.has_shared_thread && users.is_subset(&state.cleared)
+            };
+            if users.is_empty() || is_cleared {
+                return None;
+            }
+
+            let how = Repeat::WithSeparateValues { creator: thread.creator, end_ns: report.virtual_ns };
+            let separate =
+                separate_runs.entry(thread.creator).or_insert_with(|| repeat(timeline, how).starters);
+            let evidence = starters.evidence(thread, separate, &|site| self.line_of(site));
+
+            let mut state = self.state();
+            state.has_shared_thread |= evidence.is_some();
+            state.cleared.extend(users.iter().copied());
+            evidence
+        })
     }
 
     fn line_of(&self, site: Site) -> Option<String> {

@@ -67,6 +67,7 @@ impl TaskNode {
         let world = Handle::current();
         let all = world.device::<TaskNodes>();
         all.hosts.borrow_mut().insert(world.owner().node);
+        sim_runtime::switches::note_task_node();
         let place = all.free_place();
         let first = FIRST_DESCRIPTOR + place as c_int * DESCRIPTORS_EACH;
         let descriptors = first..first + DESCRIPTORS_EACH;

@@ -15,6 +15,7 @@ use std::sync::{Mutex, PoisonError};
 
 use sim_io::simulation::pools::StartedThreads;
 use sim_ordered::OrderedSet;
+use sim_runtime::external::needs_own_threads;
 
 use super::thread::TaskThread;
 use crate::native::callers;
@@ -95,10 +96,11 @@ impl TaskThread {
         let last = Sleeper { node: usize::MAX, ..first };
         let is_foreign = |sleeper: &&Sleeper| sleeper.node != self.address_of_node();
         match with_sleepers(|sleepers| sleepers.range(first..=last).find(is_foreign).copied()).flatten() {
-            Some(Sleeper { is_spawned: true, .. }) => self.refuse(
+            Some(Sleeper { is_spawned: true, .. }) => self.refuse_with(
+                needs_own_threads,
                 "wakes a thread of another node, or of an earlier start or seed, as a shared pool does",
             ),
-            Some(_) if self.is_spawned() => self.refuse(WAKES_OTHER_NODE),
+            Some(_) if self.is_spawned() => self.refuse_with(needs_own_threads, WAKES_OTHER_NODE),
             _ => {}
         }
     }
@@ -106,7 +108,7 @@ impl TaskThread {
     /// The thread wakes the event loop that has this `eventfd`.
     pub(super) fn check_event(&self, descriptor: c_int) {
         if self.is_spawned() && !self.node.is_over.get() && !self.node.descriptors.contains(&descriptor) {
-            sim_guard::unwatched(|| self.refuse(WAKES_OTHER_NODE));
+            sim_guard::unwatched(|| self.refuse_with(needs_own_threads, WAKES_OTHER_NODE));
         }
     }
 

@@ -209,7 +209,7 @@ impl TaskThread {
         self.refuse_with(needs_process_to_end, &format!("ends its process{how}"))
     }
 
-    fn refuse_with(&self, end_run: fn(&str), what: &str) -> ! {
+    pub(super) fn refuse_with(&self, end_run: fn(&str), what: &str) -> ! {
         if threads::is_continuation() {
             Fiber::call_outside(&mut || end_run(what));
         } else if !self.node.is_over.get() {

@@ -1,12 +1,14 @@
-//! Finds threads that a value of [`Run::shared`](crate::run::Run::shared) remembers, such as those of a pool that the first node creates.
+//! Finds threads that a value of [`Run::shared`](crate::run::Run::shared) remembers, such as those of a pool that its first user creates.
 //!
-//! Such a value lasts for one run, so a plain repeat starts the same threads. The run is therefore repeated with separate values for
-//! each start of a node. A node that then starts a thread of a kind that it had left to another node has used the thread of that one.
-//! Nodes that only write to those values, for the test to observe, run as before.
+//! Such a value lasts for one run, so a plain repeat starts the same threads. But only one start of a node, the *creator*, starts that
+//! thread, and leaves it running. So the run is repeated with separate values for the creator. If another start then takes its place,
+//! it has relied on the creator's thread.
+//!
+//! The other nodes still share their values, so their flags and counters work as before.
 
 use std::sync::Arc;
 
-use sim_ordered::OrderedSet;
+use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::device::{Device, DeviceApi};
 use sim_runtime::{Handle, NodeId, Owner};
 
@@ -14,85 +16,119 @@ use super::{Site, StartedThreads};
 use crate::simulation::core::Program;
 use crate::simulation::{Core, CoreRun, Node};
 
-/// Who has started threads at which sites.
-pub(super) type Starters = OrderedSet<(Owner, Site)>;
+/// Which start of a node has started which threads in a run.
+#[derive(Clone, Default)]
+pub(super) struct Starters {
+    /// How many have not ended by themselves.
+    living: OrderedMap<(Owner, Site), usize>,
+    /// All starts of nodes. Empty if they cannot have shared a thread.
+    all: Vec<Owner>,
+}
 
-/// Another node has started a thread at `site`, and this one has not. It does not tell one restart from the next.
+/// A thread that only its creator has started, and left running.
+#[derive(Copy, Clone)]
+pub(super) struct SoleThread {
+    pub(super) creator: Owner,
+    site: Site,
+}
+
+/// A node that may use the thread of a site. It does not tell one restart from the next.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Gap {
+pub(super) struct PossibleUser {
     site: Site,
     node: NodeId,
     is_restarted: bool,
 }
 
-/// The starts of nodes in a run that is over. Empty if nothing can have shared a thread.
-pub(super) fn possible_users(world: &Handle, run: &CoreRun, starters: &Starters) -> Vec<Owner> {
-    if starters.is_empty() || !run.has_shared_values() {
-        return Vec::new();
+impl Starters {
+    pub(super) fn note_start(&mut self, owner: Owner, site: Site) {
+        *self.living.entry((owner, site)).or_default() += 1;
     }
-    let starts = |node| (1..=world.incarnation(node)).map(move |incarnation| Owner { node, incarnation });
-    (1..world.node_count()).map(NodeId).flat_map(starts).collect()
-}
 
-pub(super) fn gaps(users: &[Owner], starters: &Starters) -> Vec<Gap> {
-    let sites = OrderedSet::from_iter(starters.iter().map(|(_, site)| *site));
-    let pairs = users.iter().flat_map(|user| sites.iter().map(|site| (*user, *site)));
-    pairs
-        .filter(|pair| !starters.contains(pair))
-        .map(|(user, site)| Gap { site, node: user.node, is_restarted: user.incarnation > 1 })
-        .collect()
-}
+    pub(super) fn note_end(&mut self, owner: Owner, site: Site) {
+        self.living.entry((owner, site)).and_modify(|living| *living -= 1);
+    }
 
-/// Describes a thread that one of `users` starts only with `separate` values.
-///
-/// Sites are compared by their lines: two nodes reach a pool from different callers, and a recorded run has further frames.
-pub(super) fn evidence(
-    users: &[Owner],
-    together: &Starters,
-    separate: &Starters,
-    line_of: &dyn Fn(Site) -> Option<String>,
-) -> Option<String> {
-    let sites_of = |starters: &Starters, user: Owner| {
-        Vec::from_iter(starters.iter().filter(|(owner, _)| *owner == user).map(|(_, site)| *site))
-    };
-
-    users.iter().find_map(|&user| {
-        let (before, after) = (sites_of(together, user), sites_of(separate, user));
-        if after.len() <= before.len() {
-            return None;
+    /// At the end of the run.
+    pub(super) fn note_nodes(&mut self, world: &Handle, run: &CoreRun) {
+        if self.living.is_empty() || !run.has_shared_values() {
+            return;
         }
+        let starts = |node| (1..=world.incarnation(node)).map(move |incarnation| Owner { node, incarnation });
+        self.all = (1..world.node_count()).map(NodeId).flat_map(starts).collect();
+    }
 
-        after.iter().find_map(|&site| {
-            let line = line_of(site);
-            let count = |sites: &[Site]| sites.iter().filter(|site| line_of(**site) == line).count();
-            if count(&after) <= count(&before) {
-                return None;
-            }
-            let (starter, _) =
-                together.iter().find(|(owner, site)| *owner != user && line_of(*site) == line)?;
-            Some(describe(*starter, user, line))
-        })
-    })
+    pub(super) fn sole_threads(&self) -> impl Iterator<Item = SoleThread> {
+        let is_sole = |site: Site| self.living.keys().filter(|(_, other)| *other == site).count() == 1;
+        self.left_behind()
+            .filter(move |(_, site)| is_sole(*site))
+            .map(|(creator, site)| SoleThread { creator, site })
+    }
+
+    pub(super) fn possible_users(
+        &self,
+        SoleThread { creator, site }: SoleThread,
+    ) -> OrderedSet<PossibleUser> {
+        let others = self.all.iter().filter(|owner| **owner != creator);
+        others
+            .map(|owner| PossibleUser { site, node: owner.node, is_restarted: owner.incarnation > 1 })
+            .collect()
+    }
+
+    /// Describes a start that has taken the place of the creator of `thread` in the `separate` run.
+    ///
+    /// Sites are compared by their lines: two nodes reach a pool from different callers, and a recorded run has further frames.
+    pub(super) fn evidence(
+        &self,
+        thread: SoleThread,
+        separate: &Self,
+        line_of: &dyn Fn(Site) -> Option<String>,
+    ) -> Option<String> {
+        let sites_of = |starters: &Self, user: Owner| {
+            Vec::from_iter(starters.living.keys().filter(|(owner, _)| *owner == user).map(|(_, site)| *site))
+        };
+        let is_alike = |site: Site| line_of(site) == line_of(thread.site);
+        let count_alike = |sites: Vec<Site>| sites.into_iter().filter(|site| is_alike(*site)).count();
+
+        let (user, _) = separate.left_behind().find(|&(user, site)| {
+            let before = sites_of(self, user);
+            let after = sites_of(separate, user);
+            let is_other = user != thread.creator && self.all.contains(&user);
+            // The lines come last, since they need debug information.
+            is_other
+                && after.len() > before.len()
+                && is_alike(site)
+                && count_alike(after) > count_alike(before)
+        })?;
+        Some(describe(thread.creator.node, user.node, line_of(thread.site)))
+    }
+
+    fn left_behind(&self) -> impl Iterator<Item = (Owner, Site)> {
+        self.living.iter().filter(|(_, living)| **living > 0).map(|(key, _)| *key)
+    }
 }
 
-fn describe(starter: Owner, user: Owner, line: Option<String>) -> String {
+fn describe(creator: NodeId, user: NodeId, line: Option<String>) -> String {
     let place = line.map(|line| format!(" at {line}")).unwrap_or_default();
-    let other =
-        if user.node == starter.node { "a later start of it".to_owned() } else { user.node.to_string() };
+    let user = if user == creator { "a later start of it".to_owned() } else { user.to_string() };
     format!(
-        "{} starts a thread{place}, and {other} does so only if the nodes do not share the values of `me.shared()`. So they may \
-         share that thread, which has the sockets and files of one node, and dies with it\n  \
-         help: give each start of a node its own threads and pools, whatever `me.shared()` holds",
-        starter.node
+        "{creator} starts a thread{place}, and {user} leaves that out because of what {creator} has stored in `me.shared()`. So both \
+         may use that thread, which has the sockets and files of one node, and dies with it\n  \
+         help: give each start of a node its own threads and pools, and keep them out of `me.shared()`"
     )
 }
 
 impl Core {
-    /// The same simulation with separate values for each start of a node. Those may wait for each other, so runs end at `end_ns`.
-    pub(in crate::simulation) fn with_separate_values(&self, end_ns: u64) -> Self {
+    /// The same simulation, in which `creator` has values of its own. Nodes may then wait in vain, so runs end at `end_ns`.
+    pub(in crate::simulation) fn with_separate_values(&self, creator: Owner, end_ns: u64) -> Self {
         let separate = |program: Program| -> Program {
             Arc::new(move |Node { id, incarnation, run }| {
-                program(Node { id, incarnation, run: run.with_values_of(Owner { node: id, incarnation }) })
+                let is_creator = Owner { node: id, incarnation } == creator;
+                program(Node {
+                    id,
+                    incarnation,
+                    run: if is_creator { run.with_separate_values() } else { run },
+                })
             })
         };
 

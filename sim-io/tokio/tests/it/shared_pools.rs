@@ -100,8 +100,10 @@ fn shared_pool_is_undecided_although_no_check_fails_and_harms_no_other_simulatio
     assert!(failure.category == Category::Undecided, "{failure:?}");
     assert_has(
         &failure.evidence,
-        &["n1 starts a thread at ", "pools.rs:", "and n2 does so only if", "its own threads"],
+        &["n1 starts a thread at ", "pools.rs:", "and n2 leaves that out", "its own threads"],
     );
+
+    assert_eq!(simulation.run_seed(1).findings.first(), Some(failure));
 
     assert_fails(&several(|_| async { panic!("a bug of its own") }));
 }
@@ -449,6 +451,60 @@ fn correct_script_expects_the_values_that_the_nodes_have_written() {
     };
     let client = |_: Node| sim_tokio::runtime::time::sleep(ms(1_000));
     assert_passes(&Simulation::new("script").processes(1, server).workloads(1, client).script(check));
+}
+
+#[test]
+fn correct_clients_draw_tickets_and_start_a_thread_for_each() {
+    assert_passes(&several(|me: Node| async move {
+        let tickets = me.shared::<AtomicU32>();
+        while tickets.fetch_add(1, SeqCst) < 3 {
+            thread::spawn(|| thread::sleep(ms(10))).join().unwrap();
+        }
+    }));
+}
+
+#[test]
+fn correct_restarted_server_starts_no_heartbeat_once_the_test_is_done() {
+    let server = |me: Node| {
+        let is_done = me.shared::<AtomicBool>();
+        on_tokio_task(async move {
+            if !is_done.load(SeqCst) {
+                own_pool();
+            }
+            pending::<()>().await
+        })
+    };
+    let operator = |me: Node| async move {
+        sim_tokio::runtime::time::sleep(ms(500)).await;
+        me.shared::<AtomicBool>().store(true, SeqCst);
+        script::restart("n1");
+        sim_tokio::runtime::time::sleep(ms(500)).await;
+    };
+    assert_passes(&Simulation::new("done").processes(1, server).workloads(1, operator));
+}
+
+#[test]
+fn correct_server_has_a_thread_for_each_client_of_a_shared_budget() {
+    let server = |_: Node| {
+        on_tokio_task(async {
+            let listener = tokio::net::TcpListener::bind("0.0.0.0:7000").await.unwrap();
+            while listener.accept().await.is_ok() {
+                own_pool();
+            }
+        })
+    };
+    let client = |me: Node| {
+        let budget = me.shared::<AtomicU32>();
+        on_tokio_task(async move {
+            sleep(ms(100)).await;
+            while budget.fetch_add(1, SeqCst) < 1 {
+                tokio::net::TcpStream::connect(("n1", 7000)).await.unwrap();
+            }
+            sleep(ms(100)).await;
+        })
+    };
+    let cluster = Simulation::new("budget").processes(1, server).workloads(2, client);
+    assert_passes(&cluster.network(NetConfig::reliable()));
 }
 
 // Programs with a bug of their own.

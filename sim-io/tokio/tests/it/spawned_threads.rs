@@ -301,7 +301,7 @@ fn a_static_pool_that_polls_makes_the_run_undecided() {
             sleep(1_000 * MS).await;
         })
     };
-    assert_needs_process(&Simulation::new("shared").workloads(2, user), 1, "wakes another node");
+    assert_needs_process(&Simulation::new("shared").workloads(2, user), 1, "let only tasks wake other nodes");
 }
 
 #[test]
@@ -383,6 +383,13 @@ fn a_deadlock_has_the_lines_of_its_threads_and_not_those_of_an_earlier_start() {
 }
 
 #[test]
+fn a_pass_names_a_real_thread_that_was_started_before_the_future() {
+    const WARNING: &str = "not covered: a thread that a node has started outside the future";
+    assert_has(&output_of("thread_of_closure", &[], true), &[WARNING]);
+    assert_lacks(&output_of("pool", &[], true), &[WARNING]);
+}
+
+#[test]
 fn a_pass_says_that_races_are_not_covered_unless_the_node_keeps_its_order() {
     const WARNING: &str = "not covered: races between the threads of a task node";
     assert_has(&output_of("pool", &[], true), &[WARNING]);
@@ -402,6 +409,15 @@ mod simulations {
     #[ignore = "another test runs it"]
     fn pool() -> Simulation {
         alone(|| async { assert_eq!(Pool::new().double(2).await, Ok(4)) })
+    }
+
+    #[sim_tokio::test(seeds = 1)]
+    #[ignore = "another test runs it"]
+    fn thread_of_closure() -> Simulation {
+        Simulation::new("closure").workloads(1, |_: Node| {
+            thread::spawn(|| {}).join().unwrap();
+            on_tokio_task(async { sleep(MS).await })
+        })
     }
 
     #[sim_tokio::test(seeds = 1)]

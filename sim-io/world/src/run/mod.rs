@@ -32,7 +32,7 @@ use std::rc::Rc;
 
 use sim_runtime::export::is_exporting;
 use sim_runtime::sync::watch;
-use sim_runtime::{Handle, NodeId, Owner};
+use sim_runtime::{Handle, NodeId};
 
 pub use self::phase::{CurrentPhase, Phase, RunSettings, read_phase_with};
 use self::phase::{phase_of_process, process_reaches};
@@ -55,8 +55,14 @@ pub type CoreNode = Node<AnyParameters>;
 pub struct Run<P = ()> {
     config: Rc<SimulationConfig<P>>,
     state: Rc<State>,
-    /// Whose values [`Run::shared`] gives; `None` for those of all.
-    scope: Option<Owner>,
+    scope: Scope,
+}
+
+/// Which values [`Run::shared`] gives.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Scope {
+    Common,
+    Separate,
 }
 
 struct State {
@@ -69,7 +75,7 @@ struct State {
 }
 
 struct SharedValue {
-    scope: Option<Owner>,
+    scope: Scope,
     value: Rc<dyn Any>,
 }
 
@@ -107,14 +113,14 @@ impl CoreRun {
     pub fn new(config: CoreConfig, names: BTreeMap<NodeId, String>) -> Self {
         let (phase, _) = watch::channel(Phase::Faults);
         let state = State { typed_config: OnceCell::new(), names, phase, values: RefCell::default() };
-        Self { config: Rc::new(config), state: Rc::new(state), scope: None }
+        Self { config: Rc::new(config), state: Rc::new(state), scope: Scope::Common }
     }
 
-    /// The same run, in which [`Run::shared`] gives values that only `owner` has.
+    /// The same run, in which [`Run::shared`] gives a second set of values.
     #[doc(hidden)]
     #[must_use]
-    pub fn with_values_of(self, owner: Owner) -> Self {
-        Self { scope: Some(owner), ..self }
+    pub fn with_separate_values(self) -> Self {
+        Self { scope: Scope::Separate, ..self }
     }
 
     #[doc(hidden)]

@@ -136,7 +136,7 @@ impl StartedThreads {
         let this = world.device::<Self>();
         let mut census = this.census.borrow_mut();
         census.living.entry(site).and_modify(|living| *living -= 1);
-        census.starters.note_end(world.owner(), site);
+        census.starters.note_end(site);
     }
 
     /// At the end of the run.
@@ -236,20 +236,22 @@ impl Pools {
         report: &RunReport,
         repeat: RunAgain<'_>,
     ) -> Option<String> {
-        let has_failed = report.findings.category().is_failure();
+        let failure = report.findings.first().filter(|failure| failure.category.is_failure());
+        // A failure can have kept a node from starting its own thread within the same instant.
+        let end_ns = report.virtual_ns.saturating_add(u64::from(failure.is_none()));
         let mut separate_runs = OrderedMap::new();
 
-        starters.sole_threads().find_map(|thread| {
+        let evidence = starters.sole_threads().find_map(|thread| {
             let users = starters.possible_users(thread);
             let is_cleared = {
                 let state = self.state();
-                !has_failed && !state.has_shared_thread && users.is_subset(&state.cleared)
+                failure.is_none() && !state.has_shared_thread && users.is_subset(&state.cleared)
             };
             if users.is_empty() || is_cleared {
                 return None;
             }
 
-            let how = Repeat::WithSeparateValues { creator: thread.creator, end_ns: report.virtual_ns };
+            let how = Repeat::WithSeparateValues { creator: thread.creator, end_ns };
             let separate =
                 separate_runs.entry(thread.creator).or_insert_with(|| repeat(timeline, how).starters);
             let evidence = starters.evidence(thread, separate, &|site| self.line_of(site));
@@ -258,7 +260,12 @@ impl Pools {
             state.has_shared_thread |= evidence.is_some();
             state.cleared.extend(users.iter().copied());
             evidence
-        })
+        })?;
+
+        let note = |Failure { property, evidence, .. }: &Failure| {
+            format!("\n  note: that may have caused this failure: {property}: {evidence}")
+        };
+        Some(evidence + &failure.map(note).unwrap_or_default())
     }
 
     fn line_of(&self, site: Site) -> Option<String> {

@@ -610,7 +610,7 @@ impl Handle {
 
     /// Calls `block`, in which the calling thread of a task node waits. The thread is no job, and has this `address`.
     #[doc(hidden)]
-    pub fn as_blocked_thread(&self, address: usize, block: impl FnOnce()) {
+    pub fn as_blocked_thread(&self, address: usize, since_ns: u64, block: impl FnOnce()) {
         let recorder = || self.recorder(false).filter(|it| it.borrow().takes_stacks());
 
         // The task that it polls has a line of its own.
@@ -620,7 +620,7 @@ impl Handle {
                 let stack = Stack::of_caller(None);
                 recorder.borrow_mut().stacks.insert(site, stack);
             }
-            let thread = BlockedThread { owner: self.owner(), site, since_ns: self.now_ns() };
+            let thread = BlockedThread { owner: self.owner(), site, since_ns };
             recorder.borrow_mut().log.blocked_threads.insert(address, thread);
         }
 

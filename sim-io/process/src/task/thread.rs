@@ -161,6 +161,7 @@ impl TaskThread {
     pub(super) fn wait<F: Future>(&self, wait: Wait, future: F) -> Result<F::Output, Killed> {
         {
             let mut future = pin!(future);
+            let since_ns = self.node.world.now_ns();
             while !self.node.is_over.get() {
                 if let Poll::Ready(output) =
                     future.as_mut().poll(&mut Context::from_waker(&self.waker.borrow()))
@@ -175,7 +176,8 @@ impl TaskThread {
                 match &self.node.threads {
                     Some(threads) => threads.suspend(),
                     None if self.is_spawned() && wait != Wait::EventLoop => {
-                        self.node.world.as_blocked_thread(std::ptr::from_ref(self).addr(), Fiber::suspend);
+                        let address = std::ptr::from_ref(self).addr();
+                        self.node.world.as_blocked_thread(address, since_ns, Fiber::suspend);
                     }
                     None => Fiber::suspend(),
                 }

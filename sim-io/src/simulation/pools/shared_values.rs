@@ -8,7 +8,7 @@
 
 use std::sync::Arc;
 
-use sim_ordered::{OrderedMap, OrderedSet};
+use sim_ordered::OrderedSet;
 use sim_runtime::device::{Device, DeviceApi};
 use sim_runtime::{Handle, NodeId, Owner};
 
@@ -19,8 +19,9 @@ use crate::simulation::{Core, CoreRun, Node};
 /// Which start of a node has started which threads in a run.
 #[derive(Clone, Default)]
 pub(super) struct Starters {
-    /// How many have not ended by themselves.
-    living: OrderedMap<(Owner, Site), usize>,
+    started: OrderedSet<(Owner, Site)>,
+    /// The sites at which a thread has ended by itself. Those are no pools, even if the run ends before their latest thread.
+    with_ends: OrderedSet<Site>,
     /// All starts of nodes. Empty if they cannot have shared a thread.
     all: Vec<Owner>,
 }
@@ -42,16 +43,16 @@ pub(super) struct PossibleUser {
 
 impl Starters {
     pub(super) fn note_start(&mut self, owner: Owner, site: Site) {
-        *self.living.entry((owner, site)).or_default() += 1;
+        self.started.insert((owner, site));
     }
 
-    pub(super) fn note_end(&mut self, owner: Owner, site: Site) {
-        self.living.entry((owner, site)).and_modify(|living| *living -= 1);
+    pub(super) fn note_end(&mut self, site: Site) {
+        self.with_ends.insert(site);
     }
 
     /// At the end of the run.
     pub(super) fn note_nodes(&mut self, world: &Handle, run: &CoreRun) {
-        if self.living.is_empty() || !run.has_shared_values() {
+        if self.started.is_empty() || !run.has_shared_values() {
             return;
         }
         let starts = |node| (1..=world.incarnation(node)).map(move |incarnation| Owner { node, incarnation });
@@ -59,7 +60,7 @@ impl Starters {
     }
 
     pub(super) fn sole_threads(&self) -> impl Iterator<Item = SoleThread> {
-        let is_sole = |site: Site| self.living.keys().filter(|(_, other)| *other == site).count() == 1;
+        let is_sole = |site: Site| self.started.iter().filter(|(_, other)| *other == site).count() == 1;
         self.left_behind()
             .filter(move |(_, site)| is_sole(*site))
             .map(|(creator, site)| SoleThread { creator, site })
@@ -85,7 +86,7 @@ impl Starters {
         line_of: &dyn Fn(Site) -> Option<String>,
     ) -> Option<String> {
         let sites_of = |starters: &Self, user: Owner| {
-            Vec::from_iter(starters.living.keys().filter(|(owner, _)| *owner == user).map(|(_, site)| *site))
+            Vec::from_iter(starters.started.iter().filter(|(owner, _)| *owner == user).map(|(_, site)| *site))
         };
         let is_alike = |site: Site| line_of(site) == line_of(thread.site);
         let count_alike = |sites: Vec<Site>| sites.into_iter().filter(|site| is_alike(*site)).count();
@@ -104,7 +105,7 @@ impl Starters {
     }
 
     fn left_behind(&self) -> impl Iterator<Item = (Owner, Site)> {
-        self.living.iter().filter(|(_, living)| **living > 0).map(|(key, _)| *key)
+        self.started.iter().copied().filter(|(_, site)| !self.with_ends.contains(site))
     }
 }
 
@@ -114,7 +115,8 @@ fn describe(creator: NodeId, user: NodeId, line: Option<String>) -> String {
     format!(
         "{creator} starts a thread{place}, and {user} leaves that out because of what {creator} has stored in `me.shared()`. So both \
          may use that thread, which has the sockets and files of one node, and dies with it\n  \
-         help: give each start of a node its own threads and pools, and keep them out of `me.shared()`"
+         help: keep threads and pools out of `me.shared()`. If a shared value only says which node needs the thread, start it in \
+         each, and read that value within it"
     )
 }
 

@@ -100,12 +100,37 @@ fn shared_pool_is_undecided_although_no_check_fails_and_harms_no_other_simulatio
     assert!(failure.category == Category::Undecided, "{failure:?}");
     assert_has(
         &failure.evidence,
-        &["n1 starts a thread at ", "pools.rs:", "and n2 leaves that out", "its own threads"],
+        &["n1 starts a thread at ", "pools.rs:", "and n2 leaves that out", "start it in each"],
     );
 
     assert_eq!(simulation.run_seed(1).findings.first(), Some(failure));
 
     assert_fails(&several(|_| async { panic!("a bug of its own") }));
+}
+
+#[test]
+fn shared_pool_is_used_at_the_last_moment_of_the_run() {
+    assert_undecided(&Simulation::new("last").workloads(2, |me: Node| {
+        let pool = me.shared::<OnceLock<Arc<Queue>>>();
+        let delay = ms(200) * u32::from(me.id.0);
+        on_tokio_task(async move {
+            sleep(delay).await;
+            submit(pool.get_or_init(own_pool), || ());
+        })
+    }));
+}
+
+#[test]
+fn shared_pool_may_have_caused_a_failure_which_is_still_told() {
+    let simulation = restarted(|me: Node| async move {
+        let pool = me.shared::<OnceLock<Arc<Queue>>>().get_or_init(own_pool).clone();
+        timeout(ms(500), result_of(submit(&pool, || ()))).await.expect("no answer");
+    });
+    let report = simulation.run_seed(1);
+
+    let failure = report.findings.first().expect("the pool is dead");
+    assert!(failure.category == Category::Undecided, "{failure:?}");
+    assert_has(&failure.evidence, &["a later start of it", "may have caused", "no answer"]);
 }
 
 #[test]
@@ -460,6 +485,24 @@ fn correct_clients_draw_tickets_and_start_a_thread_for_each() {
         while tickets.fetch_add(1, SeqCst) < 3 {
             thread::spawn(|| thread::sleep(ms(10))).join().unwrap();
         }
+    }));
+}
+
+#[test]
+fn correct_client_takes_all_tickets_and_ends_before_its_last_thread() {
+    assert_passes(&Simulation::new("tickets").workloads(2, |me: Node| {
+        let tickets = me.shared::<AtomicU32>();
+        let delay = ms(200) * u32::from(me.id.0);
+        on_tokio_task(async move {
+            sleep(delay).await;
+            while tickets.fetch_add(1, SeqCst) < 3 {
+                thread::spawn(|| thread::sleep(ms(15)));
+                sleep(ms(10)).await;
+            }
+            if me.id.0 == 2 {
+                sleep(ms(500)).await;
+            }
+        })
     }));
 }
 

@@ -377,7 +377,7 @@ fn a_deadlock_has_the_lines_of_its_threads_and_not_those_of_an_earlier_start() {
     let line_at = |mark: &str| text.lines().find(|line| line.contains(&line_of(mark))).unwrap_or(&text);
 
     for mark in ["Credit.", "Debit."] {
-        assert_has(line_at(mark), &["a thread of n1 blocks in", "lock", &line_of(mark)]);
+        assert_has(line_at(mark), &["a thread of n1 blocks in", "lock", &line_of(mark), "since 101."]);
     }
     assert_has(line_at("Idle."), &["3 threads of n1 block in", "park"]);
 }

@@ -92,6 +92,10 @@ pub fn end_run_undecided(property: &str, evidence: String) {
     world.core.end();
 }
 
+/// The name of the task for a thread that a task node has started. The simulator spawns it, so reports leave out that place.
+#[doc(hidden)]
+pub const THREAD_OF_NODE: &str = "a thread";
+
 /// Ends the run as `undecided`, because the current node is a task node and does `what`.
 pub fn needs_process(what: &str) {
     end_task_node(NODE_PROCESS, what, USE_PROCESS);

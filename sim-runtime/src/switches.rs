@@ -37,6 +37,11 @@ pub fn note_task_node() {
     }
 }
 
+/// Whether code of this run has started a thread outside a task node.
+pub fn has_started_real_threads() -> bool {
+    !Handle::current().core.blocking.starters_of_threads.borrow().is_empty()
+}
+
 /// The warning for such runs.
 pub fn warning(coverage: &Coverage) -> Option<String> {
     if coverage.get(REAL) > 0 {

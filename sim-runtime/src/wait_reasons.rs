@@ -20,6 +20,7 @@ use std::task::Waker;
 use sim_ordered::{CompactSort, OrderedMap};
 
 use crate::context;
+use crate::external::THREAD_OF_NODE;
 use crate::marks::BETWEEN_CLAUSES;
 use crate::node::{NodeId, Owner};
 use crate::task::{TaskEntry, take_woken_outside};
@@ -152,7 +153,8 @@ pub(crate) fn write_task(out: &mut dyn Write, task: Option<&TaskEntry>) -> fmt::
         write!(out, "({key})")?;
     }
     let Owner { node, incarnation } = info.owner;
-    write!(out, " of {node} (incarnation {incarnation}), spawned at {place}")
+    write!(out, " of {node} (incarnation {incarnation})")?;
+    if *name == THREAD_OF_NODE { Ok(()) } else { write!(out, ", spawned at {place}") }
 }
 
 /// The name of the main task of a node, and of the run.

@@ -208,10 +208,16 @@ impl Core {
         let repeat = |timeline: &CoreTimeline, how: Repeat| {
             let core = match how {
                 Repeat::Unchanged => self,
-                Repeat::WithSeparateValues { creator, end_ns } => &self.with_separate_values(creator, end_ns),
+                Repeat::WithSeparateValues { creator, separation, end_ns } => {
+                    &self.with_separate_values(creator, separation, end_ns)
+                }
+                Repeat::WithPauses(pauses) => &self.with_pauses(pauses),
             };
-            let census = |context| core.play_once(timeline, &context, false, Box::new(|_| {})).1.census;
-            as_repeat(|| isolated(census))
+            let run = |context| {
+                let (recorded, threads) = core.play_once(timeline, &context, false, Box::new(|_| {}));
+                (recorded.report, threads.census)
+            };
+            as_repeat(|| isolated(run))
         };
         let (mut recorded, threads) = self.play_once(timeline, context, is_recorded, observe);
         // An examination changes the course of a run.

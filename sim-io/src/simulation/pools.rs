@@ -5,10 +5,12 @@
 //! start the thread again has remembered it. A pool may grow for some seeds, so a failing run repeats the witnesses of the sites that it lacks.
 //!
 //! Invariant: once such a thread is known, every run of the simulation is `undecided`, and so is every failure of another one in
-//! this process. `shared_values` finds threads that are remembered for one run only, and those harm no other run.
+//! this process. `shared_values` finds threads that are remembered for one run only, and `real_threads` those that no node has started.
+//! Neither kind harms another simulation.
 //! Not here: the signs of a shared pool within a run (`task/spawned.rs` in crate `sim-process`).
 
 mod process;
+pub mod real_threads;
 mod shared_values;
 
 use std::backtrace::Backtrace;
@@ -24,8 +26,10 @@ use sim_runtime::verdict::{Category, Failure, NEEDS_PROCESS, RunReport};
 use sim_runtime::{Handle, Owner};
 
 use self::process::{Finder, Suspicion};
+use self::real_threads::{Contact, Pauses, RealThreads, Signs};
 use self::shared_values::{PossibleUser, Starters};
 use super::{CoreRun, CoreTimeline};
+use crate::run::Separation;
 
 /// A hash of the stack with which a thread is started.
 pub type Site = u64;
@@ -34,10 +38,11 @@ pub type Site = u64;
 #[derive(Copy, Clone)]
 pub(super) enum Repeat {
     Unchanged,
-    WithSeparateValues { creator: Owner, end_ns: u64 },
+    WithSeparateValues { creator: Owner, separation: Separation, end_ns: u64 },
+    WithPauses(Pauses),
 }
 
-type RunAgain<'a> = &'a dyn Fn(&CoreTimeline, Repeat) -> Census;
+type RunAgain<'a> = &'a dyn Fn(&CoreTimeline, Repeat) -> (RunReport, Census);
 
 /// What the runs of one simulation have found.
 #[derive(Default)]
@@ -46,6 +51,7 @@ pub(super) struct Pools {
     suspicion: Suspicion,
     /// Describes the first thread that was not started again.
     remembered: OnceLock<String>,
+    real_threads: RealThreads,
 }
 
 #[derive(Default)]
@@ -72,6 +78,7 @@ pub(super) struct Census {
     /// How many of each site have not ended by themselves.
     living: OrderedMap<Site, usize>,
     starters: Starters,
+    signs: Signs,
 }
 
 impl Census {
@@ -91,6 +98,7 @@ pub struct StartedThreads {
     pools: OnceCell<Arc<Pools>>,
     census: RefCell<Census>,
     finder: RefCell<Option<Finder>>,
+    contact: Rc<Contact>,
 }
 
 /// The threads of a run that is over.
@@ -113,6 +121,13 @@ impl Device for StartedThreads {
 }
 
 impl StartedThreads {
+    /// A task node starts.
+    pub fn note_task_node(world: &Handle) -> Rc<Contact> {
+        let this = world.device::<Self>();
+        this.pools.get().inspect(|pools| this.contact.note_task_node(&pools.real_threads));
+        this.contact.clone()
+    }
+
     /// The caller is about to start a thread.
     pub fn note_start(world: &Handle, site: Site) {
         let this = world.device::<Self>();
@@ -141,7 +156,10 @@ impl StartedThreads {
 
     /// At the end of the run.
     pub(super) fn note_nodes(&self, world: &Handle, run: &CoreRun) {
-        self.census.borrow_mut().starters.note_nodes(world, run);
+        self.contact.pause_at_end();
+        let mut census = self.census.borrow_mut();
+        census.starters.note_nodes(world, run);
+        census.signs = self.contact.signs();
     }
 
     /// After the run. A thread that never ends keeps its world, and so this device.
@@ -190,9 +208,16 @@ impl Pools {
             witnesses.iter().filter(has_other_threads).for_each(|witness| self.repeat(witness, repeat));
         }
         let of_static = self.remembered.get().cloned().or_else(|| self.doubt(report));
-        let of_value =
-            || if is_refused { None } else { self.shared_thread(timeline, &census.starters, report, repeat) };
-        if let Some(evidence) = of_static.or_else(of_value) {
+        let probe = |pauses| {
+            let (report, census) = repeat(timeline, Repeat::WithPauses(pauses));
+            (report, census.signs)
+        };
+        let of_others = || {
+            let real = self.real_threads.dependence(census.signs, report, &probe);
+            let evidence = real.or_else(|| self.shared_thread(timeline, &census.starters, report, repeat))?;
+            Some(evidence + &note_of_failure(report).unwrap_or_default())
+        };
+        if let Some(evidence) = of_static.or_else(|| if is_refused { None } else { of_others() }) {
             report.findings.failures = vec![Failure {
                 category: Category::Undecided,
                 property: NEEDS_PROCESS.to_owned(),
@@ -241,7 +266,7 @@ impl Pools {
         let end_ns = report.virtual_ns.saturating_add(u64::from(failure.is_none()));
         let mut separate_runs = OrderedMap::new();
 
-        let evidence = starters.sole_threads().find_map(|thread| {
+        starters.sole_threads().find_map(|thread| {
             let users = starters.possible_users(thread);
             let is_cleared = {
                 let state = self.state();
@@ -251,21 +276,20 @@ impl Pools {
                 return None;
             }
 
-            let how = Repeat::WithSeparateValues { creator: thread.creator, end_ns };
-            let separate =
-                separate_runs.entry(thread.creator).or_insert_with(|| repeat(timeline, how).starters);
-            let evidence = starters.evidence(thread, separate, &|site| self.line_of(site));
+            let creator = thread.creator;
+            let evidence = starters.separations().enumerate().find_map(|(number, separation)| {
+                let how = Repeat::WithSeparateValues { creator, separation, end_ns };
+                let separate = separate_runs
+                    .entry((creator, number))
+                    .or_insert_with(|| repeat(timeline, how).1.starters);
+                starters.evidence(thread, separate, &|site| self.line_of(site))
+            });
 
             let mut state = self.state();
             state.has_shared_thread |= evidence.is_some();
             state.cleared.extend(users.iter().copied());
             evidence
-        })?;
-
-        let note = |Failure { property, evidence, .. }: &Failure| {
-            format!("\n  note: that may have caused this failure: {property}: {evidence}")
-        };
-        Some(evidence + &failure.map(note).unwrap_or_default())
+        })
     }
 
     fn line_of(&self, site: Site) -> Option<String> {
@@ -277,7 +301,7 @@ impl Pools {
         if self.remembered.get().is_some() {
             return;
         }
-        let Some(site) = witness.census.forgotten_in(&repeat(&witness.timeline, Repeat::Unchanged)) else {
+        let Some(site) = witness.census.forgotten_in(&repeat(&witness.timeline, Repeat::Unchanged).1) else {
             return;
         };
         self.suspicion.raise();
@@ -292,4 +316,9 @@ impl Pools {
             )
         });
     }
+}
+
+fn note_of_failure(report: &RunReport) -> Option<String> {
+    let Failure { property, evidence, .. } = report.findings.first().filter(|it| it.category.is_failure())?;
+    Some(format!("\n  note: that may have caused this failure: {property}: {evidence}"))
 }

@@ -14,6 +14,7 @@
 //! | [`watch`] | the watcher of a thread, which answers its calls |
 //! | [`interrupt`] | backtrace of a thread that hangs |
 //! | `statics` | the lines that change statics |
+//! | `real_threads` | the threads that a test has started beside its simulation |
 //! | [`support`] | supported platforms |
 //! | `interpose` | the functions that replace libc's |
 //! | `windows` | hash keys and random bytes on Windows |
@@ -29,14 +30,16 @@
 //! were never run ([`GuardSupport`]). Elsewhere [`IS_ACTIVE`] is false, and [`watched()`] only calls its argument. On Windows, the
 //! feature intercepts hash keys and random bytes all the same.
 //!
-//! `unsafe` is in `watch` (a borrow kept in a thread-local slot for the length of a call), in `interpose` (the C calling
-//! convention), in `windows` (the import table), and in `interrupt` and `statics` (signals); each use says why it holds.
+//! `unsafe` is in `watch` (a borrow kept in a thread-local slot for the length of a call), in `interpose` and `real_threads`
+//! (calls of C), in `windows` (the import table), and in `interrupt` and `statics` (signals); each use says why it holds.
 
 pub mod host_call;
 pub mod watch;
 pub mod interrupt;
 #[doc(hidden)]
 pub mod statics;
+#[doc(hidden)]
+pub mod real_threads;
 pub mod support;
 #[cfg(interposed)]
 mod interpose;

@@ -104,6 +104,11 @@ pub fn set_process_clock(clock: ReadClock) {
     PROCESS_CLOCK.get_or_init(|| clock);
 }
 
+#[cfg(all(interposed, target_os = "linux"))]
+pub(crate) fn has_process_clock() -> bool {
+    PROCESS_CLOCK.get().is_some()
+}
+
 static THREAD_HOOK: OnceLock<fn()> = OnceLock::new();
 
 /// Has `hook` called on every thread that this process starts from now on, before anything else runs there. The first call

@@ -82,6 +82,11 @@ pub(super) fn note_task_node(is_body: bool) {
     RUN_HAS_TASK_NODES.set(true);
 }
 
+/// Whether a task node has run on the calling thread.
+pub(super) fn is_thread_of_run() -> bool {
+    RUN_HAS_TASK_NODES.get()
+}
+
 /// The exit handlers are about to run. One may drop a guard that a body has left in a static.
 pub fn note_exit() {
     let has_body = PROCESS_HAS_BODY.load(Ordering::Relaxed) || has_confined_thread();

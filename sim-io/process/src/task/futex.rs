@@ -102,6 +102,10 @@ impl TaskThread {
             return self.wait(Wait::Lock, threads.futexes.wait(address, limit)).unwrap_or(Ok(()));
         }
 
+        if !is_lock_of_libc && self.await_real_thread(word) {
+            return Ok(());
+        }
+
         let is_of_process = is_lock_of_libc || word.is_static();
         if is_of_process && word.wait_in_reality(LONGEST_REAL_WAIT) {
             return Ok(());

@@ -12,6 +12,7 @@
 //! | `thread` | a fiber as a task: its waits, and its end |
 //! | `threads` | the threads of a test's body, which can switch at each atomic operation |
 //! | `spawned` | the threads of a node in a `Simulation`, which take turns at their waits |
+//! | `real` | the signs that such a node depends on a real thread |
 //! | `calls` | answers system calls |
 //! | `shortcuts` | the three most frequent ones |
 //! | `support` | which calls a task node can make |
@@ -25,6 +26,7 @@ mod node;
 mod thread;
 pub mod threads;
 mod spawned;
+mod real;
 mod calls;
 mod shortcuts;
 mod support;
@@ -181,9 +183,8 @@ pub fn delay_job(delay: Duration) {
 
 /// If `descriptor` is an `eventfd` of a task node in this run, adds to it. Any node may hold a waker that does this.
 pub fn signal_event(descriptor: c_int) {
-    if Handle::try_current()
-        .is_some_and(|world| world.device::<TaskNodes>().signal_event(descriptor).is_some())
-    {
+    let Some(world) = Handle::try_current() else { return real::note_event(descriptor) };
+    if world.device::<TaskNodes>().signal_event(descriptor).is_some() {
         with_current(|thread| thread.check_event(descriptor));
     }
 }

@@ -8,6 +8,8 @@ use std::sync::Arc;
 use std::task::Waker;
 
 use sim_io::moments::NodeTurns;
+use sim_io::simulation::pools::StartedThreads;
+use sim_io::simulation::pools::real_threads::Contact;
 use sim_ordered::OrderedSet;
 use sim_runner::printed::Printer;
 use sim_runtime::device::{Device, DeviceId};
@@ -33,6 +35,11 @@ use crate::vfs::{self, FileSettings};
 pub const FIRST_DESCRIPTOR: c_int = 1 << 24;
 const DESCRIPTORS_EACH: c_int = 1 << 16;
 
+/// A real thread that wakes a node gives only a descriptor, which all runs have. So a probe for such threads begins at a later range.
+const FIRST_PLACE_OF_PROBE: usize = 1 << 14;
+pub(super) const FIRST_DESCRIPTOR_OF_PROBE: c_int =
+    FIRST_DESCRIPTOR + FIRST_PLACE_OF_PROBE as c_int * DESCRIPTORS_EACH;
+
 /// tokio's real pipe for signals has this descriptor and the next. They are above those that a test has by chance, and below the usual limit.
 pub const SIGNAL_PIPE: c_int = 1_000;
 
@@ -55,6 +62,8 @@ pub(super) struct TaskNode {
     pub(super) traces_calls: bool,
     pub(super) turns: NodeTurns,
     pub(super) threading: Threading,
+    /// With real threads. The body of a test has none.
+    pub(super) contact: Option<Rc<Contact>>,
     /// The tasks of its further threads.
     pub(super) jobs: RefCell<Vec<JoinHandle<()>>>,
     /// Those of [`Threading::Any`], which are all within the task of the first.
@@ -68,7 +77,9 @@ impl TaskNode {
         let all = world.device::<TaskNodes>();
         all.hosts.borrow_mut().insert(world.owner().node);
         sim_runtime::switches::note_task_node();
-        let place = all.free_place();
+        let contact = test.is_none().then(|| sim_guard::unwatched(|| StartedThreads::note_task_node(&world)));
+        let is_probe = contact.as_ref().is_some_and(|contact| contact.is_probe());
+        let place = all.free_place(if is_probe { FIRST_PLACE_OF_PROBE } else { 0 });
         let first = FIRST_DESCRIPTOR + place as c_int * DESCRIPTORS_EACH;
         let descriptors = first..first + DESCRIPTORS_EACH;
 
@@ -96,6 +107,7 @@ impl TaskNode {
         let node = Rc::new(Self {
             threads: if matches!(threading, Threading::Any) { Some(Threads::new(&world)) } else { None },
             threading,
+            contact,
             epoll: OnceCell::new(),
             traces_calls,
             turns: NodeTurns::of_current_node(&world),
@@ -158,7 +170,7 @@ impl TaskNodes {
     }
 
     /// A range is used again only when all others have been, since a waker of a dead node may still name it.
-    fn free_place(&self) -> usize {
+    fn free_place(&self, first: usize) -> usize {
         const PLACES: usize = ((c_int::MAX - FIRST_DESCRIPTOR) / DESCRIPTORS_EACH) as usize;
         let mut nodes = self.nodes.borrow_mut();
         if nodes.len() == PLACES {
@@ -168,8 +180,9 @@ impl TaskNodes {
                 .expect("fewer task nodes run at once");
         }
 
-        nodes.push(Weak::new());
-        nodes.len() - 1
+        let place = nodes.len().max(first);
+        nodes.resize(place + 1, Weak::new());
+        place
     }
 
     /// `None` unless `descriptor` is an `eventfd`, or its node is gone.

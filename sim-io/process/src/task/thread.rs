@@ -18,7 +18,7 @@ use std::task::{Context, Poll, Waker};
 use sim_io::simulation::pools::{Site, StartedThreads};
 use sim_runtime::Handle;
 use sim_runtime::device::DeviceApi;
-use sim_runtime::external::{needs_process, needs_process_to_end, without_watchdog};
+use sim_runtime::external::{THREAD_OF_NODE, needs_process, needs_process_to_end, without_watchdog};
 use sim_runtime::frames::Frames;
 use sim_runtime::guest::{self, GuestHooks};
 use sim_runtime::verdict::Category;
@@ -107,6 +107,8 @@ pub(super) struct TaskThread {
     pub(super) may_start_thread: Cell<bool>,
     /// Of the thread that it is about to spawn.
     pub(super) site_of_spawn: Cell<Site>,
+    /// Where it has woken a real thread, since it last waited.
+    pub(super) woken_futex: Cell<Option<u64>>,
     /// It is never resumed.
     pub(super) is_abandoned: Cell<bool>,
 }
@@ -132,6 +134,7 @@ impl TaskThread {
                 pace: Pace::default(),
                 may_start_thread: Cell::new(false),
                 site_of_spawn: Cell::new(0),
+                woken_futex: Cell::new(None),
                 is_abandoned: Cell::new(false),
             }
         });
@@ -286,6 +289,10 @@ impl Kernel for TaskThread {
         woken
     }
 
+    fn note_real_wake(&self, address: u64) {
+        self.note_wake_of_real_thread(address);
+    }
+
     fn point(&self, access: Access) {
         if let Some(threads) = &self.node.threads {
             threads.point(self, access);
@@ -302,7 +309,9 @@ impl Kernel for TaskThread {
                 HAS_REFUSED_THREAD.store(true, Ordering::Relaxed);
                 self.refuse("starts a thread")
             }
-            Threading::InTurns { .. } if !is_job => (Origin::Spawned(self.site_of_spawn.get()), "thread"),
+            Threading::InTurns { .. } if !is_job => {
+                (Origin::Spawned(self.site_of_spawn.get()), THREAD_OF_NODE)
+            }
             _ => (Origin::Job, "spawn_blocking"),
         };
         let fiber = make();
@@ -352,6 +361,7 @@ impl Future for ThreadFuture {
         if let Err(error) = thread.fiber.resume() {
             needs_process(&format!("cannot go on, because {error}"));
         }
+        thread.let_real_threads_run();
         thread.node.all.waiters.wake_changed();
 
         if let Some(wait) = thread.wait.get() {

@@ -4,8 +4,10 @@
 //! thread, and leaves it running. So the run is repeated with separate values for the creator. If another start then takes its place,
 //! it has relied on the creator's thread.
 //!
-//! The other nodes still share their values, so their flags and counters work as before.
+//! The other nodes still share their values, so their flags and counters work as before. But they may wait for a flag of the creator,
+//! so further repeats separate one type of value each.
 
+use std::any::TypeId;
 use std::sync::Arc;
 
 use sim_ordered::OrderedSet;
@@ -13,6 +15,7 @@ use sim_runtime::device::{Device, DeviceApi};
 use sim_runtime::{Handle, NodeId, Owner};
 
 use super::{Site, StartedThreads};
+use crate::run::Separation;
 use crate::simulation::core::Program;
 use crate::simulation::{Core, CoreRun, Node};
 
@@ -24,6 +27,8 @@ pub(super) struct Starters {
     with_ends: OrderedSet<Site>,
     /// All starts of nodes. Empty if they cannot have shared a thread.
     all: Vec<Owner>,
+    /// Of the shared values.
+    types: Vec<TypeId>,
 }
 
 /// A thread that only its creator has started, and left running.
@@ -52,11 +57,20 @@ impl Starters {
 
     /// At the end of the run.
     pub(super) fn note_nodes(&mut self, world: &Handle, run: &CoreRun) {
-        if self.started.is_empty() || !run.has_shared_values() {
+        if self.started.is_empty() {
+            return;
+        }
+        self.types = run.types_of_shared_values();
+        if self.types.is_empty() {
             return;
         }
         let starts = |node| (1..=world.incarnation(node)).map(move |incarnation| Owner { node, incarnation });
         self.all = (1..world.node_count()).map(NodeId).flat_map(starts).collect();
+    }
+
+    pub(super) fn separations(&self) -> impl Iterator<Item = Separation> {
+        let single = self.types.iter().filter(|_| self.types.len() > 1);
+        [Separation::All].into_iter().chain(single.copied().map(Separation::Only))
     }
 
     pub(super) fn sole_threads(&self) -> impl Iterator<Item = SoleThread> {
@@ -122,14 +136,19 @@ fn describe(creator: NodeId, user: NodeId, line: Option<String>) -> String {
 
 impl Core {
     /// The same simulation, in which `creator` has values of its own. Nodes may then wait in vain, so runs end at `end_ns`.
-    pub(in crate::simulation) fn with_separate_values(&self, creator: Owner, end_ns: u64) -> Self {
+    pub(in crate::simulation) fn with_separate_values(
+        &self,
+        creator: Owner,
+        separation: Separation,
+        end_ns: u64,
+    ) -> Self {
         let separate = |program: Program| -> Program {
             Arc::new(move |Node { id, incarnation, run }| {
                 let is_creator = Owner { node: id, incarnation } == creator;
                 program(Node {
                     id,
                     incarnation,
-                    run: if is_creator { run.with_separate_values() } else { run },
+                    run: if is_creator { run.with_separate_values(separation) } else { run },
                 })
             })
         };

@@ -17,6 +17,7 @@ mod paused_clock;
 mod pools;
 mod shared_pools;
 mod real_machine;
+mod real_threads;
 mod spawned_threads;
 mod surroundings;
 mod task_nodes;

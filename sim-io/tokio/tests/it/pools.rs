@@ -10,12 +10,13 @@ use std::task::{Poll, Waker};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use sim_tokio::{Category, Node, Scenario, Simulation, on_tokio_task, script};
+use sim_tokio::{Category, Node, Scenario, Simulation, on_tokio_task};
 use tokio::sync::oneshot;
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 
 use crate::outputs::assert_has;
+use crate::shared_pools;
 use crate::task_nodes::alone;
 
 pub(crate) type Job = Box<dyn FnOnce() + Send>;
@@ -60,32 +61,12 @@ pub(crate) fn assert_fails(simulation: &Simulation) {
 fn restarted<F: Future<Output = ()> + 'static>(
     main: impl Fn(bool) -> F + Send + Sync + 'static,
 ) -> Simulation {
-    let server = move |me: Node| {
-        let work = main(me.incarnation == 1);
-        on_tokio_task(async move {
-            work.await;
-            pending::<()>().await
-        })
-    };
-    let operator = |_: Node| async {
-        sim_tokio::runtime::time::sleep(ms(1_000)).await;
-        script::restart("n1");
-        sim_tokio::runtime::time::sleep(ms(8_000)).await;
-    };
-    Simulation::new("restarted").processes(1, server).workloads(1, operator)
+    shared_pools::restarted(move |me| main(me.incarnation == 1))
 }
 
 /// Nodes that begin `main` one after the other, with their id, and stay up until all have done it.
 fn several<F: Future<Output = ()> + 'static>(main: impl Fn(u32) -> F + Send + Sync + 'static) -> Simulation {
-    Simulation::new("several").workloads(2, move |me: Node| {
-        let id = u32::from(me.id.0);
-        let work = main(id);
-        on_tokio_task(async move {
-            sleep(ms(200) * id).await;
-            work.await;
-            sleep(ms(2_000)).await;
-        })
-    })
+    shared_pools::several(move |me| main(me.id.0.into()))
 }
 
 fn doubling(number: u32) -> (Job, oneshot::Receiver<u32>) {
@@ -114,7 +95,7 @@ pub(crate) fn own_pool() -> Arc<Queue> {
     queue
 }
 
-async fn double_in(queue: &Queue, number: u32) -> u32 {
+pub(crate) async fn double_in(queue: &Queue, number: u32) -> u32 {
     let (job, answered) = doubling(number);
     queue.lock().unwrap().push_back(job);
     answered.await.unwrap()

@@ -24,7 +24,7 @@ fn of_run<T: Default + 'static>(me: &Node) -> Arc<T> {
 }
 
 /// A server that runs `main` at each of its two starts, and then stays up.
-fn restarted<F: Future<Output = ()> + 'static>(
+pub(crate) fn restarted<F: Future<Output = ()> + 'static>(
     main: impl Fn(Node) -> F + Send + Sync + 'static,
 ) -> Simulation {
     let server = move |me: Node| {
@@ -43,7 +43,9 @@ fn restarted<F: Future<Output = ()> + 'static>(
 }
 
 /// Two nodes that begin `main` one after the other, and stay up until both have done it.
-fn several<F: Future<Output = ()> + 'static>(main: impl Fn(Node) -> F + Send + Sync + 'static) -> Simulation {
+pub(crate) fn several<F: Future<Output = ()> + 'static>(
+    main: impl Fn(Node) -> F + Send + Sync + 'static,
+) -> Simulation {
     Simulation::new("several").workloads(2, move |me: Node| {
         let id = u32::from(me.id.0);
         let work = main(me);
@@ -56,7 +58,7 @@ fn several<F: Future<Output = ()> + 'static>(main: impl Fn(Node) -> F + Send + S
 }
 
 /// Queues `work`, and returns the place where its result will appear.
-fn submit<T: Send + 'static>(
+pub(crate) fn submit<T: Send + 'static>(
     queue: &Queue,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Arc<Mutex<Option<T>>> {
@@ -70,7 +72,7 @@ fn submit<T: Send + 'static>(
     slot
 }
 
-async fn result_of<T>(slot: Arc<Mutex<Option<T>>>) -> T {
+pub(crate) async fn result_of<T>(slot: Arc<Mutex<Option<T>>>) -> T {
     loop {
         let result = slot.lock().unwrap().take();
         if let Some(result) = result {
@@ -117,6 +119,17 @@ fn shared_pool_is_used_at_the_last_moment_of_the_run() {
             sleep(delay).await;
             submit(pool.get_or_init(own_pool), || ());
         })
+    }));
+}
+
+#[test]
+fn shared_pool_is_created_after_a_shared_barrier() {
+    assert_undecided(&several(|me: Node| async move {
+        let ready = me.shared::<AtomicU32>();
+        ready.fetch_add(1, SeqCst);
+        until(|| ready.load(SeqCst) == 2).await;
+        let pool = me.shared::<OnceLock<Arc<Queue>>>().get_or_init(own_pool).clone();
+        result_of(submit(&pool, || ())).await;
     }));
 }
 

@@ -22,7 +22,7 @@ mod progress;
 mod probes;
 mod prober;
 
-use std::any::Any;
+use std::any::{Any, TypeId};
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -55,14 +55,16 @@ pub type CoreNode = Node<AnyParameters>;
 pub struct Run<P = ()> {
     config: Rc<SimulationConfig<P>>,
     state: Rc<State>,
-    scope: Scope,
+    separation: Option<Separation>,
 }
 
-/// Which values [`Run::shared`] gives.
-#[derive(Copy, Clone, PartialEq, Eq)]
-enum Scope {
-    Common,
-    Separate,
+/// For which types [`Run::shared`] gives a second value.
+#[doc(hidden)]
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Separation {
+    All,
+    Only(TypeId),
 }
 
 struct State {
@@ -75,7 +77,7 @@ struct State {
 }
 
 struct SharedValue {
-    scope: Scope,
+    is_separate: bool,
     value: Rc<dyn Any>,
 }
 
@@ -98,7 +100,7 @@ impl Drop for State {
 
 impl<P> Clone for Run<P> {
     fn clone(&self) -> Self {
-        Self { config: self.config.clone(), state: self.state.clone(), scope: self.scope }
+        Self { config: self.config.clone(), state: self.state.clone(), separation: self.separation }
     }
 }
 
@@ -113,19 +115,19 @@ impl CoreRun {
     pub fn new(config: CoreConfig, names: BTreeMap<NodeId, String>) -> Self {
         let (phase, _) = watch::channel(Phase::Faults);
         let state = State { typed_config: OnceCell::new(), names, phase, values: RefCell::default() };
-        Self { config: Rc::new(config), state: Rc::new(state), scope: Scope::Common }
+        Self { config: Rc::new(config), state: Rc::new(state), separation: None }
     }
 
     /// The same run, in which [`Run::shared`] gives a second set of values.
     #[doc(hidden)]
     #[must_use]
-    pub fn with_separate_values(self) -> Self {
-        Self { scope: Scope::Separate, ..self }
+    pub fn with_separate_values(self, separation: Separation) -> Self {
+        Self { separation: Some(separation), ..self }
     }
 
     #[doc(hidden)]
-    pub fn has_shared_values(&self) -> bool {
-        !self.state.values.borrow().is_empty()
+    pub fn types_of_shared_values(&self) -> Vec<TypeId> {
+        self.state.values.borrow().iter().map(|known| (*known.value).type_id()).collect()
     }
 
     /// The same run, as the program sees it.
@@ -135,7 +137,7 @@ impl CoreRun {
         Run {
             config: config.downcast().expect("a run has one type of parameters"),
             state: self.state.clone(),
-            scope: self.scope,
+            separation: self.separation,
         }
     }
 }
@@ -203,12 +205,15 @@ impl<P> Run<P> {
             "`shared` is not available in a node that runs as a process of its own: use `tracing` events"
         );
         let mut values = self.state.values.borrow_mut();
-        let known = values.iter().find(|known| known.scope == self.scope && known.value.is::<T>());
+        let is_separate = self
+            .separation
+            .is_some_and(|it| [Separation::All, Separation::Only(TypeId::of::<T>())].contains(&it));
+        let known = values.iter().find(|known| known.is_separate == is_separate && known.value.is::<T>());
         if let Some(known) = known.and_then(|known| known.value.clone().downcast().ok()) {
             return known;
         }
         let value = Rc::<T>::default();
-        values.push(SharedValue { scope: self.scope, value: value.clone() });
+        values.push(SharedValue { is_separate, value: value.clone() });
         value
     }
 }

@@ -11,6 +11,7 @@ use libc::{clockid_t, cpu_set_t, mode_t, pid_t, size_t, ssize_t, timespec};
 
 use super::{Real, c_name, clock_of, ending, fill, ns_of, passing, real_wait, text_at, watched_ns};
 use crate::host_call::HostCall;
+use crate::real_threads::{around_wait, note_sleep};
 use crate::watch::{ask, call_hook};
 
 /// The result of a function that makes this system call, if the hook for calls answers it.
@@ -148,8 +149,13 @@ pub unsafe extern "C" fn clock_nanosleep(
         }
     }
     // SAFETY: the caller keeps the contract of the C function.
-    unsafe { real(id, flags, time, left) }
+    let result = unsafe { real(id, flags, time, left) };
+    note_sleep();
+    result
 }
+
+/// What a thread expects that waits for a `Mutex` of std. It waits for no work.
+const CONTENDED: u32 = 2;
 
 type Syscall = unsafe extern "C" fn(c_long, c_long, c_long, c_long, c_long, c_long, c_long) -> c_long;
 
@@ -179,7 +185,9 @@ pub unsafe extern "C" fn syscall(
         }
     }
     // SAFETY: the caller keeps the contract of the C function.
-    unsafe { real(number, a, b, c, d, e, f) }
+    let call = || unsafe { real(number, a, b, c, d, e, f) };
+    let is_wait = matches!(b as c_int & libc::FUTEX_CMD_MASK, libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET);
+    if number == libc::SYS_futex && is_wait && c as u32 != CONTENDED { around_wait(call) } else { call() }
 }
 
 /// `futex` of an operation that waits until a time; nothing for all others. Without a time only another thread can end

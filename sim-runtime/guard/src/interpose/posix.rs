@@ -34,7 +34,13 @@ pub unsafe extern "C" fn pthread_create(
     };
     if !has_thread_hook() {
         // SAFETY: the caller keeps the contract of the C function.
-        return unsafe { real(thread, attributes, start, argument) };
+        let result = unsafe { real(thread, attributes, start, argument) };
+        #[cfg(target_os = "linux")]
+        if result == 0 {
+            // SAFETY: it has succeeded.
+            unsafe { crate::real_threads::note_start(thread, attributes) };
+        }
+        return result;
     }
     let hooked = Box::into_raw(Box::new((start, argument)));
     // SAFETY: as above; the new thread takes the box.
@@ -185,7 +191,10 @@ pub unsafe extern "C" fn nanosleep(duration: *const timespec, left: *mut timespe
         }
     }
     // SAFETY: the caller keeps the contract of the C function.
-    unsafe { real(duration, left) }
+    let result = unsafe { real(duration, left) };
+    #[cfg(target_os = "linux")]
+    crate::real_threads::note_sleep();
+    result
 }
 
 /// Where they are.

@@ -6,6 +6,8 @@
 
 use std::ffi::{CStr, c_int, c_long};
 
+use sim_guard::watch::if_watched;
+
 use super::switch::real_call;
 use super::trap::TRAPS_NEW_CODE;
 use super::with_current;
@@ -55,7 +57,11 @@ pub(super) unsafe fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> 
         libc::SYS_prctl if first as c_int == libc::PR_SET_VMA => real(),
         libc::SYS_futex if is_wake(second as c_int) => {
             let wake = || with_current(|_, kernel| kernel.wake(first, third as u32));
-            i64::from(sim_guard::unwatched(wake).unwrap_or(0)) + real()
+            let (fibers, real_threads) = (sim_guard::unwatched(wake).unwrap_or(0), real());
+            if real_threads > 0 {
+                if_watched(|| with_current(|_, kernel| kernel.note_real_wake(first)));
+            }
+            i64::from(fibers) + real_threads
         }
         libc::SYS_openat if is_of_malloc(second) => -i64::from(libc::ENOENT),
         // SAFETY: these arguments are the parts of the text, and their number.

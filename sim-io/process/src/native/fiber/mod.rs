@@ -90,6 +90,9 @@ pub(crate) trait Kernel {
     /// Wakes at most so many fibers that wait on the futex at `address`, and returns their number. The caller may be `malloc`.
     fn wake(&self, address: u64, most: u32) -> u32;
 
+    /// Such a wake by the program has also reached a real thread.
+    fn note_real_wake(&self, address: u64);
+
     /// The fiber, whose [gate](points::set_gate) is open, is about to make an atomic operation.
     #[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "only x86-64 has points"))]
     fn point(&self, access: Access);
@@ -355,6 +358,8 @@ mod tests {
         fn wake(&self, _: u64, _: u32) -> u32 {
             0
         }
+
+        fn note_real_wake(&self, _: u64) {}
 
         fn point(&self, _: Access) {
             unreachable!("its gate is closed")

@@ -1,0 +1,210 @@
+//! Real threads beside task nodes: those on which nodes depend, and harmless ones. Each test has its own process, which has its threads.
+#![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "these threads are real")]
+
+use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
+use std::sync::{Arc, mpsc};
+use std::thread;
+
+use sim_tokio::{Category, Node, Scenario, Simulation};
+use tokio::sync::oneshot;
+use tokio::time::{sleep, timeout};
+
+use crate::outputs::assert_has;
+use crate::pools::{Job, assert_fails, assert_passes, assert_undecided, double_in, ms, own_pool};
+use crate::shared_pools::{result_of, several, submit};
+
+/// A thread that sleeps until it gets a job.
+#[derive(Clone)]
+struct Worker(mpsc::Sender<Job>);
+
+impl Worker {
+    fn start() -> Self {
+        let (sender, jobs) = mpsc::channel::<Job>();
+        thread::spawn(move || jobs.into_iter().for_each(|job| job()));
+        Self(sender)
+    }
+
+    fn send(&self, job: impl FnOnce() + Send + 'static) {
+        self.0.send(Box::new(job)).unwrap();
+    }
+
+    async fn answer_after(&self, real_ms: u64) {
+        let (answer, answered) = oneshot::channel();
+        self.send(move || {
+            thread::sleep(ms(real_ms));
+            let _ = answer.send(()); // Wakes.
+        });
+        answered.await.unwrap();
+    }
+}
+
+/// Two nodes that use a worker of the test.
+fn with_worker(main: impl AsyncFn(Worker) + Copy + Send + Sync + 'static) -> Simulation {
+    let worker = Worker::start();
+    several(move |_| {
+        let worker = worker.clone();
+        async move { main(worker).await }
+    })
+}
+
+/// Asserts that the last of four seeds is undecided, and returns why.
+#[track_caller]
+fn evidence_of(simulation: &Simulation) -> String {
+    assert_undecided(simulation);
+    let report = simulation.run_seed(4);
+    let failure = report.findings.first().expect("it stays undecided");
+    assert_eq!(failure.category, Category::Undecided);
+    failure.evidence.clone()
+}
+
+fn line_of(mark: &str) -> String {
+    let ends_with_mark = |line: &str| line.ends_with(&format!("// {mark}"));
+    let index = include_str!("real_threads.rs").lines().position(ends_with_mark).expect(mark);
+    format!("real_threads.rs:{}", index + 1)
+}
+
+// Nodes that depend on a real thread.
+
+#[sim_tokio::test]
+fn worker_of_the_test_wakes_tasks_and_its_line_is_named() {
+    let evidence = evidence_of(&with_worker(async |worker| worker.answer_after(0).await));
+    assert_has(
+        &evidence,
+        &["a real thread ends the wait of a node", &line_of("Wakes."), "within the node's future"],
+    );
+
+    assert_fails(&several(|_| async { panic!("a bug of its own") }));
+}
+
+#[sim_tokio::test]
+fn slow_worker_causes_a_timeout_which_is_told_but_is_no_failure() {
+    let simulation =
+        with_worker(async |worker| timeout(ms(500), worker.answer_after(600)).await.expect("too late"));
+    assert_has(&evidence_of(&simulation), &["may have caused this failure", "too late"]);
+}
+
+#[sim_tokio::test]
+fn node_blocks_for_a_slow_worker_of_the_test() {
+    let simulation = with_worker(async |worker| {
+        let (answer, answered) = mpsc::channel();
+        worker.send(move || {
+            thread::sleep(ms(250));
+            let _ = answer.send(());
+        });
+        answered.recv().unwrap(); // Blocks.
+    });
+    assert_has(&evidence_of(&simulation), &[&line_of("Blocks.")]);
+}
+
+#[sim_tokio::test]
+fn worker_that_another_thread_of_the_process_has_started() {
+    let worker = thread::spawn(Worker::start).join().unwrap();
+    assert_undecided(&several(move |_| {
+        let worker = worker.clone();
+        async move {
+            let mut answer = Box::pin(worker.answer_after(1));
+            while timeout(ms(1), &mut answer).await.is_err() {}
+        }
+    }));
+}
+
+#[sim_tokio::test]
+fn closure_of_each_node_starts_its_worker() {
+    assert_undecided(&several(|_| {
+        let worker = Worker::start();
+        async move { worker.answer_after(0).await }
+    }));
+}
+
+#[sim_tokio::test]
+fn closure_starts_a_worker_in_a_shared_value() {
+    assert_undecided(&several(|me: Node| {
+        let worker = me.shared::<std::cell::OnceCell<Worker>>().get_or_init(Worker::start).clone();
+        async move { worker.answer_after(0).await }
+    }));
+}
+
+#[sim_tokio::test]
+fn pool_of_the_test_polls_and_wakes() {
+    let pool = own_pool();
+    assert_undecided(&several(move |_| {
+        let pool = pool.clone();
+        async move { assert_eq!(double_in(&pool, 2).await, 4) }
+    }));
+}
+
+#[sim_tokio::test]
+fn pool_of_the_test_polls_and_so_do_the_nodes() {
+    let pool = own_pool();
+    let simulation = several(move |_| {
+        let pool = pool.clone();
+        async move { result_of(submit(&pool, || ())).await }
+    });
+    assert_has(&evidence_of(&simulation), &["a real thread polls"]);
+}
+
+// Harmless threads.
+
+#[sim_tokio::test]
+fn writer_of_logs_only_receives_and_no_seed_runs_twice() {
+    static LINES: AtomicU32 = AtomicU32::new(0);
+    assert_passes(&with_worker(async |writer| {
+        for _ in 0..5 {
+            LINES.fetch_add(1, SeqCst);
+            writer.send(|| {});
+            sleep(ms(10)).await;
+        }
+    }));
+    assert_eq!(LINES.load(SeqCst), 4 * 2 * 5);
+}
+
+#[sim_tokio::test]
+fn node_logs_and_then_blocks_for_its_own_thread() {
+    assert_passes(&with_worker(async |writer| {
+        let own = thread::spawn(|| thread::sleep(ms(10)));
+        writer.send(|| {});
+        own.join().unwrap();
+    }));
+}
+
+#[sim_tokio::test]
+fn thread_of_the_test_samples_a_counter() {
+    let counter = Arc::new(AtomicU32::new(0));
+    let sampled = counter.clone();
+    thread::spawn(move || {
+        while sampled.load(SeqCst) < u32::MAX {
+            thread::sleep(std::time::Duration::from_micros(50));
+        }
+    });
+    assert_passes(&several(move |_| {
+        let counter = counter.clone();
+        async move { _ = counter.fetch_add(1, SeqCst) }
+    }));
+}
+
+#[sim_tokio::test]
+fn shared_value_wakes_a_dead_node_at_its_drop() {
+    type Senders = std::cell::RefCell<Vec<Box<dyn std::any::Any>>>;
+    struct WakeOnDrop(std::task::Waker);
+    impl Drop for WakeOnDrop {
+        fn drop(&mut self) {
+            self.0.wake_by_ref();
+        }
+    }
+
+    let _idle = Worker::start();
+    assert_fails(&several(|me: Node| async move {
+        let waker = std::future::poll_fn(|cx| std::task::Poll::Ready(cx.waker().clone())).await;
+        me.shared::<Senders>().borrow_mut().push(Box::new(WakeOnDrop(waker)));
+        assert_eq!(me.id.0, 1, "a bug of its own");
+    }));
+}
+
+#[sim_tokio::test]
+fn bug_beside_a_writer_of_logs_and_a_poller_is_a_failure() {
+    let _poller = own_pool();
+    assert_fails(&with_worker(async |writer| {
+        writer.send(|| {});
+        timeout(ms(100), std::future::pending::<()>()).await.expect("a bug of its own");
+    }));
+}

@@ -1,0 +1,174 @@
+//! Real threads that a test has started, and that may do work for its simulation.
+//!
+//! Each thread keeps a list of those that it has started last. Once such a thread is *observed*, its sleeps and wakes are noted, and it
+//! goes on a little later after each wake. Otherwise it could answer before the code that has woken it waits, and so leave no sign.
+//!
+//! Only Linux lists threads, and only those that can be joined, as all of std can.
+//!
+//! Invariant: the functions for `interpose` make no system call on a thread that is not observed, since that may be a simulated one.
+
+use std::cell::Cell;
+use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU64, AtomicUsize, Ordering::Relaxed};
+use std::time::Duration;
+
+use crate::watch::unwatched;
+
+const MOST_LISTED: usize = 32;
+
+/// A thread, by the id of its clock for CPU time. Unlike a `pthread_t`, that can still be used after its end.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct RealThread(i32);
+
+thread_local! {
+    /// The latest comes first, and 0 is none.
+    static STARTED: Cell<[i32; MOST_LISTED]> = const { Cell::new([0; _]) };
+}
+
+struct Observed {
+    id: AtomicI32,
+    /// It was woken, and has not waited for another wake since.
+    is_at_work: AtomicBool,
+}
+
+static OBSERVED: [Observed; 4 * MOST_LISTED] =
+    [const { Observed { id: AtomicI32::new(0), is_at_work: AtomicBool::new(false) } }; _];
+static EVER_OBSERVED: AtomicUsize = AtomicUsize::new(0);
+static SLEEPS: AtomicU64 = AtomicU64::new(0);
+
+impl RealThread {
+    /// Those that the calling thread has started last. They may have ended.
+    pub fn started_by_caller() -> Vec<Self> {
+        STARTED.get().into_iter().filter(|id| *id != 0).map(Self).collect()
+    }
+
+    /// Observes it, unless it has ended. Returns whether it lives.
+    pub fn observe(self) -> bool {
+        let lives = system::lives(self);
+        if lives && self.observed().is_none() {
+            let observed = &OBSERVED[EVER_OBSERVED.fetch_add(1, Relaxed) % OBSERVED.len()];
+            observed.is_at_work.store(false, Relaxed);
+            observed.id.store(self.0, Relaxed);
+        }
+        lives
+    }
+
+    fn observed(self) -> Option<&'static Observed> {
+        OBSERVED.iter().find(|observed| observed.id.load(Relaxed) == self.0)
+    }
+}
+
+/// Whether an observed thread is still busy with that for which it was woken.
+pub fn is_any_at_work() -> bool {
+    let lives = |observed: &Observed| unwatched(|| system::lives(RealThread(observed.id.load(Relaxed))));
+    OBSERVED.iter().any(|observed| observed.is_at_work.load(Relaxed) && lives(observed))
+}
+
+/// How often observed threads have gone on by themselves, after a sleep or a timeout.
+pub fn sleeps() -> u64 {
+    SLEEPS.load(Relaxed)
+}
+
+/// Lets real time pass, also within a simulation.
+#[expect(clippy::disallowed_methods, reason = "real threads need real time")]
+pub fn pause(duration: Duration) {
+    unwatched(|| std::thread::sleep(duration));
+}
+
+#[cfg(all(interposed, target_os = "linux"))]
+pub(crate) use self::system::{around_wait, note_sleep, note_start};
+
+#[cfg(all(interposed, target_os = "linux"))]
+#[allow(unsafe_code, reason = "it asks libc about threads")]
+mod system {
+    use std::ffi::{c_int, c_long};
+
+    use libc::{pthread_attr_t, pthread_t};
+
+    use super::*;
+    use crate::watch::has_process_clock;
+
+    /// Far longer than a task takes from the wake of a thread to its own wait.
+    const DELAY: libc::timespec = libc::timespec { tv_sec: 0, tv_nsec: 500_000 };
+
+    unsafe extern "C" {
+        fn pthread_attr_getdetachstate(attributes: *const pthread_attr_t, state: *mut c_int) -> c_int;
+    }
+
+    pub(super) fn lives(thread: RealThread) -> bool {
+        // SAFETY: the result may be null, and Linux checks the id.
+        unsafe { libc::clock_getres(thread.0, std::ptr::null_mut()) == 0 }
+    }
+
+    /// # Safety
+    /// `thread` has neither been joined nor ended as a detached one.
+    unsafe fn real_thread(thread: pthread_t) -> Option<RealThread> {
+        let mut id = 0;
+        // SAFETY: says the caller.
+        (unsafe { libc::pthread_getcpuclockid(thread, &raw mut id) } == 0).then_some(RealThread(id))
+    }
+
+    /// # Safety
+    /// These are the arguments of a `pthread_create` that has just succeeded.
+    pub(crate) unsafe fn note_start(thread: *const pthread_t, attributes: *const pthread_attr_t) {
+        // Without attributes it is a thread of C code, which often detaches itself.
+        if attributes.is_null() || has_process_clock() {
+            return;
+        }
+        let mut state = libc::PTHREAD_CREATE_DETACHED;
+        // SAFETY: says the caller, whose own caller cannot have joined the thread yet.
+        let started = unsafe {
+            pthread_attr_getdetachstate(attributes, &raw mut state);
+            (state == libc::PTHREAD_CREATE_JOINABLE).then(|| real_thread(*thread)).flatten()
+        };
+
+        if let Some(RealThread(id)) = started {
+            let mut list = STARTED.get();
+            list.rotate_right(1);
+            list[0] = id;
+            STARTED.set(list);
+        }
+    }
+
+    fn caller() -> Option<&'static Observed> {
+        // A simulated process inherits the list, but its threads have other ids.
+        if EVER_OBSERVED.load(Relaxed) == 0 || has_process_clock() {
+            return None;
+        }
+        // SAFETY: the calling thread lives.
+        unsafe { real_thread(libc::pthread_self()) }?.observed()
+    }
+
+    /// The calling thread has slept.
+    pub(crate) fn note_sleep() {
+        if caller().is_some() {
+            SLEEPS.fetch_add(1, Relaxed);
+        }
+    }
+
+    /// Calls `wait`, which waits on a futex, and keeps its result and `errno`.
+    pub(crate) fn around_wait(wait: impl FnOnce() -> c_long) -> c_long {
+        caller().inspect(|observed| observed.is_at_work.store(false, Relaxed));
+        let result = wait();
+
+        // It may have become observed meanwhile.
+        let Some(observed) = caller() else { return result };
+        // SAFETY: every thread has its `errno`.
+        if result == -1 && unsafe { *libc::__errno_location() } == libc::ETIMEDOUT {
+            SLEEPS.fetch_add(1, Relaxed);
+            return result;
+        }
+        observed.is_at_work.store(true, Relaxed);
+        if result == 0 {
+            // SAFETY: it waits for no descriptors. Unlike a sleep, it is not intercepted, and so not counted.
+            unsafe { libc::ppoll(std::ptr::null_mut(), 0, &DELAY, std::ptr::null()) };
+        }
+        result
+    }
+}
+
+#[cfg(not(all(interposed, target_os = "linux")))]
+mod system {
+    pub(super) fn lives(_: super::RealThread) -> bool {
+        false
+    }
+}

@@ -115,6 +115,17 @@ pub fn needs_own_threads(what: &str) {
     end_task_node(NODE_PROCESS, what, HELP);
 }
 
+/// The same for a node that depends on a thread which no node has started.
+#[doc(hidden)]
+pub fn needs_no_real_thread(what: &str) {
+    end_task_node(NODE_PROCESS, what, START_THREADS_INSIDE);
+}
+
+/// The help for that.
+#[doc(hidden)]
+pub const START_THREADS_INSIDE: &str = "a thread that the test or the closure of a node has started is real, and no seed repeats it. \
+    Start it within the node's future, as in `on_tokio_task(async { let pool = Pool::new(); .. })`";
+
 const USE_PROCESS: &str =
     "use `on_tokio` in place of `on_tokio_task`, or run an `async fn` test without `SIM_TOKIO=task`";
 

@@ -283,7 +283,7 @@ impl Core {
         let scripted = Script::of(&world.handle()).struck(world.handle().now_ns());
         let sample = world.handle().device::<Net>().take_sample();
         let traffic = (sample.count, self.in_words().frequent(sample.messages.into()));
-        threads.note_nodes(&world.handle(), &run);
+        threads.note_nodes(&world.handle(), &run, self.is_test);
         let mut report = world.finish();
         report.findings.traffic = traffic;
         if self.premises_fail {

@@ -155,11 +155,11 @@ impl StartedThreads {
     }
 
     /// At the end of the run.
-    pub(super) fn note_nodes(&self, world: &Handle, run: &CoreRun) {
+    pub(super) fn note_nodes(&self, world: &Handle, run: &CoreRun, is_test: bool) {
         self.contact.pause_at_end();
         let mut census = self.census.borrow_mut();
         census.starters.note_nodes(world, run);
-        census.signs = self.contact.signs();
+        census.signs = self.contact.signs(is_test);
     }
 
     /// After the run. A thread that never ends keeps its world, and so this device.
@@ -208,10 +208,7 @@ impl Pools {
             witnesses.iter().filter(has_other_threads).for_each(|witness| self.repeat(witness, repeat));
         }
         let of_static = self.remembered.get().cloned().or_else(|| self.doubt(report));
-        let probe = |pauses| {
-            let (report, census) = repeat(timeline, Repeat::WithPauses(pauses));
-            (report, census.signs)
-        };
+        let probe = |pauses| repeat(timeline, Repeat::WithPauses(pauses)).0;
         let of_others = || {
             let real = self.real_threads.dependence(census.signs, report, &probe);
             let evidence = real.or_else(|| self.shared_thread(timeline, &census.starters, report, repeat))?;
@@ -319,6 +316,8 @@ impl Pools {
 }
 
 fn note_of_failure(report: &RunReport) -> Option<String> {
-    let Failure { property, evidence, .. } = report.findings.first().filter(|it| it.category.is_failure())?;
-    Some(format!("\n  note: that may have caused this failure: {property}: {evidence}"))
+    let failure = report.findings.first().filter(|it| it.category.is_failure())?;
+    // The list of all that waits in a stuck run would hide the rest.
+    let details = if failure.category == Category::Stuck { "the run is stuck" } else { &failure.evidence };
+    Some(format!("\n  note: that may have caused this failure: {}: {details}", failure.property))
 }

@@ -2,6 +2,7 @@
 //!
 //! Each thread keeps a list of those that it has started last. Once such a thread is *observed*, its sleeps and wakes are noted, and it
 //! goes on a little later after each wake. Otherwise it could answer before the code that has woken it waits, and so leave no sign.
+//! It can also be *held* where it has waited or slept.
 //!
 //! Only Linux lists threads, and only those that can be joined, as all of std can.
 //!
@@ -35,6 +36,10 @@ static OBSERVED: [Observed; 4 * MOST_LISTED] =
 static EVER_OBSERVED: AtomicUsize = AtomicUsize::new(0);
 static SLEEPS: AtomicU64 = AtomicU64::new(0);
 
+static IS_HOLDING: AtomicBool = AtomicBool::new(false);
+/// How many callers are within [`without_hold`].
+static EXEMPTIONS: AtomicUsize = AtomicUsize::new(0);
+
 impl RealThread {
     /// Those that the calling thread has started last. They may have ended.
     pub fn started_by_caller() -> Vec<Self> {
@@ -57,10 +62,51 @@ impl RealThread {
     }
 }
 
-/// Whether an observed thread is still busy with that for which it was woken.
-pub fn is_any_at_work() -> bool {
+/// Calls `wait` while an observed thread is busy with that for which it was woken. `wait` takes at most the given time, and returns
+/// whether it is done. So does this.
+pub fn await_work(wait: &dyn Fn(Duration) -> bool) -> bool {
+    const PART: Duration = Duration::from_millis(10);
+    const MOST_PARTS: u32 = 300;
+
     let lives = |observed: &Observed| unwatched(|| system::lives(RealThread(observed.id.load(Relaxed))));
-    OBSERVED.iter().any(|observed| observed.is_at_work.load(Relaxed) && lives(observed))
+    for _ in 0..MOST_PARTS {
+        if !OBSERVED.iter().any(|observed| observed.is_at_work.load(Relaxed) && lives(observed)) {
+            return false;
+        }
+        if wait(PART) {
+            return true;
+        }
+    }
+
+    // Its work may have no end, and should not delay the next caller too.
+    OBSERVED.iter().for_each(|observed| observed.is_at_work.store(false, Relaxed));
+    false
+}
+
+/// Waits until no observed thread is at work.
+pub fn await_rest() {
+    await_work(&|time| {
+        pause(time);
+        false
+    });
+}
+
+/// Holds all observed threads while `code` runs, for at most five seconds. Only one caller may do so at a time.
+pub fn with_hold<R>(code: impl FnOnce() -> R) -> R {
+    IS_HOLDING.store(true, Relaxed);
+    // Those that are about to go on.
+    pause(Duration::from_millis(2));
+    let result = code();
+    IS_HOLDING.store(false, Relaxed);
+    result
+}
+
+/// Lets them go on during `wait`, since one may hold a lock that the caller needs.
+pub fn without_hold<R>(wait: impl FnOnce() -> R) -> R {
+    EXEMPTIONS.fetch_add(1, Relaxed);
+    let result = wait();
+    EXEMPTIONS.fetch_sub(1, Relaxed);
+    result
 }
 
 /// How often observed threads have gone on by themselves, after a sleep or a timeout.
@@ -89,6 +135,7 @@ mod system {
 
     /// Far longer than a task takes from the wake of a thread to its own wait.
     const DELAY: libc::timespec = libc::timespec { tv_sec: 0, tv_nsec: 500_000 };
+    const DELAYS_OF_HOLD: u32 = 10_000;
 
     unsafe extern "C" {
         fn pthread_attr_getdetachstate(attributes: *const pthread_attr_t, state: *mut c_int) -> c_int;
@@ -138,9 +185,26 @@ mod system {
         unsafe { real_thread(libc::pthread_self()) }?.observed()
     }
 
+    fn delay() {
+        // SAFETY: it waits for no descriptors. Unlike a sleep, it is not intercepted, and so not counted.
+        unsafe { libc::ppoll(std::ptr::null_mut(), 0, &DELAY, std::ptr::null()) };
+    }
+
+    fn await_end_of_hold() {
+        let mut delays = 0;
+        while IS_HOLDING.load(Relaxed) && EXEMPTIONS.load(Relaxed) == 0 {
+            delay();
+            delays += 1;
+            if delays == DELAYS_OF_HOLD {
+                IS_HOLDING.store(false, Relaxed);
+            }
+        }
+    }
+
     /// The calling thread has slept.
     pub(crate) fn note_sleep() {
         if caller().is_some() {
+            await_end_of_hold();
             SLEEPS.fetch_add(1, Relaxed);
         }
     }
@@ -153,15 +217,16 @@ mod system {
         // It may have become observed meanwhile.
         let Some(observed) = caller() else { return result };
         // SAFETY: every thread has its `errno`.
-        if result == -1 && unsafe { *libc::__errno_location() } == libc::ETIMEDOUT {
-            SLEEPS.fetch_add(1, Relaxed);
-            return result;
+        let errno = unsafe { *libc::__errno_location() };
+        if result == -1 && errno == libc::ETIMEDOUT {
+            note_sleep();
+        } else {
+            observed.is_at_work.store(true, Relaxed);
+            delay();
+            await_end_of_hold();
         }
-        observed.is_at_work.store(true, Relaxed);
-        if result == 0 {
-            // SAFETY: it waits for no descriptors. Unlike a sleep, it is not intercepted, and so not counted.
-            unsafe { libc::ppoll(std::ptr::null_mut(), 0, &DELAY, std::ptr::null()) };
-        }
+        // SAFETY: as above.
+        unsafe { *libc::__errno_location() = errno };
         result
     }
 }

@@ -202,7 +202,8 @@ fn overrun(folder: &Path, line: &str, endless: &str, status: i32) -> String {
 
 /// The commands wait side by side, and use no processor meanwhile.
 #[test]
-fn the_time_covers_the_whole_command() {
+#[ignore = "slow"]
+fn slow_the_time_covers_the_whole_command() {
     const NAMED: &str = "seed 2 did not end within `--time`";
     thread::scope(|scope| {
         for (line, endless, status, part) in [

@@ -102,12 +102,17 @@ impl TaskThread {
 
     /// Carries out the `write` of a waker, which may be that of another node. False for any other write.
     fn wakes_event_loop(&self, [descriptor, address, len, ..]: [u64; 6]) -> bool {
-        let adds_one = len == 8 && self.node.context.memory.get::<u64>(address) == Ok(1);
-        let is_wake = adds_one && self.node.all.signal_event(descriptor as c_int).is_some();
+        let is_wake =
+            self.adds_one(address, len) && self.node.all.signal_event(descriptor as c_int).is_some();
         if is_wake {
             self.check_event(descriptor as c_int);
         }
         is_wake
+    }
+
+    /// Whether these bytes are what a waker writes.
+    fn adds_one(&self, address: u64, len: u64) -> bool {
+        len == 8 && self.node.context.memory.get::<u64>(address) == Ok(1)
     }
 
     fn answer_alive(&self, number: c_long, arguments: [u64; 6]) -> std::result::Result<i64, Killed> {
@@ -302,6 +307,11 @@ impl TaskThread {
             // This node has dropped the last handle to the runtime of another, whose descriptors were closed at its end.
             (libc::SYS_fcntl, FIRST_DESCRIPTOR..) if command == libc::F_GETFD => 0,
             (libc::SYS_close, FIRST_DESCRIPTOR..) => 0,
+
+            (libc::SYS_write, _) if self.adds_one(arguments[1], arguments[2]) => {
+                self.refuse_wake_of_real_runtime(descriptor);
+                self.refuse(FOREIGN_DESCRIPTOR)
+            }
             _ => self.refuse(FOREIGN_DESCRIPTOR),
         }
     }
@@ -310,7 +320,7 @@ impl TaskThread {
     fn may_be_signal_pipe(&self, descriptor: c_int) -> bool {
         let has_threads = !matches!(self.node.threading, Threading::Jobs);
         self.node.event_loop.get().is_none()
-            || has_threads && (SIGNAL_PIPE..=SIGNAL_PIPE + 1).contains(&descriptor)
+            || has_threads && SIGNAL_PIPE.get().is_some_and(|pipe| pipe.contains(&descriptor))
     }
 
     /// `None` unless the call writes to the standard output or error.
@@ -361,6 +371,8 @@ impl TaskThread {
                 0
             }
             libc::SYS_exit_group => self.abandon(),
+            // A pool may complain about the panic below.
+            libc::SYS_write if self.is_spawned() && matches!(arguments[0], 1 | 2) => arguments[2] as i64,
             // At an error, std's `sleep` panics, and so frees the thread without running on. A second panic would abort.
             libc::SYS_nanosleep | libc::SYS_clock_nanosleep if thread::panicking() => 0,
             _ => self.print(number, arguments).unwrap_or(error(libc::EIO)),

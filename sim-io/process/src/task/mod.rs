@@ -12,7 +12,7 @@
 //! | `thread` | a fiber as a task: its waits, and its end |
 //! | `threads` | the threads of a test's body, which can switch at each atomic operation |
 //! | `spawned` | the threads of a node in a `Simulation`, which take turns at their waits |
-//! | `real` | the signs that such a node depends on a real thread |
+//! | `real` | the waits and wakes between such a node and real threads |
 //! | `calls` | answers system calls |
 //! | `shortcuts` | the three most frequent ones |
 //! | `support` | which calls a task node can make |

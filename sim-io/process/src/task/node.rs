@@ -4,7 +4,7 @@ use std::cell::{Cell, OnceCell, RefCell};
 use std::ffi::c_int;
 use std::ops::Range;
 use std::rc::{Rc, Weak};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::task::Waker;
 
 use sim_io::moments::NodeTurns;
@@ -40,8 +40,8 @@ const FIRST_PLACE_OF_PROBE: usize = 1 << 14;
 pub(super) const FIRST_DESCRIPTOR_OF_PROBE: c_int =
     FIRST_DESCRIPTOR + FIRST_PLACE_OF_PROBE as c_int * DESCRIPTORS_EACH;
 
-/// tokio's real pipe for signals has this descriptor and the next. They are above those that a test has by chance, and below the usual limit.
-pub const SIGNAL_PIPE: c_int = 1_000;
+/// The descriptors of tokio's real pipe for signals.
+pub static SIGNAL_PIPE: OnceLock<[c_int; 2]> = OnceLock::new();
 
 /// One start of a task node.
 pub(super) struct TaskNode {

@@ -1,21 +1,54 @@
-//! The signs that a task node depends on a real thread: its wakes of such threads, and theirs of it.
+//! The waits and wakes between a task node and real threads.
 //!
-//! Not here: the probes that judge them (`simulation/pools/real_threads.rs` in crate `sim-io`).
+//! A real thread may hold a lock of the node, or have to empty its channel. So a node beside such threads first waits in reality, and no
+//! virtual time passes. If that ends any other wait, the node has got an answer, and the run is undecided.
+//!
+//! Not here: the dependences that only a second run shows (`simulation/pools/real_threads.rs` in crate `sim-io`).
 
+use std::backtrace::Backtrace;
 use std::ffi::c_int;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
+use sim_guard::real_threads::{await_work, without_hold};
+use sim_guard::unwatched;
+use sim_io::simulation::pools::Site;
 use sim_io::simulation::pools::real_threads::{note_answer, note_real_wake};
+use sim_ordered::OrderedMap;
 use sim_runtime::export::is_exporting;
+use sim_runtime::external::{needs_no_real_thread, without_watchdog};
 
 use super::escaped;
 use super::node::FIRST_DESCRIPTOR_OF_PROBE;
 use super::thread::TaskThread;
-use crate::native::fiber::{Word, is_fiber};
+use crate::native::callers;
+use crate::native::fiber::{Fiber, Word, is_fiber, signal_real_event};
 
-/// What a `Mutex` of std and the locks of libc expect.
-const CONTENDED: u32 = 2;
-/// What parking_lot expects, for its locks and all else.
-const PARKED: u32 = 1;
+/// What a `Mutex` of std expects, and what parking_lot does.
+const EXPECTED_BY_LOCKS: [u32; 2] = [2, 1];
+
+/// A wait within one of these gets no answer.
+const LOCKS_AND_SENDS: [&str; 6] =
+    ["_contended", "raw_mutex::", "raw_rwlock::", "sys::sync::once", ">::send\n", "::blocking_send"];
+
+const REAL_WAIT: Duration = Duration::from_millis(50);
+/// Each has cost a [`REAL_WAIT`]. After so many, new sites get none.
+const MOST_OWN_SITES: usize = 40;
+
+/// What has ended the first wait at a site.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Ending {
+    /// No real thread, so probably one of the node.
+    Own,
+    Release,
+    Answer,
+}
+
+static SITES: Mutex<OrderedMap<Site, Ending>> = Mutex::new(OrderedMap::new());
+
+fn sites() -> MutexGuard<'static, OrderedMap<Site, Ending>> {
+    SITES.lock().unwrap_or_else(PoisonError::into_inner)
+}
 
 /// Code outside all worlds wakes the event loop that has this `eventfd`.
 pub(super) fn note_event(descriptor: c_int) {
@@ -31,39 +64,69 @@ pub(super) fn note_event(descriptor: c_int) {
 }
 
 impl TaskThread {
-    /// The thread has woken a real one at `futex`, which may also be that of another run. The caller may be `malloc`.
-    pub(super) fn note_wake_of_real_thread(&self, futex: u64) {
-        if let Some(contact) = &self.node.contact {
-            contact.note_wake();
-            self.woken_futex.set(Some(futex));
-        }
-    }
-
     /// The thread is about to wait on `word`, which is none of libc's locks. Returns whether that has changed meanwhile.
     pub(super) fn await_real_thread(&self, word: Word) -> bool {
-        let Some((contact, futex)) = self.node.contact.as_ref().zip(self.woken_futex.get()) else {
+        // Another test may have started the thread that it has woken. But seeds that share a lock wake each other, too.
+        let has_given_work = self.woken_futex.get().is_some() && !EXPECTED_BY_LOCKS.contains(&word.expected);
+        let is_beside_threads =
+            self.node.contact.as_ref().is_some_and(|it| it.has_real_threads() || has_given_work);
+        if !is_beside_threads || self.node.is_over.get() {
             return false;
-        };
-        // Seeds that share a lock wake each other all the time.
-        if word.expected != CONTENDED && (word.expected != PARKED || contact.has_real_threads()) {
-            contact.note_block();
         }
 
-        // The run stands still meanwhile, so none of its own threads changes the word.
-        let is_answered =
-            contact.await_answer(futex, &|time| word.wait_in_reality(time) && word.has_changed());
-        if is_answered {
-            sim_guard::unwatched(note_answer);
+        let ending = unwatched(|| wait_in_reality(word));
+        if ending == Ending::Answer {
+            self.refuse_with(needs_no_real_thread, "waits for a real thread");
         }
-        is_answered
+        ending == Ending::Release
+    }
+
+    /// The thread writes what a waker does to a `descriptor` that is not its own. Returns unless that is a real `eventfd`.
+    pub(super) fn refuse_wake_of_real_runtime(&self, descriptor: c_int) {
+        let target = || unwatched(|| std::fs::read_link(format!("/proc/self/fd/{descriptor}")));
+        if self.node.contact.is_some()
+            && target().is_ok_and(|target| target.as_os_str() == "anon_inode:[eventfd]")
+        {
+            // The runtime counts as woken already, so no later run would wake it.
+            signal_real_event(descriptor);
+            self.refuse_with(needs_no_real_thread, "wakes a runtime that has real threads");
+        }
     }
 
     /// After the thread has run.
     #[inline]
     pub(super) fn let_real_threads_run(&self) {
         let futex = self.woken_futex.take();
-        if let Some(contact) = self.node.contact.as_ref().filter(|contact| contact.is_probe()) {
-            contact.pause_after_poll(futex);
+        if let Some(contact) = self.node.contact.as_ref().filter(|it| futex.is_some() || it.is_probe()) {
+            contact.note_poll(futex);
         }
     }
+}
+
+/// The run stands still meanwhile, so none of its own threads changes the word.
+fn wait_in_reality(word: Word) -> Ending {
+    let site = callers::hash();
+    let known = {
+        let sites = sites();
+        let is_spent = || sites.values().filter(|ending| **ending == Ending::Own).count() >= MOST_OWN_SITES;
+        sites.get(&site).copied().or_else(|| is_spent().then_some(Ending::Own))
+    };
+    if known == Some(Ending::Own) {
+        return Ending::Own;
+    }
+
+    let wait = |time| word.wait_in_reality(time) && word.has_changed();
+    if !without_hold(|| wait(REAL_WAIT) || await_work(&wait)) {
+        sites().entry(site).or_insert(Ending::Own);
+        return Ending::Own;
+    }
+
+    known.unwrap_or_else(|| {
+        let backtrace = Backtrace::force_capture();
+        let mut stack = String::new();
+        Fiber::call_outside(&mut || stack = without_watchdog(|| unwatched(|| backtrace.to_string())));
+
+        let is_release = LOCKS_AND_SENDS.iter().any(|name| stack.contains(name));
+        *sites().entry(site).or_insert(if is_release { Ending::Release } else { Ending::Answer })
+    })
 }

@@ -107,7 +107,7 @@ pub(super) struct TaskThread {
     pub(super) may_start_thread: Cell<bool>,
     /// Of the thread that it is about to spawn.
     pub(super) site_of_spawn: Cell<Site>,
-    /// Where it has woken a real thread, since it last waited.
+    /// Where it has woken a real thread since it last waited. That may be the thread of another run.
     pub(super) woken_futex: Cell<Option<u64>>,
     /// It is never resumed.
     pub(super) is_abandoned: Cell<bool>,
@@ -290,7 +290,7 @@ impl Kernel for TaskThread {
     }
 
     fn note_real_wake(&self, address: u64) {
-        self.note_wake_of_real_thread(address);
+        self.woken_futex.set(Some(address));
     }
 
     fn point(&self, access: Access) {

@@ -2,10 +2,10 @@
 //!
 //! A run does not wait for such a thread, so real time decides when its answer comes. But a thread that only receives, as a writer of
 //! logs does, is harmless. So a run with a [`Sign`] is repeated as a *probe*, which pauses to give real threads time. It shows a
-//! dependence if a real thread ends a wait of its nodes, or if one polls and the pauses change the course of the run.
+//! dependence if a real thread wakes one of its nodes, or if further probes, which hold those threads, agree on another course.
 //!
 //! Invariant: a process has one probe at a time.
-//! Not here: which threads a test has (`real_threads` in crate `sim-guard`); the waits and wakes (`task/real.rs` in crate `sim-process`).
+//! Not here: which threads a test has (`real_threads` in crate `sim-guard`); a node that blocks (`task/real.rs` in crate `sim-process`).
 
 use std::backtrace::Backtrace;
 use std::cell::{Cell, RefCell};
@@ -15,7 +15,8 @@ use std::time::Duration;
 
 use sim_ordered::OrderedMap;
 use sim_runner::isolation::awaiting_other_runs;
-use sim_runtime::ambient::real_threads::{RealThread, is_any_at_work, pause, sleeps};
+use sim_runtime::ambient::real_threads::{RealThread, await_rest, pause, sleeps, with_hold};
+use sim_runtime::external::START_THREADS_INSIDE;
 use sim_runtime::frames::Frames;
 use sim_runtime::switches::has_started_real_threads;
 use sim_runtime::verdict::RunReport;
@@ -27,38 +28,30 @@ use crate::simulation::Core;
 const PAUSES_FOR_THREAD: usize = 2;
 const PAUSES_FOR_ALL: usize = 8;
 
-/// How long it waits for threads that are at work: once before it begins, and once for all its pauses.
-const TIME_FOR_WORK: Duration = Duration::from_secs(3);
-const PART_OF_PAUSE: Duration = Duration::from_millis(10);
-
 /// A new thread gets this time to reach its first wait. Work that it finds there before needs no wake.
 const TIME_TO_BEGIN: Duration = Duration::from_millis(10);
 
-/// A thread that releases a lock ends a wait too, but gives no answer.
-const FUNCTIONS_OF_LOCKS: [&str; 4] = ["_contended", "raw_mutex::", "raw_rwlock::", "sys::sync::once"];
-
-const HELP: &str = "help: start threads and pools within the node's future, as in `on_tokio_task(async { let pool = Pool::new(); .. })`";
+/// Runs can differ for other reasons, such as the order of addresses. Then so many rarely agree.
+const HELD_PROBES: usize = 3;
 
 /// How often real threads have woken the event loop of any task node.
 static WAKES: AtomicU64 = AtomicU64::new(0);
 static ONE_PROBE: Mutex<()> = Mutex::new(());
-/// Where real threads have ended waits of the current probe.
-static ANSWERS: Mutex<Option<Vec<Backtrace>>> = Mutex::new(None);
+/// Where a real thread has woken a node of the current probe.
+static ANSWER: Mutex<Option<Backtrace>> = Mutex::new(None);
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A real thread wakes the event loop of a task node. Only for a probe can it tell the run.
+/// The caller is a real thread that wakes the event loop of a task node, in any run but a probe.
 pub fn note_real_wake() {
     WAKES.fetch_add(1, Ordering::Relaxed);
 }
 
-/// The caller is a real thread that ends a wait of the probe, or is the one that has waited.
+/// The same in a probe.
 pub fn note_answer() {
-    if let Some(answers) = lock(&ANSWERS).as_mut().filter(|answers| answers.len() < PAUSES_FOR_ALL) {
-        answers.push(Backtrace::force_capture());
-    }
+    lock(&ANSWER).get_or_insert_with(Backtrace::force_capture);
 }
 
 /// Why a run may depend on a real thread.
@@ -66,20 +59,21 @@ pub fn note_answer() {
 enum Sign {
     /// One has woken a task node meanwhile, maybe of another run.
     Wake,
-    /// A node has woken one, and then blocked.
-    Wait,
     /// The run has failed while one lived.
     Failure,
     /// One has gone on by itself, as it does if it polls.
     Sleep,
+    /// A node has woken one.
+    Work,
 }
 
 impl Sign {
-    /// Of one simulation. A harmless thread can give the last two in every run.
+    /// Of one simulation. A harmless thread can give all but the first in every run.
     fn most_probes(self) -> u32 {
         match self {
-            Self::Wake | Self::Wait => 8,
+            Self::Wake => 8,
             Self::Failure | Self::Sleep => 2,
+            Self::Work => 1,
         }
     }
 }
@@ -110,15 +104,12 @@ pub struct Contact {
     /// [`WAKES`] and [`sleeps`] at the start of its first task node.
     counts_before: Cell<Option<(u64, u64)>>,
     has_real_threads: Cell<bool>,
-    has_woken: Cell<bool>,
-    has_blocked: Cell<bool>,
+    has_given_work: Cell<bool>,
     /// Only a probe has the rest.
     pauses: Cell<Option<Pauses>>,
-    /// The futexes for which it has paused.
+    /// How often it has paused for the thread at each futex.
     woken: RefCell<OrderedMap<u64, usize>>,
-    /// Of [`TIME_FOR_WORK`].
-    spent: Cell<Duration>,
-    /// What short polls have added up to.
+    /// What short pauses have added up to.
     due: Cell<Duration>,
 }
 
@@ -150,46 +141,23 @@ impl Contact {
         self.has_real_threads.get()
     }
 
-    /// A node wakes a real thread. The caller may be `malloc`.
-    pub fn note_wake(&self) {
-        self.has_woken.set(true);
-    }
-
-    /// It blocks right after that.
-    pub fn note_block(&self) {
-        self.has_blocked.set(true);
-    }
-
-    /// Gives the thread that a node has woken at `futex` time for its answer, if the run is a probe. `wait` takes at most the given time, and
-    /// returns whether the answer has come. So does this.
-    pub fn await_answer(&self, futex: u64, wait: &dyn Fn(Duration) -> bool) -> bool {
-        let Some(pauses) = self.pauses.get() else { return false };
-        let mut woken = self.woken.borrow_mut();
-        if woken.values().sum::<usize>() == PAUSES_FOR_ALL || woken.get(&futex) == Some(&PAUSES_FOR_THREAD) {
-            return false;
-        }
-        *woken.entry(futex).or_default() += 1;
-
-        let mut is_answered = wait(pauses.for_answer);
-        while !is_answered && is_any_at_work() && self.spent.get() < TIME_FOR_WORK {
-            self.spent.update(|spent| spent + PART_OF_PAUSE);
-            is_answered = wait(PART_OF_PAUSE);
-        }
-        is_answered
-    }
-
-    /// After a poll of a task node in a probe, which may have woken a real thread at a `futex`.
-    pub fn pause_after_poll(&self, futex: Option<u64>) {
+    /// After a poll of a task node, which may have woken a real thread at a `futex`. A probe pauses.
+    pub fn note_poll(&self, futex: Option<u64>) {
         const SHORTEST: Duration = Duration::from_millis(1);
 
-        // The real thread notes its answer itself.
-        let wait = |time| {
-            pause(time);
-            false
-        };
-        futex.inspect(|futex| _ = self.await_answer(*futex, &wait));
+        self.has_given_work.update(|has| has || futex.is_some());
+        let Some(pauses) = self.pauses.get().filter(|pauses| !pauses.for_answer.is_zero()) else { return };
+        let mut woken = self.woken.borrow_mut();
+        if let Some(futex) = futex
+            && woken.values().sum::<usize>() < PAUSES_FOR_ALL
+            && woken.get(&futex) != Some(&PAUSES_FOR_THREAD)
+        {
+            *woken.entry(futex).or_default() += 1;
+            pause(pauses.for_answer);
+            await_rest();
+        }
 
-        self.due.update(|due| due + self.pauses.get().unwrap_or_default().after_poll);
+        self.due.update(|due| due + pauses.after_poll);
         if self.due.get() >= SHORTEST {
             pause(self.due.take());
         }
@@ -200,15 +168,14 @@ impl Contact {
         self.pauses.get().inspect(|pauses| pause(pauses.for_answer));
     }
 
-    pub(super) fn signs(&self) -> Signs {
+    /// Each run with a writer of logs gives it work. So that is a sign only in a test, which cannot count its runs afterwards.
+    pub(super) fn signs(&self, is_test: bool) -> Signs {
         let Some((wakes_before, sleeps_before)) = self.counts_before.get() else { return Signs::default() };
-        let has_real_threads = self.has_real_threads.get();
         Signs {
-            has_real_threads,
-            is_woken: WAKES.load(Ordering::Relaxed) > wakes_before,
-            has_blocked: self.has_blocked.get(),
-            // A thread that gets its work by a wake may have timeouts too, as a writer does that flushes now and then.
-            may_be_polled: has_real_threads && sleeps() > sleeps_before && !self.has_woken.get(),
+            has_real_threads: self.has_real_threads.get(),
+            has_wakes: WAKES.load(Ordering::Relaxed) > wakes_before,
+            has_sleeps: sleeps() > sleeps_before,
+            has_work: is_test && self.has_given_work.get(),
         }
     }
 }
@@ -217,18 +184,18 @@ impl Contact {
 #[derive(Copy, Clone, Default)]
 pub(super) struct Signs {
     has_real_threads: bool,
-    is_woken: bool,
-    has_blocked: bool,
-    may_be_polled: bool,
+    has_wakes: bool,
+    has_sleeps: bool,
+    has_work: bool,
 }
 
 impl Signs {
     fn strongest(self, is_failure: bool) -> Option<Sign> {
         let all = [
-            (self.is_woken, Sign::Wake),
-            (self.has_blocked, Sign::Wait),
+            (self.has_wakes, Sign::Wake),
             (self.has_real_threads && is_failure, Sign::Failure),
-            (self.may_be_polled, Sign::Sleep),
+            (self.has_real_threads && self.has_sleeps, Sign::Sleep),
+            (self.has_real_threads && self.has_work, Sign::Work),
         ];
         all.into_iter().find_map(|(is_shown, sign)| is_shown.then_some(sign))
     }
@@ -267,7 +234,7 @@ impl RealThreads {
         &self,
         signs: Signs,
         report: &RunReport,
-        probe: &dyn Fn(Pauses) -> (RunReport, Signs),
+        probe: &dyn Fn(Pauses) -> RunReport,
     ) -> Option<String> {
         let is_failure = report.findings.category().is_failure();
         if let Some(sign) = signs.strongest(is_failure) {
@@ -278,43 +245,38 @@ impl RealThreads {
                 let count = probes.entry((sign, is_failure)).or_default();
                 if self.dependence.get().is_none() && *count < sign.most_probes() {
                     *count += 1;
-                    self.probe(report, probe);
+                    let found = find_dependence(signs, report, probe);
+                    found.map(|what| {
+                        self.dependence.get_or_init(|| format!("{what}\n  help: {START_THREADS_INSIDE}"))
+                    });
                 }
             });
         }
         self.dependence.get().cloned()
     }
+}
 
-    fn probe(&self, report: &RunReport, probe: &dyn Fn(Pauses) -> (RunReport, Signs)) {
-        // Otherwise the work of the probe would queue behind that of earlier runs.
-        let mut waited = Duration::ZERO;
-        while waited.is_zero() || is_any_at_work() && waited < TIME_FOR_WORK {
-            pause(PART_OF_PAUSE);
-            waited += PART_OF_PAUSE;
-        }
+fn find_dependence(signs: Signs, report: &RunReport, probe: &dyn Fn(Pauses) -> RunReport) -> Option<String> {
+    // Otherwise the work of the probe would queue behind that of earlier runs.
+    pause(TIME_TO_BEGIN);
+    await_rest();
 
-        lock(&ANSWERS).replace(Vec::new());
-        let (slow, signs) = probe(Pauses::for_repeat_of(report));
-        let answers = lock(&ANSWERS).take().unwrap_or_default();
-
-        let is_answer = |stack: &String| !FUNCTIONS_OF_LOCKS.iter().any(|name| stack.contains(name));
-        let course = |report: &RunReport| (report.virtual_ns, report.steps);
-        let seed = report.seed;
-        let what = if let Some(stack) = answers.iter().map(Backtrace::to_string).find(is_answer) {
-            let place = Frames::line_of_caller(&stack).map(|line| format!(", at {line}")).unwrap_or_default();
-            format!("a real thread ends the wait of a node in seed {seed}{place}")
-        } else if signs.may_be_polled && course(&probe(Pauses::default()).0) != course(&slow) {
-            format!("a real thread polls, and seed {seed} takes another course if that thread gets more time")
-        } else {
-            return;
-        };
-        self.dependence.get_or_init(|| {
-            format!(
-                "{what}. A thread that the test or the closure of a node has started belongs to no node: it has your machine's \
-                 files, sockets and clock, and no seed repeats it\n  {HELP}"
-            )
-        });
+    lock(&ANSWER).take();
+    let slow = probe(Pauses::for_repeat_of(report));
+    let answer = lock(&ANSWER).take();
+    let seed = report.seed;
+    if let Some(answer) = answer {
+        let place =
+            Frames::line_of_caller(&answer.to_string()).map(|line| format!(" at {line}")).unwrap_or_default();
+        return Some(format!("a real thread wakes a node{place}, as a repeat of seed {seed} has shown"));
     }
+
+    let course = |report: &RunReport| (report.virtual_ns, report.steps, report.findings.category());
+    let held = || course(&with_hold(|| probe(Pauses::default())));
+    let first = signs.has_real_threads.then(held).filter(|first| *first != course(&slow))?;
+    (1..HELD_PROBES).all(|_| held() == first).then(|| {
+        format!("a node depends on a real thread, since seed {seed} takes another course while such threads stand still")
+    })
 }
 
 impl Core {

@@ -4,16 +4,15 @@
 //! left its node (`task/escaped.rs` in `sim-process`). Their arguments are registers, whatever their types
 //! in C.
 
-use std::cell::Cell;
 use std::ffi::{CStr, CString, c_char, c_int, c_long};
 
 use libc::addrinfo;
 use sim_guard::{Real, c_name};
 use sim_io::net::ToSocketAddrs;
-use sim_process::task::{self, FIRST_DESCRIPTOR, SIGNAL_PIPE};
+use sim_process::task::{self, FIRST_DESCRIPTOR};
 use sim_process::task::{answer_confined, has_confined_thread};
 
-use super::note_use_of_runtime;
+use super::{note_use_of_runtime, signal_pipe};
 
 /// Defines `real::$name` for each function.
 macro_rules! real_functions {
@@ -110,6 +109,7 @@ system_calls! {
         after note_use_of_runtime(), or is_of_task_node(fd).then_some(0);
     close(fd) = SYS_close[fd, 0, 0, 0, 0, 0] or is_of_task_node(fd).then_some(0);
     fcntl(fd, what, value) = SYS_fcntl[fd, what, value, 0, 0, 0]
+        after signal_pipe::note_fcntl(fd as c_int, what as c_int),
         or (is_of_task_node(fd) && what as c_int == libc::F_GETFD).then_some(0);
 }
 
@@ -271,40 +271,14 @@ fn address_of(host: &CStr) -> Option<CString> {
     CString::new(address.ip().to_string()).ok()
 }
 
-#[derive(Copy, Clone)]
-enum HighPair {
-    Unwanted,
-    Wanted,
-    Made([c_int; 2]),
-}
-
-thread_local! {
-    static HIGH_PAIR: Cell<HighPair> = const { Cell::new(HighPair::Unwanted) };
-}
-
-/// Calls `code`. If that makes a pair of sockets, it gets numbers that are the same in each start of the test, which are returned.
-pub(super) fn with_high_socket_pair<T>(code: impl FnOnce() -> T) -> (T, Option<[c_int; 2]>) {
-    HIGH_PAIR.set(HighPair::Wanted);
-    let result = code();
-    match HIGH_PAIR.replace(HighPair::Unwanted) {
-        HighPair::Made(pair) => (result, Some(pair)),
-        HighPair::Unwanted | HighPair::Wanted => (result, None),
-    }
-}
-
 #[unsafe(no_mangle)]
 unsafe extern "C" fn socketpair(family: c_int, kind: c_int, protocol: c_int, pair: *mut [c_int; 2]) -> c_int {
     type Function = unsafe extern "C" fn(c_int, c_int, c_int, *mut [c_int; 2]) -> c_int;
     // SAFETY: the type is that of the C function, whose contract the caller keeps. Nobody else has the new descriptors yet.
     unsafe {
         let result = real::socketpair.get::<Function>()(family, kind, protocol, pair);
-        if result == 0 && matches!(HIGH_PAIR.get(), HighPair::Wanted) {
-            for end in &mut *pair {
-                if let high @ 0.. = libc::fcntl(*end, libc::F_DUPFD_CLOEXEC, SIGNAL_PIPE) {
-                    libc::close(std::mem::replace(end, high));
-                }
-            }
-            HIGH_PAIR.set(HighPair::Made(*pair));
+        if result == 0 {
+            signal_pipe::note_pair(&mut *pair);
         }
         result
     }

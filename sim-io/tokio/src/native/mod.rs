@@ -13,7 +13,8 @@
 //! | `paused_clock` | whether tokio's clock is paused |
 //! | `hooks` | our functions in the tables of tokio's tasks |
 //! | `raw_task` | a reference to a task |
-//! | `statics` | tokio's counters and its pipe for signals |
+//! | `statics` | tokio's counters |
+//! | `signal_pipe` | finds its pipe for signals |
 //! | `own_runtimes` | the seeds of the runtimes that a task node builds itself |
 //! | `executable` | tokio's symbols and tables in this process |
 //! | `libc_calls` | the functions of libc that a task node calls most, and those that change files |
@@ -35,6 +36,7 @@ mod paused_clock;
 mod hooks;
 mod raw_task;
 mod statics;
+mod signal_pipe;
 mod own_runtimes;
 mod executable;
 mod libc_calls;
@@ -42,6 +44,7 @@ mod runtime_use;
 mod work;
 
 use std::cell::Cell;
+use std::ffi::c_int;
 use std::future::{pending, poll_fn};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::{Pin, pin};
@@ -108,7 +111,12 @@ static PREPARED: LazyLock<Prepared> = LazyLock::new(|| {
 });
 
 inventory::submit! {
-    ForkHooks { before_fork: || PREPARED.statics.signal_pipe, after_fork }
+    ForkHooks { before_fork, after_fork }
+}
+
+fn before_fork() -> Option<[c_int; 2]> {
+    LazyLock::force(&PREPARED);
+    task::SIGNAL_PIPE.get().copied()
 }
 
 fn after_fork() {

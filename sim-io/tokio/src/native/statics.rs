@@ -5,20 +5,20 @@
 //! | the number of seeds drawn | decides which branch `select!` polls first | it is reset before each seed is drawn |
 //! | the same number in `futures` | decides that for its `select!` | it is set from the run before a thread draws its seed |
 //! | the next id of a task | decides the order in which a runtime drops its tasks | `hooks.rs` orders them; a process begins at 1 |
-//! | the pipe for signals | each runtime copies its descriptor, which a later node lacks | it is made once, under numbers that each node provides |
+//! | the pipe for signals | each runtime copies its descriptor, which a later node lacks | each node provides its numbers |
 #![allow(clippy::disallowed_macros, reason = "it seeds `futures::select!`")]
 
 use std::cell::Cell;
-use std::ffi::c_int;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use futures::FutureExt;
 use futures::future::ready;
+use sim_process::task::SIGNAL_PIPE;
 use tokio::runtime::{Builder, Handle};
 
-use super::{EXECUTABLE, libc_calls};
+use super::{EXECUTABLE, signal_pipe};
 
 thread_local! {
     static IS_SEEDING: Cell<bool> = const { Cell::new(false) };
@@ -28,8 +28,6 @@ pub(super) struct Statics {
     seed_counter: Option<&'static AtomicU32>,
     next_task_id: Option<&'static AtomicU64>,
     seed_counter_of_futures: Option<&'static AtomicU64>,
-    /// `None` without tokio's feature `signal`, or if the test has run a runtime of its own before.
-    pub(super) signal_pipe: Option<[c_int; 2]>,
 }
 
 impl Statics {
@@ -46,8 +44,8 @@ impl Statics {
             .iter()
             .map(|at| unsafe { AtomicU64::from_ptr(EXECUTABLE.loaded(*at) as *mut u64) });
 
-        let (runtime, signal_pipe) =
-            libc_calls::with_high_socket_pair(|| Builder::new_current_thread().enable_all().build());
+        let (runtime, pipe) = signal_pipe::find(|| Builder::new_current_thread().enable_all().build());
+        pipe.inspect(|pipe| _ = SIGNAL_PIPE.set(*pipe));
         let counts_seeds = |counter: &&AtomicU32| {
             let before = counter.load(Ordering::Relaxed);
             drop(Builder::new_current_thread());
@@ -65,7 +63,6 @@ impl Statics {
             seed_counter_of_futures: symbols
                 .seed_counter_of_futures
                 .map(|at| unsafe { AtomicU64::from_ptr(EXECUTABLE.loaded(at) as *mut u64) }),
-            signal_pipe,
         }
     }
 

@@ -2,10 +2,11 @@
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "these threads are real")]
 
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
-use std::sync::{Arc, mpsc};
+use std::sync::{Arc, Mutex, mpsc};
 use std::thread;
 
-use sim_tokio::{Category, Node, Scenario, Simulation};
+use sim_tokio::{Category, Node, Scenario, Simulation, on_tokio};
+use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
@@ -38,6 +39,10 @@ impl Worker {
     }
 }
 
+fn runtime() -> Runtime {
+    Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap()
+}
+
 /// Two nodes that use a worker of the test.
 fn with_worker(main: impl AsyncFn(Worker) + Copy + Send + Sync + 'static) -> Simulation {
     let worker = Worker::start();
@@ -68,10 +73,7 @@ fn line_of(mark: &str) -> String {
 #[sim_tokio::test]
 fn worker_of_the_test_wakes_tasks_and_its_line_is_named() {
     let evidence = evidence_of(&with_worker(async |worker| worker.answer_after(0).await));
-    assert_has(
-        &evidence,
-        &["a real thread ends the wait of a node", &line_of("Wakes."), "within the node's future"],
-    );
+    assert_has(&evidence, &["a real thread wakes a node", &line_of("Wakes."), "within the node's future"]);
 
     assert_fails(&several(|_| async { panic!("a bug of its own") }));
 }
@@ -93,7 +95,7 @@ fn node_blocks_for_a_slow_worker_of_the_test() {
         });
         answered.recv().unwrap(); // Blocks.
     });
-    assert_has(&evidence_of(&simulation), &[&line_of("Blocks.")]);
+    assert_has(&evidence_of(&simulation), &["n1 waits for a real thread", &line_of("Blocks.")]);
 }
 
 #[sim_tokio::test]
@@ -140,10 +142,100 @@ fn pool_of_the_test_polls_and_so_do_the_nodes() {
         let pool = pool.clone();
         async move { result_of(submit(&pool, || ())).await }
     });
-    assert_has(&evidence_of(&simulation), &["a real thread polls"]);
+    assert_has(&evidence_of(&simulation), &["takes another course while such threads stand still"]);
+}
+
+#[sim_tokio::test]
+fn node_expects_that_a_worker_is_done_after_a_sleep() {
+    let simulation = with_worker(async |worker| {
+        let done = Arc::new(AtomicU32::new(0));
+        let of_job = done.clone();
+        worker.send(move || {
+            thread::sleep(ms(50));
+            of_job.store(1, SeqCst);
+        });
+        sleep(ms(100)).await;
+        assert_eq!(done.load(SeqCst), 1, "not flushed");
+    });
+    assert_has(&evidence_of(&simulation), &["takes another course", "not flushed"]);
+}
+
+#[sim_tokio::test(seeds = 4)]
+#[should_panic(expected = "a node depends on a real thread")]
+fn node_polls_for_an_answer_that_comes_in_time() -> Simulation {
+    with_worker(async |worker| {
+        let (answer, answered) = mpsc::channel();
+        worker.send(move || _ = answer.send(()));
+        while answered.try_recv().is_err() {
+            sleep(ms(1)).await;
+        }
+    })
+}
+
+#[sim_tokio::test]
+fn node_wakes_a_runtime_of_the_test() {
+    let runtime = Arc::new(runtime());
+    let simulation = several(move |_| {
+        // Its worker must have gone to sleep.
+        sim_tokio::runtime::ambient::real_threads::pause(ms(100));
+        let runtime = runtime.clone();
+        async move { runtime.spawn(async {}).await.unwrap() }
+    });
+    assert_has(
+        &evidence_of(&simulation),
+        &["n1 wakes a runtime that has real threads", "within the node's future"],
+    );
 }
 
 // Harmless threads.
+
+#[sim_tokio::test(seeds = 4)]
+fn node_only_sends() -> Simulation {
+    with_worker(async |writer| writer.send(|| {}))
+}
+
+#[sim_tokio::test]
+fn lock_and_full_channel_of_a_collector_take_no_virtual_time() {
+    let samples = Arc::new(Mutex::new(0));
+    let (sender, receiver) = mpsc::sync_channel(1);
+    let of_collector = samples.clone();
+    thread::spawn(move || {
+        for () in receiver {
+            let _locked = of_collector.lock().unwrap();
+            thread::sleep(ms(1));
+        }
+    });
+
+    assert_passes(&several(move |_| {
+        let (samples, sender) = (samples.clone(), sender.clone());
+        async move {
+            let began = tokio::time::Instant::now();
+            for _ in 0..4 {
+                sender.send(()).unwrap();
+                *samples.lock().unwrap() += 1;
+            }
+            assert_eq!(began.elapsed(), ms(0));
+        }
+    }));
+}
+
+#[sim_tokio::test]
+fn runs_that_differ_for_another_reason_are_not_blamed_on_a_poller() {
+    static STARTS: AtomicU32 = AtomicU32::new(0);
+    let _poller = own_pool();
+    assert_fails(&several(|_| async {
+        sleep(ms(1) * STARTS.fetch_add(1, SeqCst)).await;
+        panic!("a bug of its own");
+    }));
+}
+
+/// Its pipe for signals is older than that which the simulator would make.
+#[sim_tokio::test]
+fn nodes_build_their_runtimes_after_the_test_has_had_one() {
+    drop(runtime());
+    assert_passes(&Simulation::new("process").workloads(1, |_| on_tokio(async { sleep(ms(1)).await })));
+    assert_passes(&several(|_| async { thread::spawn(|| drop(runtime())).join().unwrap() }));
+}
 
 #[sim_tokio::test]
 fn writer_of_logs_only_receives_and_no_seed_runs_twice() {

@@ -390,6 +390,11 @@ fn a_panic_of_a_thread_has_its_line_and_none_of_the_simulator() {
 }
 
 #[test]
+fn a_killed_thread_prints_nothing() {
+    assert_lacks(&output_of("last_words", &[], true), &["the sleep has failed"]);
+}
+
+#[test]
 fn a_pass_names_a_real_thread_that_was_started_before_the_future() {
     const WARNING: &str = "not covered: a thread that a node has started outside the future";
     assert_has(&output_of("thread_of_closure", &[], true), &[WARNING]);
@@ -416,6 +421,18 @@ mod simulations {
     #[ignore = "another test runs it"]
     fn pool() -> Simulation {
         alone(|| async { assert_eq!(Pool::new().double(2).await, Ok(4)) })
+    }
+
+    #[sim_tokio::test(seeds = 1)]
+    #[ignore = "another test runs it"]
+    fn last_words() -> Simulation {
+        alone(|| async {
+            thread::spawn(|| {
+                let _ = std::panic::catch_unwind(|| thread::sleep(1_000 * MS));
+                let _ = std::io::stderr().write_all(b"the sleep has failed\n");
+            });
+            sleep(MS).await;
+        })
     }
 
     #[sim_tokio::test(seeds = 1)]

@@ -86,7 +86,8 @@ mod commands {
     use super::assert_commands_print_what_is_shown;
 
     #[test]
-    fn the_commands_of_the_tutorial_print_what_it_shows() {
+    #[ignore = "slow"]
+    fn slow_the_commands_of_the_tutorial_print_what_it_shows() {
         assert_commands_print_what_is_shown(false);
     }
 

@@ -141,6 +141,13 @@ pub(crate) fn write_to_terminal(number: c_long, arguments: [u64; 6]) -> Option<i
     is_output.then(|| unsafe { real_call(number, &arguments) })
 }
 
+/// Adds 1 to a real `eventfd`.
+pub(crate) fn signal_real_event(descriptor: c_int) {
+    let one = 1_u64;
+    // SAFETY: the call only reads that number.
+    unsafe { real_call(libc::SYS_write, &[descriptor as u64, &raw const one as u64, 8, 0, 0, 0]) };
+}
+
 /// Has Linux run a call of `mmap`, with the real `descriptor` in place of the program's.
 pub(crate) fn map_file(mut arguments: [u64; 6], descriptor: c_int) -> i64 {
     arguments[4] = descriptor as u64;

@@ -47,7 +47,7 @@ use std::{env, io, thread};
 
 pub(crate) use self::arguments::{Buffer, Word};
 pub(crate) use self::housekeeping::{
-    PROCESSORS, generates_untrapped_code, map_file, real_variable, write_to_terminal,
+    PROCESSORS, generates_untrapped_code, map_file, real_variable, signal_real_event, write_to_terminal,
 };
 use self::trap::Selector;
 

@@ -55,7 +55,7 @@ pub(super) struct Pace {
     fruitless_calls: Cell<u32>,
     /// Apart from those, since a lock that another run holds also causes a few.
     pub(super) yields: Cell<u32>,
-    spins: Cell<u32>,
+    pub(super) spins: Cell<u32>,
     failed_calls: Cell<u32>,
     /// All calls of a test.
     calls: Cell<u32>,
@@ -93,6 +93,7 @@ impl TaskThread {
             _ if self.node.is_over.get() => Err(Killed),
             libc::SYS_sched_yield => {
                 self.node.threads.iter().for_each(|threads| threads.give_way(self));
+                self.yield_to_real_threads();
                 self.count_towards_spin(&self.pace.yields, Wait::Call).map(|()| 0)
             }
             _ => self.answer_alive(number, arguments),

@@ -10,7 +10,7 @@ use std::ffi::c_int;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use sim_guard::real_threads::{await_work, without_hold};
+use sim_guard::real_threads::{await_work, pause, without_hold};
 use sim_guard::unwatched;
 use sim_io::simulation::pools::Site;
 use sim_io::simulation::pools::real_threads::{note_answer, note_real_wake};
@@ -32,6 +32,13 @@ const LOCKS_AND_SENDS: [&str; 6] =
     ["_contended", "raw_mutex::", "raw_rwlock::", "sys::sync::once", ">::send\n", "::blocking_send"];
 
 const REAL_WAIT: Duration = Duration::from_millis(50);
+/// A wait for a lock or for room is rarely one for the node's own threads, and a busy machine can keep a real thread waiting.
+const FURTHER_WAIT_FOR_RELEASE: Duration = Duration::from_millis(500);
+
+/// A thread that has yielded so often in a row may spin for a real one, and is about to let virtual time pass.
+const YIELDS_UNTIL_PAUSE: u32 = 200;
+const PAUSE_OF_SPIN: Duration = Duration::from_millis(10);
+
 /// Each has cost a [`REAL_WAIT`]. After so many, new sites get none.
 const MOST_OWN_SITES: usize = 40;
 
@@ -93,6 +100,14 @@ impl TaskThread {
         }
     }
 
+    /// The thread yields. Channels do so while another thread is in the middle of an operation.
+    pub(super) fn yield_to_real_threads(&self) {
+        let is_beside_threads = || self.node.contact.as_ref().is_some_and(|it| it.has_real_threads());
+        if self.pace.yields.get() == YIELDS_UNTIL_PAUSE && self.pace.spins.get() == 0 && is_beside_threads() {
+            without_hold(|| pause(PAUSE_OF_SPIN));
+        }
+    }
+
     /// After the thread has run.
     #[inline]
     pub(super) fn let_real_threads_run(&self) {
@@ -115,18 +130,29 @@ fn wait_in_reality(word: Word) -> Ending {
         return Ending::Own;
     }
 
-    let wait = |time| word.wait_in_reality(time) && word.has_changed();
-    if !without_hold(|| wait(REAL_WAIT) || await_work(&wait)) {
-        sites().entry(site).or_insert(Ending::Own);
-        return Ending::Own;
+    let wait = |time| changes_within(word, time);
+    let mut has_changed = without_hold(|| wait(REAL_WAIT) || await_work(&wait));
+    let ending = known.unwrap_or_else(ending_by_stack);
+    if !has_changed && ending == Ending::Release {
+        has_changed = without_hold(|| wait(FURTHER_WAIT_FOR_RELEASE));
     }
 
-    known.unwrap_or_else(|| {
-        let backtrace = Backtrace::force_capture();
-        let mut stack = String::new();
-        Fiber::call_outside(&mut || stack = without_watchdog(|| unwatched(|| backtrace.to_string())));
+    let ending = if has_changed || word.has_changed() { ending } else { Ending::Own };
+    sites().entry(site).or_insert(ending);
+    ending
+}
 
-        let is_release = LOCKS_AND_SENDS.iter().any(|name| stack.contains(name));
-        *sites().entry(site).or_insert(if is_release { Ending::Release } else { Ending::Answer })
-    })
+/// The wake for an earlier wait on that word can come late.
+fn changes_within(word: Word, time: Duration) -> bool {
+    const MOST_WAKES: usize = 8;
+    (0..MOST_WAKES).take_while(|_| word.wait_in_reality(time)).any(|_| word.has_changed())
+        || word.has_changed()
+}
+
+/// What it means if a real thread ends the caller's wait.
+fn ending_by_stack() -> Ending {
+    let backtrace = Backtrace::force_capture();
+    let mut stack = String::new();
+    Fiber::call_outside(&mut || stack = without_watchdog(|| unwatched(|| backtrace.to_string())));
+    if LOCKS_AND_SENDS.iter().any(|name| stack.contains(name)) { Ending::Release } else { Ending::Answer }
 }

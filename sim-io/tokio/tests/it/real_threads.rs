@@ -220,6 +220,33 @@ fn lock_and_full_channel_of_a_collector_take_no_virtual_time() {
 }
 
 #[sim_tokio::test]
+fn lock_that_a_real_thread_holds_for_long_takes_no_virtual_time() {
+    let lock = Arc::new(Mutex::new(()));
+    let (of_holder, (locked, is_locked)) = (lock.clone(), mpsc::channel());
+    let is_wanted = Arc::new(AtomicU32::new(0));
+    let seen = is_wanted.clone();
+    thread::spawn(move || {
+        let _locked = of_holder.lock().unwrap();
+        locked.send(()).unwrap();
+        while seen.load(SeqCst) == 0 {
+            thread::sleep(ms(1));
+        }
+        thread::sleep(ms(150));
+    });
+    is_locked.recv().unwrap();
+
+    assert_passes(&several(move |_| {
+        let (lock, is_wanted) = (lock.clone(), is_wanted.clone());
+        async move {
+            let began = tokio::time::Instant::now();
+            is_wanted.store(1, SeqCst);
+            drop(lock.lock());
+            assert_eq!(began.elapsed(), ms(0));
+        }
+    }));
+}
+
+#[sim_tokio::test]
 fn runs_that_differ_for_another_reason_are_not_blamed_on_a_poller() {
     static STARTS: AtomicU32 = AtomicU32::new(0);
     let _poller = own_pool();

@@ -1,7 +1,7 @@
 //! Finds real threads on which task nodes depend, such as those of a pool that the test or the closure of a node has started.
 //!
 //! A run does not wait for such a thread, so real time decides when its answer comes. But a thread that only receives, as a writer of
-//! logs does, is harmless. So a run with a [`Sign`] is repeated as a *probe*, which pauses to give real threads time. It shows a
+//! logs does, is harmless. So a run with a `Sign` is repeated as a *probe*, which pauses to give real threads time. It shows a
 //! dependence if a real thread wakes one of its nodes, or if further probes, which hold those threads, agree on another course.
 //!
 //! Invariant: a process has one probe at a time.

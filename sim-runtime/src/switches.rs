@@ -8,7 +8,8 @@ use crate::handle::Handle;
 const UNAVAILABLE: &str = "programs whose threads switched only at system calls";
 const IN_TURNS: &str = "threads of task nodes, which take turns at their waits";
 const REAL: &str = "task nodes with a real thread, which was started outside their future";
-crate::declare_counters!(Nodes: UNAVAILABLE, IN_TURNS, REAL);
+const OF_TEST: &str = "task nodes beside a real thread, which the test has started";
+crate::declare_counters!(Nodes: UNAVAILABLE, IN_TURNS, REAL, OF_TEST);
 
 /// Ends the description of a run that hangs, if that may be due to the simulator.
 pub const MAY_WAIT_FOR_THREAD: &str =
@@ -37,30 +38,42 @@ pub fn note_task_node() {
     }
 }
 
+/// The current task node starts beside a thread that the test has started.
+pub fn note_thread_of_test() {
+    Handle::current().count(OF_TEST, 1);
+}
+
 /// Whether code of this run has started a thread outside a task node.
 pub fn has_started_real_threads() -> bool {
     !Handle::current().core.blocking.starters_of_threads.borrow().is_empty()
 }
 
-/// The warning for such runs.
-pub fn warning(coverage: &Coverage) -> Option<String> {
-    if coverage.get(REAL) > 0 {
-        return Some(
-            "warning: not covered: a thread that a node has started outside the future of `on_tokio_task`. It is a real thread, with \
-             real files and sockets, and no seed repeats it: start it within `on_tokio_task(async { .. })`"
-                .to_owned(),
-        );
-    }
-    if coverage.get(IN_TURNS) > 0 && coverage.get(UNAVAILABLE) == 0 {
-        return Some(
-            "warning: not covered: races between the threads of a task node, which take turns only where they wait: \
-             `on_tokio(..).switches_at_atomics()` searches for them"
-                .to_owned(),
-        );
-    }
-    (coverage.get(UNAVAILABLE) > 0).then(|| {
-        "warning: not covered: switches of threads between two instructions: they need an x86-64 processor, so threads were held only \
-         at system calls"
-            .to_owned()
-    })
+/// The warnings for such runs.
+pub fn warnings(coverage: &Coverage) -> Vec<String> {
+    let has = |name| coverage.get(name) > 0;
+    let all = [
+        (
+            has(REAL),
+            "a thread that a node has started outside the future of `on_tokio_task`. It is a real thread, with \
+             real files and sockets, and no seed repeats it: start it within `on_tokio_task(async { .. })`",
+        ),
+        (
+            has(OF_TEST),
+            "a thread that the test has started. It is a real thread, and no seed repeats it: if it works for \
+             a node, start it within `on_tokio_task(async { .. })`",
+        ),
+        (
+            has(IN_TURNS) && !has(UNAVAILABLE),
+            "races between the threads of a task node, which take turns only where they wait: \
+             `on_tokio(..).switches_at_atomics()` searches for them",
+        ),
+        (
+            has(UNAVAILABLE),
+            "switches of threads between two instructions: they need an x86-64 processor, so threads were held only \
+             at system calls",
+        ),
+    ];
+    Vec::from_iter(
+        all.iter().filter(|(applies, _)| *applies).map(|(_, what)| format!("warning: not covered: {what}")),
+    )
 }

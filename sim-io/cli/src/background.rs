@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use sim_runner::interruption::is_overdue;
 use sim_runner::overrun::{self, Cutoff};
+use sim_runtime::ambient::real_threads::unlisted;
 
 use crate::status::Error;
 
@@ -35,10 +36,11 @@ impl<T: Send + 'static> Background<T> {
     /// If no thread can be started.
     pub(crate) fn start(work: impl FnOnce() -> T + Send + 'static) -> Result<Self, Error> {
         let (running, ended) = channel();
-        let thread = thread::Builder::new().spawn(move || {
+        let work = move || {
             let _running = running;
             work()
-        });
+        };
+        let thread = unlisted(|| thread::Builder::new().spawn(work));
         Ok(Self { thread: thread.map_err(|error| Error::System("start a thread", error))?, ended })
     }
 

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use indicatif::{HumanDuration, ProgressBar, ProgressState, ProgressStyle};
 use sim_runner::variables;
+use sim_runtime::ambient::real_threads::unlisted;
 
 use crate::out::{escaped, print_error};
 
@@ -55,7 +56,7 @@ impl Progress {
         } else if std::io::stderr().is_terminal() {
             let style = ProgressStyle::with_template(style).expect("the template is well-formed");
             bar.set_style(style.with_key("rest", write_rest));
-            bar.enable_steady_tick(Duration::from_millis(100));
+            unlisted(|| bar.enable_steady_tick(Duration::from_millis(100)));
             Self::Live(bar)
         } else {
             Self::Plain { last: Instant::now(), every: plain_every() }

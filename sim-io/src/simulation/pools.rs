@@ -156,7 +156,7 @@ impl StartedThreads {
 
     /// At the end of the run.
     pub(super) fn note_nodes(&self, world: &Handle, run: &CoreRun, is_test: bool) {
-        self.contact.pause_at_end();
+        self.contact.pause_at_end(world.now_ns());
         let mut census = self.census.borrow_mut();
         census.starters.note_nodes(world, run);
         census.signs = self.contact.signs(is_test);
@@ -210,9 +210,10 @@ impl Pools {
         let of_static = self.remembered.get().cloned().or_else(|| self.doubt(report));
         let probe = |pauses| repeat(timeline, Repeat::WithPauses(pauses)).0;
         let of_others = || {
-            let real = self.real_threads.dependence(census.signs, report, &probe);
-            let evidence = real.or_else(|| self.shared_thread(timeline, &census.starters, report, repeat))?;
-            Some(evidence + &note_of_failure(report).unwrap_or_default())
+            self.real_threads.evidence(census.signs, report, &probe).or_else(|| {
+                let evidence = self.shared_thread(timeline, &census.starters, report, repeat)?;
+                Some(evidence + &note_of_failure(report).unwrap_or_default())
+            })
         };
         if let Some(evidence) = of_static.or_else(|| if is_refused { None } else { of_others() }) {
             report.findings.failures = vec![Failure {

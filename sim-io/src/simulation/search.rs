@@ -66,6 +66,7 @@ impl<P: Parameters> Simulation<P> {
         seeds: impl IntoIterator<Item = u64>,
         settings: &determinism::Settings,
     ) -> determinism::Checked {
+        self.core.note_threads_of_caller();
         self.core.check_determinism(seeds.into_iter().collect(), settings)
     }
 }

@@ -47,6 +47,7 @@ impl<P: Parameters> Scenario for Simulation<P> {
     }
 
     fn run_seed(&self, seed: u64) -> RunReport {
+        self.core.note_threads_of_caller();
         self.core.run_seed(seed)
     }
 
@@ -59,7 +60,7 @@ impl<P: Parameters> Scenario for Simulation<P> {
     }
 
     fn run_as_test(self, test: &Test) {
-        self.core.run_as_test(test);
+        self.into_core().run_as_test(test);
     }
 
     fn explain(&self, timeline: &SimulationTimeline<P>) -> (RunReport, Vec<String>) {

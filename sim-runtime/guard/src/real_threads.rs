@@ -1,6 +1,6 @@
 //! Real threads that a test has started, and that may do work for its simulation.
 //!
-//! Each thread keeps a list of those that it has started last. Once such a thread is *observed*, its sleeps and wakes are noted, and it
+//! The process lists its latest threads, each with the one that has started it. Once a thread is *observed*, its sleeps and wakes are noted, and it
 //! goes on a little later after each wake. Otherwise it could answer before the code that has woken it waits, and so leave no sign.
 //! It can also be *held* where it has waited or slept.
 //!
@@ -8,21 +8,60 @@
 //!
 //! Invariant: the functions for `interpose` make no system call on a thread that is not observed, since that may be a simulated one.
 
+#[cfg(all(interposed, target_os = "linux"))]
+mod idle;
+
 use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
 use crate::watch::unwatched;
 
-const MOST_LISTED: usize = 32;
+const MOST_LISTED: usize = 1024;
+const MOST_OBSERVED: usize = 128;
 
 /// A thread, by the id of its clock for CPU time. Unlike a `pthread_t`, that can still be used after its end.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct RealThread(i32);
 
+/// The latest starts of threads.
+struct Starts {
+    /// The ids of the starter and of the new thread, in the upper and the lower half.
+    ring: [AtomicU64; MOST_LISTED],
+    count: AtomicUsize,
+}
+
+/// Each run can start threads, which should not displace those of the test.
+static WITHIN_RUNS: Starts = Starts::new();
+static OUTSIDE_RUNS: Starts = Starts::new();
+
 thread_local! {
-    /// The latest comes first, and 0 is none.
-    static STARTED: Cell<[i32; MOST_LISTED]> = const { Cell::new([0; _]) };
+    static IS_UNLISTED: Cell<bool> = const { Cell::new(false) };
+}
+
+impl Starts {
+    const fn new() -> Self {
+        Self { ring: [const { AtomicU64::new(0) }; _], count: AtomicUsize::new(0) }
+    }
+
+    #[cfg(all(interposed, target_os = "linux"))]
+    fn add(&self, starter: RealThread, started: RealThread) {
+        let both = u64::from(starter.0.cast_unsigned()) << 32 | u64::from(started.0.cast_unsigned());
+        self.ring[self.count.fetch_add(1, Relaxed) % MOST_LISTED].store(both, Relaxed);
+    }
+
+    fn started_by(&self, starter: RealThread) -> impl Iterator<Item = RealThread> {
+        let all = self.ring.iter().take(self.count.load(Relaxed)).map(|both| both.load(Relaxed));
+        all.filter(move |both| (both >> 32) as i32 == starter.0).map(|both| RealThread(both as i32))
+    }
+}
+
+/// Calls `start`, which starts a thread of the simulator itself.
+pub fn unlisted<R>(start: impl FnOnce() -> R) -> R {
+    IS_UNLISTED.set(true);
+    let result = start();
+    IS_UNLISTED.set(false);
+    result
 }
 
 struct Observed {
@@ -31,7 +70,7 @@ struct Observed {
     is_at_work: AtomicBool,
 }
 
-static OBSERVED: [Observed; 4 * MOST_LISTED] =
+static OBSERVED: [Observed; MOST_OBSERVED] =
     [const { Observed { id: AtomicI32::new(0), is_at_work: AtomicBool::new(false) } }; _];
 static EVER_OBSERVED: AtomicUsize = AtomicUsize::new(0);
 static SLEEPS: AtomicU64 = AtomicU64::new(0);
@@ -41,14 +80,30 @@ static IS_HOLDING: AtomicBool = AtomicBool::new(false);
 static EXEMPTIONS: AtomicUsize = AtomicUsize::new(0);
 
 impl RealThread {
-    /// Those that the calling thread has started last. They may have ended.
+    /// Those that the calling thread has started. They may have ended.
     pub fn started_by_caller() -> Vec<Self> {
-        STARTED.get().into_iter().filter(|id| *id != 0).map(Self).collect()
+        let Some(caller) = system::calling_thread() else { return Vec::new() };
+        Vec::from_iter(caller.started().chain(WITHIN_RUNS.started_by(caller)))
+    }
+
+    /// Those that it has started outside all runs. They may have ended.
+    pub fn started(self) -> impl Iterator<Item = Self> {
+        OUTSIDE_RUNS.started_by(self)
+    }
+
+    /// Whether it has not ended.
+    pub fn lives(self) -> bool {
+        system::lives(self)
+    }
+
+    /// Whether it has ended, or waits for another thread without a time limit. Then more time does not make it do anything.
+    pub fn is_idle(self) -> bool {
+        system::awaits_other_thread(self) || !self.lives()
     }
 
     /// Observes it, unless it has ended. Returns whether it lives.
     pub fn observe(self) -> bool {
-        let lives = system::lives(self);
+        let lives = self.lives();
         if lives && self.observed().is_none() {
             let observed = &OBSERVED[EVER_OBSERVED.fetch_add(1, Relaxed) % OBSERVED.len()];
             observed.is_at_work.store(false, Relaxed);
@@ -62,33 +117,44 @@ impl RealThread {
     }
 }
 
+/// What has ended [`await_work`].
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub enum EndOfWait {
+    /// The caller has got what it waited for.
+    Done,
+    /// No thread is at work.
+    Rest,
+    /// One still is, after three seconds.
+    Timeout,
+}
+
 /// Calls `wait` while an observed thread is busy with that for which it was woken. `wait` takes at most the given time, and returns
-/// whether it is done. So does this.
-pub fn await_work(wait: &dyn Fn(Duration) -> bool) -> bool {
+/// whether it is done.
+pub fn await_work(wait: &dyn Fn(Duration) -> bool) -> EndOfWait {
     const PART: Duration = Duration::from_millis(10);
     const MOST_PARTS: u32 = 300;
 
-    let lives = |observed: &Observed| unwatched(|| system::lives(RealThread(observed.id.load(Relaxed))));
+    let lives = |observed: &Observed| unwatched(|| RealThread(observed.id.load(Relaxed)).lives());
     for _ in 0..MOST_PARTS {
         if !OBSERVED.iter().any(|observed| observed.is_at_work.load(Relaxed) && lives(observed)) {
-            return false;
+            return EndOfWait::Rest;
         }
         if wait(PART) {
-            return true;
+            return EndOfWait::Done;
         }
     }
 
     // Its work may have no end, and should not delay the next caller too.
     OBSERVED.iter().for_each(|observed| observed.is_at_work.store(false, Relaxed));
-    false
+    EndOfWait::Timeout
 }
 
 /// Waits until no observed thread is at work.
-pub fn await_rest() {
+pub fn await_rest() -> EndOfWait {
     await_work(&|time| {
         pause(time);
         false
-    });
+    })
 }
 
 /// Holds all observed threads while `code` runs, for at most five seconds. Only one caller may do so at a time.
@@ -130,8 +196,9 @@ mod system {
 
     use libc::{pthread_attr_t, pthread_t};
 
+    pub(super) use super::idle::awaits_other_thread;
     use super::*;
-    use crate::watch::has_process_clock;
+    use crate::watch::{has_process_clock, if_watched};
 
     /// Far longer than a task takes from the wake of a thread to its own wait.
     const DELAY: libc::timespec = libc::timespec { tv_sec: 0, tv_nsec: 500_000 };
@@ -154,13 +221,23 @@ mod system {
         (unsafe { libc::pthread_getcpuclockid(thread, &raw mut id) } == 0).then_some(RealThread(id))
     }
 
+    /// `None` in a simulated process, which inherits the lists, but whose threads have other ids.
+    pub(super) fn calling_thread() -> Option<RealThread> {
+        if has_process_clock() {
+            return None;
+        }
+        // SAFETY: the calling thread lives.
+        unsafe { real_thread(libc::pthread_self()) }
+    }
+
     /// # Safety
     /// These are the arguments of a `pthread_create` that has just succeeded.
     pub(crate) unsafe fn note_start(thread: *const pthread_t, attributes: *const pthread_attr_t) {
         // Without attributes it is a thread of C code, which often detaches itself.
-        if attributes.is_null() || has_process_clock() {
+        if attributes.is_null() || IS_UNLISTED.get() {
             return;
         }
+        let Some(starter) = calling_thread() else { return };
         let mut state = libc::PTHREAD_CREATE_DETACHED;
         // SAFETY: says the caller, whose own caller cannot have joined the thread yet.
         let started = unsafe {
@@ -168,21 +245,16 @@ mod system {
             (state == libc::PTHREAD_CREATE_JOINABLE).then(|| real_thread(*thread)).flatten()
         };
 
-        if let Some(RealThread(id)) = started {
-            let mut list = STARTED.get();
-            list.rotate_right(1);
-            list[0] = id;
-            STARTED.set(list);
+        if let Some(started) = started {
+            if_watched(|| &WITHIN_RUNS).unwrap_or(&OUTSIDE_RUNS).add(starter, started);
         }
     }
 
     fn caller() -> Option<&'static Observed> {
-        // A simulated process inherits the list, but its threads have other ids.
-        if EVER_OBSERVED.load(Relaxed) == 0 || has_process_clock() {
+        if EVER_OBSERVED.load(Relaxed) == 0 {
             return None;
         }
-        // SAFETY: the calling thread lives.
-        unsafe { real_thread(libc::pthread_self()) }?.observed()
+        calling_thread()?.observed()
     }
 
     fn delay() {
@@ -233,7 +305,17 @@ mod system {
 
 #[cfg(not(all(interposed, target_os = "linux")))]
 mod system {
-    pub(super) fn lives(_: super::RealThread) -> bool {
+    use super::RealThread;
+
+    pub(super) fn calling_thread() -> Option<RealThread> {
+        None
+    }
+
+    pub(super) fn lives(_: RealThread) -> bool {
+        false
+    }
+
+    pub(super) fn awaits_other_thread(_: RealThread) -> bool {
         false
     }
 }

@@ -20,6 +20,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
+use sim_runtime::ambient::real_threads::unlisted;
 use sim_runtime::monitor::RunMonitor;
 use sim_runtime::observer::RunContext;
 use sim_runtime::words::printable;
@@ -129,7 +130,8 @@ fn run_on_new_thread(
                 run(RunContext::default().with_progress(progress.clone()))
             };
             let builder = thread::Builder::new().name("simulation".to_owned()).stack_size(STACK_BYTES);
-            let thread = builder.spawn_scoped(scope, work).expect("the system can start a thread");
+            let thread =
+                unlisted(|| builder.spawn_scoped(scope, work)).expect("the system can start a thread");
             drop(starting);
             watch(end);
             thread.join().unwrap_or_else(|payload| resume_unwind(payload))

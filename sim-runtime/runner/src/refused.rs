@@ -45,13 +45,10 @@ pub(crate) fn collect(coverage: &Coverage) {
 }
 
 pub(crate) fn warn(test: &str, coverage: &Coverage, traffic: &Traffic) {
-    let warnings = [
-        coverage.refused_calls_warning(),
-        probes_warning(coverage),
-        tokio_order::warning(coverage),
-        switches::warning(coverage),
-    ];
-    for warning in warnings.into_iter().flatten().chain(traffic.storms()) {
+    let warnings =
+        [coverage.refused_calls_warning(), probes_warning(coverage), tokio_order::warning(coverage)];
+    for warning in warnings.into_iter().flatten().chain(switches::warnings(coverage)).chain(traffic.storms())
+    {
         print_uncaptured(&format!("{test}: {warning}\n"));
     }
 }

@@ -16,6 +16,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use sim_runtime::ambient::real_threads::unlisted;
 use sim_runtime::monitor::RunMonitor;
 use sim_runtime::words::panic_message;
 
@@ -154,7 +155,7 @@ impl<T: Send + 'static> Workers<T> {
             let _ = tell.send(None);
             Running::begin_on_this_thread(progress);
         };
-        builder.spawn(work).expect("the system can start a thread");
+        unlisted(|| builder.spawn(work)).expect("the system can start a thread");
     }
 }
 

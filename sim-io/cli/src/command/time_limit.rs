@@ -12,6 +12,7 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use sim_runner::overrun::{self, Cutoff, TimeLimit};
+use sim_runtime::ambient::real_threads::unlisted;
 
 use super::report_files;
 use crate::out::print_news;
@@ -39,12 +40,13 @@ impl Deadline {
 
         let (is_preparing, prepared) = channel();
         let (is_starting, started) = channel::<()>();
-        let timer = thread::Builder::new().spawn(move || {
+        let watch = move || {
             drop(is_starting);
             if prepared.recv_timeout(patience) == Err(RecvTimeoutError::Timeout) {
                 end_process();
             }
-        });
+        };
+        let timer = unlisted(|| thread::Builder::new().spawn(watch));
         let timer = timer.map_err(|error| Error::System("start a thread", error))?;
 
         // A thread takes locks while it starts, and the first run may fork this process.

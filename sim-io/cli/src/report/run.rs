@@ -56,7 +56,7 @@ pub(crate) fn print(what: &SeedOrFile, report: &RunReport, out: &mut Out) {
             say!(out, "  {}", folded(&line).replace('\n', "\n    "));
         }
     }
-    sim_runtime::switches::warning(&report.coverage).iter().for_each(|warning| say!(out, "  {warning}"));
+    sim_runtime::switches::warnings(&report.coverage).iter().for_each(|warning| say!(out, "  {warning}"));
     if let Some(warning) = report.coverage.refused_calls_warning() {
         say!(out, "  {}", escaped(&warning));
     }

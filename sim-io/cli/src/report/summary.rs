@@ -65,7 +65,7 @@ pub(crate) fn print(outcome: &Outcome, verdict: &Verdict, layout: &Layout<'_>, o
         .iter()
         .for_each(|line| say!(out, "{line}"));
     outcome.traffic.storms().iter().for_each(|line| say!(out, "{line}"));
-    sim_runtime::switches::warning(&outcome.coverage).iter().for_each(|line| say!(out, "{line}"));
+    sim_runtime::switches::warnings(&outcome.coverage).iter().for_each(|line| say!(out, "{line}"));
     outcome.coverage.refused_calls_warning().iter().for_each(|line| say!(out, "{}", escaped(line)));
 
     if !is_quiet {
@@ -236,7 +236,7 @@ pub(super) fn untested(outcome: &Outcome) -> Vec<String> {
     let mut lines: Vec<String> = Gap::all(&outcome.checks, &outcome.coverage).iter().map(with_help).collect();
     lines.extend(outcome.checks.rows().iter().filter_map(|row| undecided_line(outcome, row)));
     lines.extend(table::not_covered(outcome).into_iter().map(|gap| format!("not covered: {gap}")));
-    lines.extend(sim_runtime::switches::warning(&outcome.coverage));
+    lines.extend(sim_runtime::switches::warnings(&outcome.coverage));
     lines.extend(outcome.coverage.refused_calls_warning());
 
     let unreadable = outcome.corpus.iter().flat_map(|corpus| &corpus.unreadable);

@@ -5,12 +5,14 @@
 //!
 //! Not here: the dependences that only a second run shows (`simulation/pools/real_threads.rs` in crate `sim-io`).
 
+mod releases;
+
 use std::backtrace::Backtrace;
 use std::ffi::c_int;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use sim_guard::real_threads::{await_work, pause, without_hold};
+use sim_guard::real_threads::{EndOfWait, await_work, pause, without_hold};
 use sim_guard::unwatched;
 use sim_io::simulation::pools::Site;
 use sim_io::simulation::pools::real_threads::{note_answer, note_real_wake};
@@ -18,6 +20,7 @@ use sim_ordered::OrderedMap;
 use sim_runtime::export::is_exporting;
 use sim_runtime::external::{needs_no_real_thread, without_watchdog};
 
+use self::releases::awaits_release;
 use super::escaped;
 use super::node::FIRST_DESCRIPTOR_OF_PROBE;
 use super::thread::TaskThread;
@@ -26,10 +29,6 @@ use crate::native::fiber::{Fiber, Word, is_fiber, signal_real_event};
 
 /// What a `Mutex` of std expects, and what parking_lot does.
 const EXPECTED_BY_LOCKS: [u32; 2] = [2, 1];
-
-/// A wait within one of these gets no answer.
-const LOCKS_AND_SENDS: [&str; 6] =
-    ["_contended", "raw_mutex::", "raw_rwlock::", "sys::sync::once", ">::send\n", "::blocking_send"];
 
 const REAL_WAIT: Duration = Duration::from_millis(50);
 /// A wait for a lock or for room is rarely one for the node's own threads, and a busy machine can keep a real thread waiting.
@@ -71,13 +70,16 @@ pub(super) fn note_event(descriptor: c_int) {
 }
 
 impl TaskThread {
+    fn has_real_threads(&self) -> bool {
+        self.node.contact.as_ref().is_some_and(|contact| contact.has_real_threads())
+    }
+
     /// The thread is about to wait on `word`, which is none of libc's locks. Returns whether that has changed meanwhile.
     pub(super) fn await_real_thread(&self, word: Word) -> bool {
         // Another test may have started the thread that it has woken. But seeds that share a lock wake each other, too.
         let has_given_work = self.woken_futex.get().is_some() && !EXPECTED_BY_LOCKS.contains(&word.expected);
-        let is_beside_threads =
-            self.node.contact.as_ref().is_some_and(|it| it.has_real_threads() || has_given_work);
-        if !is_beside_threads || self.node.is_over.get() {
+        let may_need_one = self.has_real_threads() || self.node.contact.is_some() && has_given_work;
+        if !may_need_one || self.node.is_over.get() {
             return false;
         }
 
@@ -102,9 +104,19 @@ impl TaskThread {
 
     /// The thread yields. Channels do so while another thread is in the middle of an operation.
     pub(super) fn yield_to_real_threads(&self) {
-        let is_beside_threads = || self.node.contact.as_ref().is_some_and(|it| it.has_real_threads());
-        if self.pace.yields.get() == YIELDS_UNTIL_PAUSE && self.pace.spins.get() == 0 && is_beside_threads() {
+        if self.pace.yields.get() == YIELDS_UNTIL_PAUSE
+            && self.pace.spins.get() == 0
+            && self.has_real_threads()
+        {
             without_hold(|| pause(PAUSE_OF_SPIN));
+        }
+    }
+
+    /// Before the thread runs.
+    #[inline]
+    pub(super) fn let_real_threads_catch_up(&self) {
+        if let Some(contact) = self.node.contact.as_ref().filter(|it| it.is_probe()) {
+            unwatched(|| contact.keep_pace(self.node.world.now_ns()));
         }
     }
 
@@ -131,7 +143,7 @@ fn wait_in_reality(word: Word) -> Ending {
     }
 
     let wait = |time| changes_within(word, time);
-    let mut has_changed = without_hold(|| wait(REAL_WAIT) || await_work(&wait));
+    let mut has_changed = without_hold(|| wait(REAL_WAIT) || await_work(&wait) == EndOfWait::Done);
     let ending = known.unwrap_or_else(ending_by_stack);
     if !has_changed && ending == Ending::Release {
         has_changed = without_hold(|| wait(FURTHER_WAIT_FOR_RELEASE));
@@ -152,7 +164,9 @@ fn changes_within(word: Word, time: Duration) -> bool {
 /// What it means if a real thread ends the caller's wait.
 fn ending_by_stack() -> Ending {
     let backtrace = Backtrace::force_capture();
-    let mut stack = String::new();
-    Fiber::call_outside(&mut || stack = without_watchdog(|| unwatched(|| backtrace.to_string())));
-    if LOCKS_AND_SENDS.iter().any(|name| stack.contains(name)) { Ending::Release } else { Ending::Answer }
+    let mut is_release = false;
+    Fiber::call_outside(&mut || {
+        is_release = without_watchdog(|| unwatched(|| awaits_release(&backtrace.to_string())))
+    });
+    if is_release { Ending::Release } else { Ending::Answer }
 }

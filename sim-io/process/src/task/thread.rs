@@ -358,6 +358,7 @@ impl Future for ThreadFuture {
         }
 
         thread.waker.borrow_mut().clone_from(cx.waker());
+        thread.let_real_threads_catch_up();
         if let Err(error) = thread.fiber.resume() {
             needs_process(&format!("cannot go on, because {error}"));
         }

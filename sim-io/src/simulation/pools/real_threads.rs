@@ -4,29 +4,35 @@
 //! logs does, is harmless. So a run with a `Sign` is repeated as a *probe*, which pauses to give real threads time. It shows a
 //! dependence if a real thread wakes one of its nodes, or if further probes, which hold those threads, agree on another course.
 //!
+//! The probe of a failure gives those threads as much real time as the run has virtual time, unless they are idle. If that would take
+//! too long, the failure is *late*, and stands only if they are idle after the probe.
+//!
 //! Invariant: a process has one probe at a time.
 //! Not here: which threads a test has (`real_threads` in crate `sim-guard`); a node that blocks (`task/real.rs` in crate `sim-process`).
 
+mod contact;
+mod known;
+
 use std::backtrace::Backtrace;
-use std::cell::{Cell, RefCell};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
-use sim_ordered::OrderedMap;
+use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runner::isolation::awaiting_other_runs;
-use sim_runtime::ambient::real_threads::{RealThread, await_rest, pause, sleeps, with_hold};
+use sim_runtime::ambient::real_threads::{EndOfWait, await_rest, pause, with_hold};
 use sim_runtime::external::START_THREADS_INSIDE;
 use sim_runtime::frames::Frames;
-use sim_runtime::switches::has_started_real_threads;
 use sim_runtime::verdict::RunReport;
 
-use super::StartedThreads;
+pub use self::contact::Contact;
+pub(in crate::simulation) use self::contact::Pauses;
+use self::known::Known;
+use super::{StartedThreads, note_of_failure};
 use crate::simulation::Core;
 
-/// A probe has so many pauses after wakes of one thread, and of all.
-const PAUSES_FOR_THREAD: usize = 2;
-const PAUSES_FOR_ALL: usize = 8;
+/// The real time that a probe spends on keeping pace with virtual time.
+const LONGEST_PACE: Duration = Duration::from_secs(3);
 
 /// A new thread gets this time to reach its first wait. Work that it finds there before needs no wake.
 const TIME_TO_BEGIN: Duration = Duration::from_millis(10);
@@ -78,104 +84,24 @@ impl Sign {
     }
 }
 
-/// The pauses of a probe.
-#[derive(Copy, Clone, Default)]
-pub(in crate::simulation) struct Pauses {
-    /// After a node has woken a real thread, and at the end.
-    for_answer: Duration,
-    after_poll: Duration,
+/// How a run has ended.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Outcome {
+    Pass,
+    EarlyFailure,
+    /// It came after [`LONGEST_PACE`], or nodes wait for something that may still come.
+    LateFailure,
 }
 
-impl Pauses {
-    /// A failure is rare, and may be due to a slow answer.
-    fn for_repeat_of(report: &RunReport) -> Self {
-        let (for_answer_ms, all_polls_ms) =
-            if report.findings.category().is_failure() { (200, 1_000) } else { (30, 200) };
-        Self {
-            for_answer: Duration::from_millis(for_answer_ms),
-            after_poll: Duration::from_millis(all_polls_ms).div_f64(report.steps.max(1) as f64),
-        }
-    }
-}
-
-/// What the task nodes of one run have to do with real threads.
-#[derive(Default)]
-pub struct Contact {
-    /// [`WAKES`] and [`sleeps`] at the start of its first task node.
-    counts_before: Cell<Option<(u64, u64)>>,
-    has_real_threads: Cell<bool>,
-    has_given_work: Cell<bool>,
-    /// Only a probe has the rest.
-    pauses: Cell<Option<Pauses>>,
-    /// How often it has paused for the thread at each futex.
-    woken: RefCell<OrderedMap<u64, usize>>,
-    /// What short pauses have added up to.
-    due: Cell<Duration>,
-}
-
-impl Contact {
-    pub(super) fn note_task_node(&self, of_simulation: &RealThreads) {
-        if self.counts_before.get().is_none() {
-            self.counts_before.set(Some((WAKES.load(Ordering::Relaxed), sleeps())));
-        }
-        let of_closures =
-            if has_started_real_threads() { RealThread::started_by_caller() } else { Vec::new() };
-        let threads = of_simulation.living().iter().chain(&of_closures);
-        if threads.filter(|thread| thread.observe()).count() == 0 {
-            return;
-        }
-
-        self.has_real_threads.set(true);
-        if self.is_probe() && !of_closures.is_empty() {
-            pause(TIME_TO_BEGIN);
-        }
-    }
-
-    /// Whether the run is a probe.
-    pub fn is_probe(&self) -> bool {
-        self.pauses.get().is_some()
-    }
-
-    /// Whether the test or a closure has started a thread that lives.
-    pub fn has_real_threads(&self) -> bool {
-        self.has_real_threads.get()
-    }
-
-    /// After a poll of a task node, which may have woken a real thread at a `futex`. A probe pauses.
-    pub fn note_poll(&self, futex: Option<u64>) {
-        const SHORTEST: Duration = Duration::from_millis(1);
-
-        self.has_given_work.update(|has| has || futex.is_some());
-        let Some(pauses) = self.pauses.get().filter(|pauses| !pauses.for_answer.is_zero()) else { return };
-        let mut woken = self.woken.borrow_mut();
-        if let Some(futex) = futex
-            && woken.values().sum::<usize>() < PAUSES_FOR_ALL
-            && woken.get(&futex) != Some(&PAUSES_FOR_THREAD)
-        {
-            *woken.entry(futex).or_default() += 1;
-            pause(pauses.for_answer);
-            await_rest();
-        }
-
-        self.due.update(|due| due + pauses.after_poll);
-        if self.due.get() >= SHORTEST {
-            pause(self.due.take());
-        }
-    }
-
-    /// At the end of the run, while its nodes still wait.
-    pub(super) fn pause_at_end(&self) {
-        self.pauses.get().inspect(|pauses| pause(pauses.for_answer));
-    }
-
-    /// Each run with a writer of logs gives it work. So that is a sign only in a test, which cannot count its runs afterwards.
-    pub(super) fn signs(&self, is_test: bool) -> Signs {
-        let Some((wakes_before, sleeps_before)) = self.counts_before.get() else { return Signs::default() };
-        Signs {
-            has_real_threads: self.has_real_threads.get(),
-            has_wakes: WAKES.load(Ordering::Relaxed) > wakes_before,
-            has_sleeps: sleeps() > sleeps_before,
-            has_work: is_test && self.has_given_work.get(),
+impl Outcome {
+    fn of(report: &RunReport) -> Self {
+        let category = report.findings.category();
+        if !category.is_failure() {
+            Self::Pass
+        } else if category.is_about_progress() || Duration::from_nanos(report.virtual_ns) > LONGEST_PACE {
+            Self::LateFailure
+        } else {
+            Self::EarlyFailure
         }
     }
 }
@@ -201,90 +127,157 @@ impl Signs {
     }
 }
 
+/// What a probe can show.
+enum Finding {
+    /// This text describes it. It concerns all runs.
+    Dependence(String),
+    /// Real threads may have needed more time. That concerns the failures with the same [`Outcome`].
+    Doubt,
+}
+
 /// The real threads of one simulation, and what its probes have shown.
 pub(super) struct RealThreads {
-    /// Those that the test had started when it gave the simulation its nodes.
-    started: Vec<RealThread>,
-    living: OnceLock<Vec<RealThread>>,
-    /// For passes and for failures.
-    probes: Mutex<OrderedMap<(Sign, bool), u32>>,
+    /// At first, those that the test had started when it gave the simulation its nodes.
+    known: Arc<Known>,
+    has_thread_of_test: OnceLock<bool>,
+    probes: Mutex<Probes>,
     dependence: OnceLock<String>,
+}
+
+#[derive(Default)]
+struct Probes {
+    counts: OrderedMap<(Sign, Outcome), u32>,
+    doubted: OrderedSet<Outcome>,
 }
 
 impl Default for RealThreads {
     fn default() -> Self {
-        let started = RealThread::started_by_caller();
-        Self { started, living: OnceLock::new(), probes: Mutex::default(), dependence: OnceLock::new() }
+        Self {
+            known: Arc::new(Known::started_by_caller()),
+            has_thread_of_test: OnceLock::new(),
+            probes: Mutex::default(),
+            dependence: OnceLock::new(),
+        }
     }
 }
 
 impl RealThreads {
-    fn living(&self) -> &[RealThread] {
-        self.living.get_or_init(|| {
-            let living = Vec::from_iter(self.started.iter().copied().filter(|thread| thread.observe()));
-            if !living.is_empty() {
+    /// The first answer stays, so that runs agree.
+    fn has_thread_of_test(&self) -> bool {
+        *self.has_thread_of_test.get_or_init(|| {
+            self.known.observe(&[]) && {
                 pause(TIME_TO_BEGIN);
+                self.known.observe(&[])
             }
-            living
         })
     }
 
-    /// Describes a dependence that this run or an earlier one has shown. `probe` repeats this one.
-    pub(super) fn dependence(
+    /// Why real threads make this run undecided, if they do. `probe` repeats it.
+    pub(super) fn evidence(
         &self,
         signs: Signs,
         report: &RunReport,
         probe: &dyn Fn(Pauses) -> RunReport,
     ) -> Option<String> {
-        let is_failure = report.findings.category().is_failure();
-        if let Some(sign) = signs.strongest(is_failure) {
-            // Also a run without a probe of its own waits for that of another, which may explain its failure.
-            awaiting_other_runs(|| {
-                let _alone = lock(&ONE_PROBE);
-                let mut probes = lock(&self.probes);
-                let count = probes.entry((sign, is_failure)).or_default();
-                if self.dependence.get().is_none() && *count < sign.most_probes() {
-                    *count += 1;
-                    let found = find_dependence(signs, report, probe);
-                    found.map(|what| {
-                        self.dependence.get_or_init(|| format!("{what}\n  help: {START_THREADS_INSIDE}"))
-                    });
-                }
-            });
+        // Also a run without a probe of its own waits for that of another, which may explain its failure.
+        let is_doubted = signs
+            .strongest(report.findings.category().is_failure())
+            .is_some_and(|sign| awaiting_other_runs(|| self.is_doubted(sign, signs, report, probe)));
+
+        let help = format!("\n  help: {START_THREADS_INSIDE}");
+        if let Some(dependence) = self.dependence.get() {
+            return Some(format!("{dependence}{help}{}", note_of_failure(report).unwrap_or_default()));
         }
-        self.dependence.get().cloned()
+        let failure = report.findings.first().filter(|_| is_doubted)?;
+        Some(format!(
+            "a real thread works, sleeps or waits for input, so a node may have needed its answer{help}\n  \
+             note: if no node needs that thread, this failure is true: {}: {}",
+            failure.property, failure.evidence
+        ))
+    }
+
+    /// Makes a probe, unless there have been enough.
+    fn is_doubted(
+        &self,
+        sign: Sign,
+        signs: Signs,
+        report: &RunReport,
+        probe: &dyn Fn(Pauses) -> RunReport,
+    ) -> bool {
+        let outcome = Outcome::of(report);
+        let _alone = lock(&ONE_PROBE);
+        let Probes { counts, doubted } = &mut *lock(&self.probes);
+
+        let count = counts.entry((sign, outcome)).or_default();
+        if self.dependence.get().is_none() && !doubted.contains(&outcome) && *count < sign.most_probes() {
+            *count += 1;
+            match self.examine(signs, report, probe) {
+                Some(Finding::Dependence(what)) => _ = self.dependence.set(what),
+                Some(Finding::Doubt) => _ = doubted.insert(outcome),
+                None => {}
+            }
+        }
+        doubted.contains(&outcome)
+    }
+
+    fn examine(
+        &self,
+        signs: Signs,
+        report: &RunReport,
+        probe: &dyn Fn(Pauses) -> RunReport,
+    ) -> Option<Finding> {
+        // Otherwise the work of the probe would queue behind that of earlier runs.
+        pause(TIME_TO_BEGIN);
+        let has_backlog = await_rest() == EndOfWait::Timeout;
+
+        lock(&ANSWER).take();
+        let slow = probe(Pauses::for_repeat_of(report));
+        let answer = lock(&ANSWER).take();
+        let seed = report.seed;
+        if let Some(answer) = answer {
+            let line = Frames::line_of_caller(&answer.to_string());
+            let place = line.map(|line| format!(" at {line}")).unwrap_or_default();
+            let what = format!("a real thread wakes a node{place}, as a repeat of seed {seed} has shown");
+            return Some(Finding::Dependence(what));
+        }
+        if !signs.has_real_threads {
+            return None;
+        }
+
+        let is_doubted = match Outcome::of(report) {
+            Outcome::Pass => false,
+            _ if Outcome::of(&slow) == Outcome::Pass => true,
+            Outcome::EarlyFailure => has_backlog && !self.known.are_idle(),
+            Outcome::LateFailure => !self.known.are_idle(),
+        };
+        if differs_while_held(&slow, probe) {
+            return Some(Finding::Dependence(format!(
+                "a node depends on a real thread, since seed {seed} takes another course while such threads stand still"
+            )));
+        }
+        is_doubted.then_some(Finding::Doubt)
     }
 }
 
-fn find_dependence(signs: Signs, report: &RunReport, probe: &dyn Fn(Pauses) -> RunReport) -> Option<String> {
-    // Otherwise the work of the probe would queue behind that of earlier runs.
-    pause(TIME_TO_BEGIN);
-    await_rest();
-
-    lock(&ANSWER).take();
-    let slow = probe(Pauses::for_repeat_of(report));
-    let answer = lock(&ANSWER).take();
-    let seed = report.seed;
-    if let Some(answer) = answer {
-        let place =
-            Frames::line_of_caller(&answer.to_string()).map(|line| format!(" at {line}")).unwrap_or_default();
-        return Some(format!("a real thread wakes a node{place}, as a repeat of seed {seed} has shown"));
-    }
-
+/// Whether probes that hold real threads agree on another course than `slow`.
+fn differs_while_held(slow: &RunReport, probe: &dyn Fn(Pauses) -> RunReport) -> bool {
     let course = |report: &RunReport| (report.virtual_ns, report.steps, report.findings.category());
     let held = || course(&with_hold(|| probe(Pauses::default())));
-    let first = signs.has_real_threads.then(held).filter(|first| *first != course(&slow))?;
-    (1..HELD_PROBES).all(|_| held() == first).then(|| {
-        format!("a node depends on a real thread, since seed {seed} takes another course while such threads stand still")
-    })
+    let first = held();
+    first != course(slow) && (1..HELD_PROBES).all(|_| held() == first)
 }
 
 impl Core {
+    /// The test is about to run it, and may have started further threads since it gave it its nodes.
+    pub(in crate::simulation) fn note_threads_of_caller(&self) {
+        self.pools.real_threads.known.add_those_of_caller();
+    }
+
     /// The same simulation, whose runs are probes.
     pub(in crate::simulation) fn with_pauses(&self, pauses: Pauses) -> Self {
         let mut core = self.clone();
         core.observers.push(Arc::new(move |_, world| {
-            world.handle().device::<StartedThreads>().contact.pauses.set(Some(pauses));
+            world.handle().device::<StartedThreads>().contact.make_probe(pauses);
         }));
         core
     }

@@ -1,11 +1,16 @@
 //! Real threads beside task nodes: those on which nodes depend, and harmless ones. Each test has its own process, which has its threads.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "these threads are real")]
 
+use std::future::pending;
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
-use std::sync::{Arc, Mutex, mpsc};
+use std::sync::{Arc, Mutex, OnceLock, mpsc};
 use std::thread;
+use std::time::Duration;
 
+use sim_tokio::runtime::switches;
 use sim_tokio::{Category, Node, Scenario, Simulation, on_tokio};
+use tokio::io::AsyncReadExt;
+use tokio::net::UnixStream;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
@@ -37,6 +42,44 @@ impl Worker {
         });
         answered.await.unwrap();
     }
+
+    fn blocking_answer<T: Send + 'static>(&self, value: T) -> T {
+        let (answer, answered) = mpsc::channel();
+        self.send(move || _ = answer.send(value));
+        answered.recv().unwrap()
+    }
+}
+
+/// Starts a thread that increments `ticks` after each period, for ever.
+fn tick(ticks: Arc<AtomicU32>, period: Duration) {
+    thread::spawn(move || {
+        loop {
+            thread::sleep(period);
+            ticks.fetch_add(1, SeqCst);
+        }
+    });
+}
+
+fn ticks(period: Duration) -> Arc<AtomicU32> {
+    let ticks = Arc::default();
+    tick(Arc::clone(&ticks), period);
+    ticks
+}
+
+/// Nodes that poll for `more` further ticks, for at most `limit`.
+fn awaiting_ticks(ticks: Arc<AtomicU32>, more: u32, limit: Duration) -> Simulation {
+    several(move |_| {
+        let ticks = ticks.clone();
+        async move {
+            let wanted = ticks.load(SeqCst) + more;
+            let polling = async {
+                while ticks.load(SeqCst) < wanted {
+                    sleep(ms(100)).await;
+                }
+            };
+            timeout(limit, polling).await.expect("no tick");
+        }
+    })
 }
 
 fn runtime() -> Runtime {
@@ -96,6 +139,26 @@ fn node_blocks_for_a_slow_worker_of_the_test() {
         answered.recv().unwrap(); // Blocks.
     });
     assert_has(&evidence_of(&simulation), &["n1 waits for a real thread", &line_of("Blocks.")]);
+}
+
+#[sim_tokio::test]
+fn node_blocks_for_a_worker_within_a_method_named_send() {
+    struct Client<T>(Worker, T);
+    impl<T: Copy + Send + 'static> Client<T> {
+        fn send(&self) -> T {
+            self.0.blocking_answer(self.1)
+        }
+    }
+
+    let simulation = with_worker(async |worker| assert_eq!(Client(worker, 7).send(), 7));
+    assert_has(&evidence_of(&simulation), &["n1 waits for a real thread"]);
+}
+
+#[sim_tokio::test]
+fn node_blocks_for_a_worker_within_an_initialiser() {
+    let simulation =
+        with_worker(async |worker| _ = OnceLock::new().get_or_init(|| worker.blocking_answer(7)));
+    assert_has(&evidence_of(&simulation), &["n1 waits for a real thread"]);
 }
 
 #[sim_tokio::test]
@@ -187,7 +250,73 @@ fn node_wakes_a_runtime_of_the_test() {
     );
 }
 
+#[sim_tokio::test]
+fn rare_tick_comes_within_the_virtual_time_of_an_early_failure() {
+    let simulation = awaiting_ticks(ticks(ms(1_600)), 1, ms(2_500));
+    assert_has(&evidence_of(&simulation), &["takes another course", "no tick"]);
+}
+
+#[sim_tokio::test]
+fn late_failure_is_quoted_if_a_descendant_of_the_test_may_still_answer() {
+    let ticks = thread::spawn(|| ticks(ms(600_000))).join().unwrap();
+    let simulation = awaiting_ticks(ticks, 1, ms(10_000));
+    assert_has(
+        &evidence_of(&simulation),
+        &["works, sleeps or waits for input", "this failure is true", "no tick"],
+    );
+}
+
+#[sim_tokio::test]
+fn thread_that_starts_after_the_simulation_was_built() {
+    let ticks = Arc::new(AtomicU32::new(0));
+    let simulation = awaiting_ticks(ticks.clone(), 1, ms(1_000));
+    tick(ticks, ms(300));
+    assert_undecided(&simulation);
+}
+
+#[sim_tokio::test]
+fn stuck_run_is_undecided_while_a_runtime_of_the_test_waits_for_input() {
+    let runtime = runtime();
+    let (mut input, _peer) = runtime.block_on(async { UnixStream::pair() }).unwrap();
+    runtime.spawn(async move { input.read_u8().await });
+
+    let report = several(|_| pending::<()>()).run_seed(1);
+    assert_eq!(report.findings.category(), Category::Undecided);
+}
+
 // Harmless threads.
+
+#[sim_tokio::test]
+fn late_failures_stand_beside_idle_threads() {
+    let _idle = runtime();
+    assert_fails(&with_worker(async |writer| {
+        writer.send(|| thread::sleep(ms(20)));
+        timeout(ms(60_000), pending::<()>()).await.expect("a bug of its own");
+    }));
+    assert_fails(&several(|_| pending::<()>()));
+}
+
+#[sim_tokio::test]
+fn late_failure_leaves_passes_and_early_failures_as_they_are() {
+    let _watchdog = ticks(ms(600_000));
+    let simulation = several(|_| async {
+        match sim_tokio::runtime::Handle::current().seed() {
+            1 => pending().await,
+            2 => panic!("a bug of its own"),
+            _ => {}
+        }
+    });
+    let categories = [1, 2, 3].map(|seed| simulation.run_seed(seed).findings.category());
+    assert_eq!(categories, [Category::Undecided, Category::Crash, Category::Pass]);
+}
+
+#[sim_tokio::test]
+fn pass_warns_of_a_thread_of_the_test_only_if_there_is_one() {
+    let warnings = || switches::warnings(&several(|_| async {}).run_seed(1).coverage).concat();
+    assert_eq!(warnings(), "");
+    let _writer = Worker::start();
+    assert_has(&warnings(), &["not covered: a thread that the test has started"]);
+}
 
 #[sim_tokio::test(seeds = 4)]
 fn node_only_sends() -> Simulation {
@@ -207,7 +336,8 @@ fn lock_and_full_channel_of_a_collector_take_no_virtual_time() {
     });
 
     assert_passes(&several(move |_| {
-        let (samples, sender) = (samples.clone(), sender.clone());
+        let samples = samples.clone();
+        let sender = sender.clone();
         async move {
             let began = tokio::time::Instant::now();
             for _ in 0..4 {
@@ -222,7 +352,8 @@ fn lock_and_full_channel_of_a_collector_take_no_virtual_time() {
 #[sim_tokio::test]
 fn lock_that_a_real_thread_holds_for_long_takes_no_virtual_time() {
     let lock = Arc::new(Mutex::new(()));
-    let (of_holder, (locked, is_locked)) = (lock.clone(), mpsc::channel());
+    let of_holder = lock.clone();
+    let (locked, is_locked) = mpsc::channel();
     let is_wanted = Arc::new(AtomicU32::new(0));
     let seen = is_wanted.clone();
     thread::spawn(move || {
@@ -236,7 +367,8 @@ fn lock_that_a_real_thread_holds_for_long_takes_no_virtual_time() {
     is_locked.recv().unwrap();
 
     assert_passes(&several(move |_| {
-        let (lock, is_wanted) = (lock.clone(), is_wanted.clone());
+        let lock = lock.clone();
+        let is_wanted = is_wanted.clone();
         async move {
             let began = tokio::time::Instant::now();
             is_wanted.store(1, SeqCst);
@@ -292,7 +424,7 @@ fn thread_of_the_test_samples_a_counter() {
     let sampled = counter.clone();
     thread::spawn(move || {
         while sampled.load(SeqCst) < u32::MAX {
-            thread::sleep(std::time::Duration::from_micros(50));
+            thread::sleep(Duration::from_micros(50));
         }
     });
     assert_passes(&several(move |_| {
@@ -324,6 +456,6 @@ fn bug_beside_a_writer_of_logs_and_a_poller_is_a_failure() {
     let _poller = own_pool();
     assert_fails(&with_worker(async |writer| {
         writer.send(|| {});
-        timeout(ms(100), std::future::pending::<()>()).await.expect("a bug of its own");
+        timeout(ms(100), pending::<()>()).await.expect("a bug of its own");
     }));
 }

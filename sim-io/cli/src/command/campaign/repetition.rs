@@ -560,7 +560,7 @@ fn print_totals(outcome: &Outcome, further_runs: u64, out: &mut Out) {
     }
     notes::event_lines(coverage, &outcome.first_seed_by_note).iter().for_each(|line| say!(out, "{line}"));
     tokio_order::warning(coverage).iter().for_each(|warning| say!(out, "{warning}"));
-    sim_runtime::switches::warning(coverage).iter().for_each(|warning| say!(out, "{warning}"));
+    sim_runtime::switches::warnings(coverage).iter().for_each(|warning| say!(out, "{warning}"));
     coverage.refused_calls_warning().iter().for_each(|warning| say!(out, "{}", escaped(warning)));
 }
 

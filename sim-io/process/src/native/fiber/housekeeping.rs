@@ -57,7 +57,8 @@ pub(super) unsafe fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> 
         libc::SYS_prctl if first as c_int == libc::PR_SET_VMA => real(),
         libc::SYS_futex if is_wake(second as c_int) => {
             let wake = || with_current(|_, kernel| kernel.wake(first, third as u32));
-            let (fibers, real_threads) = (sim_guard::unwatched(wake).unwrap_or(0), real());
+            let fibers = sim_guard::unwatched(wake).unwrap_or(0);
+            let real_threads = real();
             if real_threads > 0 {
                 if_watched(|| with_current(|_, kernel| kernel.note_real_wake(first)));
             }

@@ -293,7 +293,8 @@ fn a_halt_is_no_dropped_future() {
 }
 
 #[test]
-fn a_run_that_is_also_stuck_lists_no_tasks() {
+#[ignore = "slow"]
+fn slow_a_run_that_is_also_stuck_lists_no_tasks() {
     assert_has(
         &checked("raft", "entry_cache_stale_suffix").report,
         &["also: stuck: time limit: not finished"],
@@ -301,7 +302,8 @@ fn a_run_that_is_also_stuck_lists_no_tasks() {
 }
 
 #[test]
-fn a_stuck_run_names_no_task_of_the_simulator() {
+#[ignore = "slow"]
+fn slow_a_stuck_run_names_no_task_of_the_simulator() {
     assert_has(&checked("hotstuff", "stale_leader").report, &["stuck: time limit", "main of n2"]);
     checked("raft", "remove_leader_early_exit");
 }

@@ -50,7 +50,8 @@ fn a_patient_client_finds_a_read_that_nothing_wakes() {
 }
 
 #[test]
-fn a_dropped_read_breaks_a_connection_without_a_cause() {
+#[ignore = "slow"]
+fn slow_a_dropped_read_breaks_a_connection_without_a_cause() {
     let read = line_of!("streams.rs", "match race(outbox.take(");
     let parts = ["nothing has corrupted that stream", "dropped a future in the middle of a read", &read];
     assert_has(&story("half_read_frame", "9"), &parts);

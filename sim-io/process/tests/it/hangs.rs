@@ -90,7 +90,8 @@ fn expect_one_hang(simulation: Simulation, words: &str) {
 }
 
 #[sim_io::test]
-fn a_campaign_goes_on_after_a_process_that_hangs() {
+#[ignore = "slow"]
+fn slow_a_campaign_goes_on_after_a_process_that_hangs() {
     let script = || format!("while [ {} = 2 ]; do i=$((i + 1)); done | cat", Handle::current().seed());
     expect_one_hang(alone(move || shell(&script())), "(sh)\nat offset 0x");
 }

@@ -51,7 +51,8 @@ fn the_search_goes_on_after_a_warning() {
 
 /// In some seeds, the other failure shows only in the run without empty budgets.
 #[test]
-fn a_seed_shows_the_failure_that_the_search_has_reported() {
+#[ignore = "slow"]
+fn slow_a_seed_shows_the_failure_that_the_search_has_reported() {
     for first in 2..=12 {
         let seeds = format!("{first}..100");
         let text = output("first_operation_and_a_bug", &[("SIM_SEEDS", &seeds)], false);

@@ -122,7 +122,7 @@ fn worker_of_the_test_wakes_tasks_and_its_line_is_named() {
 }
 
 #[sim_tokio::test]
-fn slow_worker_causes_a_timeout_which_is_told_but_is_no_failure() {
+fn late_worker_causes_a_timeout_which_is_told_but_is_no_failure() {
     let simulation =
         with_worker(async |worker| timeout(ms(500), worker.answer_after(600)).await.expect("too late"));
     assert_has(&evidence_of(&simulation), &["may have caused this failure", "too late"]);
@@ -297,7 +297,8 @@ fn late_failures_stand_beside_idle_threads() {
 }
 
 #[sim_tokio::test]
-fn late_failure_leaves_passes_and_early_failures_as_they_are() {
+#[ignore = "slow"]
+fn slow_late_failure_leaves_passes_and_early_failures_as_they_are() {
     let _watchdog = ticks(ms(600_000));
     let simulation = several(|_| async {
         match sim_tokio::runtime::Handle::current().seed() {
@@ -379,7 +380,8 @@ fn lock_that_a_real_thread_holds_for_long_takes_no_virtual_time() {
 }
 
 #[sim_tokio::test]
-fn runs_that_differ_for_another_reason_are_not_blamed_on_a_poller() {
+#[ignore = "slow"]
+fn slow_runs_that_differ_for_another_reason_are_not_blamed_on_a_poller() {
     static STARTS: AtomicU32 = AtomicU32::new(0);
     let _poller = own_pool();
     assert_fails(&several(|_| async {

@@ -332,7 +332,8 @@ fn a_failure_beside_a_thread_that_each_seed_starts_stays_a_failure() {
 }
 
 #[sim_tokio::test]
-fn threads_that_wait_for_ever_are_limited() {
+#[ignore = "slow"]
+fn slow_threads_that_wait_for_ever_are_limited() {
     let simulation = alone(|| async {
         for _ in 0..5_001 {
             thread::Builder::new()

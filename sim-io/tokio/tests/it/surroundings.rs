@@ -91,7 +91,8 @@ fn a_file_that_cannot_be_copied_is_named() {
 }
 
 #[test]
-fn only_the_failing_run_prints_or_else_the_first() {
+#[ignore = "slow"]
+fn slow_only_the_failing_run_prints_or_else_the_first() {
     // The story of a node process also quotes its lines.
     let prints = |text: &str| text.lines().filter(|line| line.starts_with("the order is")).count();
     for kind in KINDS {

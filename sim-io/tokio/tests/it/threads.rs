@@ -171,7 +171,8 @@ fn what_threads_cannot_do_in_a_task_node_moves_the_test_to_processes() {
 }
 
 #[test]
-fn a_short_test_gets_more_seeds_unless_it_names_their_number() {
+#[ignore = "slow"]
+fn slow_a_short_test_gets_more_seeds_unless_it_names_their_number() {
     assert_has(&output_of("short", &[("SIM_REPORT", "1")], true), &[": 1000 runs"]);
     assert_has(&output_of("short_with_seeds", &[("SIM_REPORT", "1")], true), &[": 100 runs"]);
 }

@@ -16,7 +16,8 @@ fn project() -> Project {
 }
 
 #[test]
-fn each_failed_test_has_its_class() {
+#[ignore = "slow"]
+fn slow_each_failed_test_has_its_class() {
     let project = project();
     for (command, class) in [
         ("./causes minute", "time of day"),

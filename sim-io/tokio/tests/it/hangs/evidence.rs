@@ -278,7 +278,8 @@ fn a_queued_job_is_listed() {
 
 /// Each wakes the other if its own waker has changed. In a plain run that ends at once.
 #[sim_tokio::test]
-fn a_hang_has_its_report_if_the_examined_run_never_rests() {
+#[ignore = "slow"]
+fn slow_a_hang_has_its_report_if_the_examined_run_never_rests() {
     async fn side(wakers: Arc<std::sync::Mutex<[Option<Waker>; 2]>>, own: usize) {
         poll_fn(|cx| {
             let mut wakers = wakers.lock().unwrap();

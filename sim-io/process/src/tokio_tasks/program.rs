@@ -37,8 +37,8 @@ pub(super) struct Running {
     places: u64,
     /// See [`Stub::report_wakes_of_tasks`].
     reports_wakes: bool,
-    /// The addresses of the tasks that were woken early, and are not offered yet.
-    woken_early: OrderedSet<u64>,
+    /// The tasks that were woken early, and are not offered yet. Each has its address and its id, since addresses are used again.
+    woken_early: OrderedSet<(u64, u64)>,
     examination: Option<Examination>,
 }
 
@@ -150,7 +150,7 @@ impl Running {
         match question.hook {
             Hook::Poll(table) => answer.offer(table, tests)?,
             Hook::Turn => answer.turn()?,
-            Hook::Schedule(_) => answer.note_wake_of_task(),
+            Hook::Schedule(table) => answer.note_wake_of_task(table),
             Hook::Shutdown(table) => answer.shut_down(table),
             Hook::Wake(table) | Hook::WakeByRef(table) => answer.wake_directly(table),
             Hook::Clone(table) => answer.note_clone(table)?,
@@ -294,6 +294,7 @@ impl Answer<'_> {
         };
 
         tests.note_task(self.thread);
+        let is_early = self.process.woken_early.remove(&(task.address, task.id));
         if self.process.has_ended_order {
             self.call_original();
             return self.process.stub.let_pass(id.owner, u64::MAX);
@@ -312,7 +313,7 @@ impl Answer<'_> {
             self.process.runtime(id).next_step(&task);
             return self.poll_with_freedoms(id, &task);
         }
-        self.hold(id, task)
+        self.hold(id, task, is_early)
     }
 
     /// Tells the run if it is.
@@ -353,7 +354,7 @@ impl Answer<'_> {
         self.process.stub.let_pass(id.owner, passes)
     }
 
-    fn hold(&mut self, id: SchedulerId, task: Task) -> Result<()> {
+    fn hold(&mut self, id: SchedulerId, task: Task, is_early: bool) -> Result<()> {
         // The places for sentinels are limited, so a task is held only once its sentinel has one.
         let process = &mut *self.process;
         let existing = process.runtime(id).sentinel;
@@ -361,7 +362,6 @@ impl Answer<'_> {
         let Some(sentinel) = existing.or_else(new) else { return self.pass(id, &task) };
 
         process.count_place(self.thread)?;
-        let is_early = process.woken_early.remove(&task.address);
         let runtime = process.runtime(id);
         let step = runtime.next_step(&task);
         let event = if is_early { Event::OfferEarly(step, task) } else { Event::Offer(step, task) };
@@ -487,11 +487,14 @@ impl Answer<'_> {
         }
     }
 
-    fn note_wake_of_task(&mut self) {
+    fn note_wake_of_task(&mut self, table: usize) {
         let process = &mut *self.process;
+        let address = self.question.argument;
         // An examined process asks at all times, and must get the same order.
         if !process.busy.is_empty() && process.is_wake_early(self.thread) {
-            process.woken_early.insert(self.question.argument);
+            process
+                .woken_early
+                .extend(process.stub.header(table, address).map(|(_, header)| (address, header.id)));
         }
         self.call_original();
     }

@@ -101,15 +101,25 @@ impl RealThread {
         system::awaits_other_thread(self) || !self.lives()
     }
 
-    /// Observes it, unless it has ended. Returns whether it lives.
-    pub fn observe(self) -> bool {
-        let lives = self.lives();
-        if lives && self.observed().is_none() {
+    /// The first 15 bytes of its name, or else of that of its starter.
+    pub fn name(self) -> String {
+        self.read("comm").trim_end().to_owned()
+    }
+
+    /// One of its files in `/proc`. It is empty if that cannot be read.
+    fn read(self, file: &str) -> String {
+        // The id of a clock has the complement of the thread's id above its three bits of flags.
+        let id = !(self.0 >> 3);
+        std::fs::read_to_string(format!("/proc/self/task/{id}/{file}")).unwrap_or_default()
+    }
+
+    /// From now on it is observed.
+    pub fn observe(self) {
+        if self.observed().is_none() {
             let observed = &OBSERVED[EVER_OBSERVED.fetch_add(1, Relaxed) % OBSERVED.len()];
             observed.is_at_work.store(false, Relaxed);
             observed.id.store(self.0, Relaxed);
         }
-        lives
     }
 
     fn observed(self) -> Option<&'static Observed> {

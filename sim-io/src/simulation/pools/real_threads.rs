@@ -18,7 +18,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
-use sim_ordered::{OrderedMap, OrderedSet};
+use sim_ordered::OrderedMap;
 use sim_runner::isolation::awaiting_other_runs;
 use sim_runtime::ambient::real_threads::{EndOfWait, await_rest, pause, with_hold};
 use sim_runtime::external::START_THREADS_INSIDE;
@@ -127,12 +127,12 @@ impl Signs {
     }
 }
 
-/// What a probe can show.
+/// What a probe can show, with its description.
 enum Finding {
-    /// This text describes it. It concerns all runs.
+    /// It concerns all runs.
     Dependence(String),
     /// Real threads may have needed more time. That concerns the failures with the same [`Outcome`].
-    Doubt,
+    Doubt(String),
 }
 
 /// The real threads of one simulation, and what its probes have shown.
@@ -147,7 +147,7 @@ pub(super) struct RealThreads {
 #[derive(Default)]
 struct Probes {
     counts: OrderedMap<(Sign, Outcome), u32>,
-    doubted: OrderedSet<Outcome>,
+    doubts: OrderedMap<Outcome, String>,
 }
 
 impl Default for RealThreads {
@@ -180,44 +180,41 @@ impl RealThreads {
         probe: &dyn Fn(Pauses) -> RunReport,
     ) -> Option<String> {
         // Also a run without a probe of its own waits for that of another, which may explain its failure.
-        let is_doubted = signs
-            .strongest(report.findings.category().is_failure())
-            .is_some_and(|sign| awaiting_other_runs(|| self.is_doubted(sign, signs, report, probe)));
+        let sign = signs.strongest(report.findings.category().is_failure());
+        let doubt = sign.and_then(|sign| awaiting_other_runs(|| self.doubt(sign, signs, report, probe)));
 
         let help = format!("\n  help: {START_THREADS_INSIDE}");
         if let Some(dependence) = self.dependence.get() {
             return Some(format!("{dependence}{help}{}", note_of_failure(report).unwrap_or_default()));
         }
-        let failure = report.findings.first().filter(|_| is_doubted)?;
+        let (doubt, failure) = doubt.zip(report.findings.first())?;
         Some(format!(
-            "a real thread works, sleeps or waits for input, so a node may have needed its answer{help}\n  \
-             note: if no node needs that thread, this failure is true: {}: {}",
+            "{doubt}{help}\n  note: if no node needs a real thread, this failure is true: {}: {}",
             failure.property, failure.evidence
         ))
     }
 
-    /// Makes a probe, unless there have been enough.
-    fn is_doubted(
+    /// Makes a probe, unless there have been enough. Returns why failures like this one are in doubt.
+    fn doubt(
         &self,
         sign: Sign,
         signs: Signs,
         report: &RunReport,
         probe: &dyn Fn(Pauses) -> RunReport,
-    ) -> bool {
+    ) -> Option<String> {
         let outcome = Outcome::of(report);
         let _alone = lock(&ONE_PROBE);
-        let Probes { counts, doubted } = &mut *lock(&self.probes);
+        let Probes { counts, doubts } = &mut *lock(&self.probes);
 
         let count = counts.entry((sign, outcome)).or_default();
-        if self.dependence.get().is_none() && !doubted.contains(&outcome) && *count < sign.most_probes() {
+        if self.dependence.get().is_none() && !doubts.contains_key(&outcome) && *count < sign.most_probes() {
             *count += 1;
-            match self.examine(signs, report, probe) {
-                Some(Finding::Dependence(what)) => _ = self.dependence.set(what),
-                Some(Finding::Doubt) => _ = doubted.insert(outcome),
-                None => {}
+            match self.examine(signs, report, probe)? {
+                Finding::Dependence(what) => _ = self.dependence.set(what),
+                Finding::Doubt(why) => _ = doubts.insert(outcome, why),
             }
         }
-        doubted.contains(&outcome)
+        doubts.get(&outcome).cloned()
     }
 
     fn examine(
@@ -244,18 +241,27 @@ impl RealThreads {
             return None;
         }
 
-        let is_doubted = match Outcome::of(report) {
-            Outcome::Pass => false,
-            _ if Outcome::of(&slow) == Outcome::Pass => true,
-            Outcome::EarlyFailure => has_backlog && !self.known.are_idle(),
-            Outcome::LateFailure => !self.known.are_idle(),
+        let of_active_thread = || {
+            let name = self.known.active()?.name();
+            Some(format!(
+                "the real thread `{}` works, sleeps or waits for input, so a node may have needed its answer",
+                name.escape_debug()
+            ))
+        };
+        let doubt = match Outcome::of(report) {
+            Outcome::Pass => None,
+            _ if Outcome::of(&slow) == Outcome::Pass => {
+                Some(format!("seed {seed} does not fail if real threads get more time"))
+            }
+            Outcome::EarlyFailure if !has_backlog => None,
+            Outcome::EarlyFailure | Outcome::LateFailure => of_active_thread(),
         };
         if differs_while_held(&slow, probe) {
             return Some(Finding::Dependence(format!(
                 "a node depends on a real thread, since seed {seed} takes another course while such threads stand still"
             )));
         }
-        is_doubted.then_some(Finding::Doubt)
+        doubt.map(Finding::Doubt)
     }
 }
 

@@ -83,7 +83,7 @@ fn awaiting_ticks(ticks: Arc<AtomicU32>, more: u32, limit: Duration) -> Simulati
 }
 
 fn runtime() -> Runtime {
-    Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap()
+    Builder::new_multi_thread().thread_name("of the test").worker_threads(1).enable_all().build().unwrap()
 }
 
 /// Two nodes that use a worker of the test.
@@ -276,12 +276,14 @@ fn thread_that_starts_after_the_simulation_was_built() {
 
 #[sim_tokio::test]
 fn stuck_run_is_undecided_while_a_runtime_of_the_test_waits_for_input() {
+    let _idle = Vec::from_iter((0..100).map(|_| Worker::start()));
     let runtime = runtime();
     let (mut input, _peer) = runtime.block_on(async { UnixStream::pair() }).unwrap();
     runtime.spawn(async move { input.read_u8().await });
 
     let report = several(|_| pending::<()>()).run_seed(1);
     assert_eq!(report.findings.category(), Category::Undecided);
+    assert_has(&report.findings.failures[0].evidence, &["the real thread `of the test` works"]);
 }
 
 // Harmless threads.

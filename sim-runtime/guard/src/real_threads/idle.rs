@@ -10,10 +10,7 @@ const OWN_DESCRIPTORS_OF_RUNTIME: usize = 2;
 
 /// False if the wait has a time limit, if input can end it, or if Linux does not tell.
 pub(super) fn awaits_other_thread(thread: RealThread) -> bool {
-    // The id of a clock has the complement of the thread's id above its three bits of flags.
-    let id = !(thread.0 >> 3);
-    let line = read_to_string(format!("/proc/self/task/{id}/syscall")).unwrap_or_default();
-    let Some((number, [first, _, _, limit])) = call_in(&line) else { return false };
+    let Some((number, [first, _, _, limit])) = call_in(&thread.read("syscall")) else { return false };
 
     let is_idle_runtime = || (limit as i32) < 0 && watches_no_input(first);
     match number {

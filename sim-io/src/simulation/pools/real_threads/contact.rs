@@ -172,7 +172,7 @@ impl Probe {
     fn await_idle(&self, known: &Known, limit: Duration) {
         let end = self.spent.get().saturating_add(limit).min(LONGEST_PACE);
         while self.spent.get() < end && !self.has_idle_threads.get() {
-            self.has_idle_threads.set(known.are_idle());
+            self.has_idle_threads.set(known.active().is_none());
             pause(SHORTEST_PAUSE);
             self.spent.update(|spent| spent + SHORTEST_PAUSE);
         }

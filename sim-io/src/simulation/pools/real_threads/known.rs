@@ -7,7 +7,8 @@ use sim_runtime::ambient::real_threads::RealThread;
 use super::lock;
 
 /// Closures that leave threads behind would otherwise slow down each start of a node. The oldest are kept.
-const MOST_KNOWN: usize = 96;
+const MOST_KNOWN: usize = 1024;
+const MOST_OBSERVED: usize = 96;
 
 /// Those that the test or a closure has started, and their descendants.
 pub(super) struct Known(Mutex<Vec<RealThread>>);
@@ -21,15 +22,20 @@ impl Known {
         add(&mut lock(&self.0), RealThread::started_by_caller().into_iter());
     }
 
-    /// Adds `new`, and observes all. Returns whether one lives.
+    /// Adds `new`, and observes the oldest. Returns whether one lives.
     pub(super) fn observe(&self, new: &[RealThread]) -> bool {
         !self.update(new).is_empty()
     }
 
-    /// Whether more time would make none of them do anything.
-    pub(super) fn are_idle(&self) -> bool {
+    /// One that may do something if it gets more time.
+    pub(super) fn active(&self) -> Option<RealThread> {
+        let look = || {
+            let all = self.update(&[]);
+            // The last one stands for those that are not known.
+            all.iter().find(|thread| !thread.is_idle()).or(all.get(MOST_KNOWN - 1)).copied()
+        };
         // One may wake or start another after that has been looked at.
-        (0..2).all(|_| self.update(&[]).iter().all(|thread| thread.is_idle()))
+        look().or_else(look)
     }
 
     fn update(&self, new: &[RealThread]) -> MutexGuard<'_, Vec<RealThread>> {
@@ -43,7 +49,7 @@ impl Known {
         }
         all.retain(|thread| thread.lives());
         all.truncate(MOST_KNOWN);
-        all.retain(|thread| thread.observe());
+        all.iter().take(MOST_OBSERVED).for_each(|thread| thread.observe());
         all
     }
 }

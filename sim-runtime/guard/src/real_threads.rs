@@ -1,8 +1,8 @@
 //! Real threads that a test has started, and that may do work for its simulation.
 //!
-//! The process lists its latest threads, each with the one that has started it. Once a thread is *observed*, its sleeps and wakes are noted, and it
-//! goes on a little later after each wake. Otherwise it could answer before the code that has woken it waits, and so leave no sign.
-//! It can also be *held* where it has waited or slept.
+//! The process lists its latest threads, each with the one that has started it. Once a thread is *observed*, its sleeps and wakes are
+//! noted, and it goes on a little later after each wake. Otherwise it could answer before the code that has woken it waits, and so leave
+//! no sign. It can also be *held* where it has waited or slept.
 //!
 //! Only Linux lists threads, and only those that can be joined, as all of std can.
 //!

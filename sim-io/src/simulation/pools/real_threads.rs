@@ -18,12 +18,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
-use sim_ordered::OrderedMap;
+use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runner::isolation::awaiting_other_runs;
 use sim_runtime::ambient::real_threads::{EndOfWait, await_rest, pause, with_hold};
 use sim_runtime::external::START_THREADS_INSIDE;
 use sim_runtime::frames::Frames;
-use sim_runtime::verdict::RunReport;
+use sim_runtime::verdict::{Failure, RunReport};
 
 pub use self::contact::Contact;
 pub(in crate::simulation) use self::contact::Pauses;
@@ -74,7 +74,7 @@ enum Sign {
 }
 
 impl Sign {
-    /// Of one simulation. A harmless thread can give all but the first in every run.
+    /// For one [`Kind`] of run. A harmless thread can give all but the first in every run.
     fn most_probes(self) -> u32 {
         match self {
             Self::Wake => 8,
@@ -106,6 +106,13 @@ impl Outcome {
     }
 }
 
+/// Runs that share their probes.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Kind {
+    outcome: Outcome,
+    fingerprint: Option<u64>,
+}
+
 /// The [`Contact`] of a run that is over.
 #[derive(Copy, Clone, Default)]
 pub(super) struct Signs {
@@ -131,7 +138,7 @@ impl Signs {
 enum Finding {
     /// It concerns all runs.
     Dependence(String),
-    /// Real threads may have needed more time. That concerns the failures with the same [`Outcome`].
+    /// Real threads may have needed more time. That concerns the failures of one [`Kind`].
     Doubt(String),
 }
 
@@ -146,8 +153,25 @@ pub(super) struct RealThreads {
 
 #[derive(Default)]
 struct Probes {
-    counts: OrderedMap<(Sign, Outcome), u32>,
-    doubts: OrderedMap<Outcome, String>,
+    fingerprints: OrderedSet<u64>,
+    counts: OrderedMap<(Sign, Kind), u32>,
+    doubts: OrderedMap<Kind, String>,
+}
+
+impl Probes {
+    fn kind_of(&mut self, report: &RunReport) -> Kind {
+        /// A message can differ in each seed. Later failures share their probes, which take seconds.
+        const MOST_FINGERPRINTS: usize = 8;
+
+        let fingerprint = report.findings.first().map(Failure::fingerprint);
+        if self.fingerprints.len() < MOST_FINGERPRINTS {
+            self.fingerprints.extend(fingerprint);
+        }
+        Kind {
+            outcome: Outcome::of(report),
+            fingerprint: fingerprint.filter(|it| self.fingerprints.contains(it)),
+        }
+    }
 }
 
 impl Default for RealThreads {
@@ -179,8 +203,8 @@ impl RealThreads {
         report: &RunReport,
         probe: &dyn Fn(Pauses) -> RunReport,
     ) -> Option<String> {
-        // Also a run without a probe of its own waits for that of another, which may explain its failure.
         let sign = signs.strongest(report.findings.category().is_failure());
+        // Also a run without a probe of its own waits for that of another, which may explain its failure.
         let doubt = sign.and_then(|sign| awaiting_other_runs(|| self.doubt(sign, signs, report, probe)));
 
         let help = format!("\n  help: {START_THREADS_INSIDE}");
@@ -202,19 +226,20 @@ impl RealThreads {
         report: &RunReport,
         probe: &dyn Fn(Pauses) -> RunReport,
     ) -> Option<String> {
-        let outcome = Outcome::of(report);
         let _alone = lock(&ONE_PROBE);
-        let Probes { counts, doubts } = &mut *lock(&self.probes);
+        let mut probes = lock(&self.probes);
+        let kind = probes.kind_of(report);
+        let Probes { counts, doubts, .. } = &mut *probes;
 
-        let count = counts.entry((sign, outcome)).or_default();
-        if self.dependence.get().is_none() && !doubts.contains_key(&outcome) && *count < sign.most_probes() {
+        let count = counts.entry((sign, kind)).or_default();
+        if self.dependence.get().is_none() && !doubts.contains_key(&kind) && *count < sign.most_probes() {
             *count += 1;
             match self.examine(signs, report, probe)? {
                 Finding::Dependence(what) => _ = self.dependence.set(what),
-                Finding::Doubt(why) => _ = doubts.insert(outcome, why),
+                Finding::Doubt(why) => _ = doubts.insert(kind, why),
             }
         }
-        doubts.get(&outcome).cloned()
+        doubts.get(&kind).cloned()
     }
 
     fn examine(

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, OnceLock, mpsc};
 use std::thread;
 use std::time::Duration;
 
-use sim_tokio::runtime::switches;
+use sim_tokio::runtime::{Handle, switches};
 use sim_tokio::{Category, Node, Scenario, Simulation, on_tokio};
 use tokio::io::AsyncReadExt;
 use tokio::net::UnixStream;
@@ -286,6 +286,24 @@ fn stuck_run_is_undecided_while_a_runtime_of_the_test_waits_for_input() {
     assert_has(&report.findings.failures[0].evidence, &["the real thread `of the test` works"]);
 }
 
+#[sim_tokio::test]
+#[ignore = "slow"]
+fn slow_true_failures_do_not_use_up_the_repeats_for_a_false_one() {
+    let simulation = with_worker(async |worker| {
+        assert!(Handle::current().seed() > 2, "a bug of its own");
+        let done = Arc::new(AtomicU32::new(0));
+        let of_job = done.clone();
+        worker.send(move || {
+            thread::sleep(ms(200));
+            of_job.store(1, SeqCst);
+        });
+        sleep(ms(300)).await;
+        assert_eq!(done.load(SeqCst), 1, "not flushed");
+    });
+    let categories = [1, 2, 3].map(|seed| simulation.run_seed(seed).findings.category());
+    assert_eq!(categories, [Category::Crash, Category::Crash, Category::Undecided]);
+}
+
 // Harmless threads.
 
 #[sim_tokio::test]
@@ -303,7 +321,7 @@ fn late_failures_stand_beside_idle_threads() {
 fn slow_late_failure_leaves_passes_and_early_failures_as_they_are() {
     let _watchdog = ticks(ms(600_000));
     let simulation = several(|_| async {
-        match sim_tokio::runtime::Handle::current().seed() {
+        match Handle::current().seed() {
             1 => pending().await,
             2 => panic!("a bug of its own"),
             _ => {}

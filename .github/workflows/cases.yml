@@ -9,7 +9,7 @@ jobs:
     runs-on: ubuntu-latest
     container:
       # The cases use the servers and the Python of Debian 12.
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
       # Docker's default profile forbids the fixed addresses that exact replays need.
       options: --init --security-opt seccomp=unconfined
     steps:
@@ -17,7 +17,7 @@ jobs:
       - if: matrix.suite == 'cases' || matrix.suite == 'applications'
         uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       - if: matrix.suite == 'cases'
         uses: mamba-org/setup-micromamba@v2
         with:

@@ -20,15 +20,17 @@ jobs:
           - .ci/long servers
           - .ci/long aarch64
           - .ci/long windows
-          - rustup toolchain install 1.88 --profile minimal && .ci/long oldest_rust
     runs-on: ubuntu-latest
     container:
       # The compiler of tests/benches/instructions.txt, and the versions of Debian's engines whose failures are known.
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
       # One test mounts an ext4 on a loop device.
       options: --init --privileged --volume /dev:/dev
     steps:
       - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - if: contains(matrix.command, 'compose') || contains(matrix.command, 'wheel')
         uses: mamba-org/setup-micromamba@v2
         with:

@@ -20,7 +20,7 @@ jobs:
     container:
       # An executable from this image needs glibc 2.34. Distributions that come with Linux 5.19 or later have that, and no test
       # runs on an older one.
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
       options: --init --security-opt seccomp=unconfined
     steps:
       - uses: actions/checkout@v4

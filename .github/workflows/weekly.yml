@@ -15,7 +15,7 @@ jobs:
     runs-on: ubuntu-latest
     container:
       # The cases use the servers and the Python of Debian 12.
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
       # The native scripts mount an ext4 on a loop device.
       options: --init --privileged --volume /dev:/dev
     steps:
@@ -24,7 +24,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -100,7 +100,7 @@ impl Model {
                 self.new_chunks.update(|count| count + u64::from(now > server.received));
                 (server.steps, server.received) = (server.steps + 1, server.received.max(now));
             } else if kind == NameChanged::KIND {
-                renames = Some(record.node).filter(|_| record.incarnation > 1);
+                renames = (record.incarnation > 1).then_some(record.node);
             } else if kind == WriteRefused::KIND {
                 activities[record.node.index()].writes_refused += 1;
             } else if kind == Recovered::KIND || kind == LogTruncated::KIND {

@@ -69,5 +69,7 @@ pub fn digest(value: &impl Serialize) -> u64 {
 }
 
 pub fn encode(value: &impl Serialize) -> Vec<u8> {
-    postcard::to_extend(value, Vec::with_capacity(256)).expect("it is plain data")
+    let mut bytes = Vec::with_capacity(256);
+    postcard::to_extend(value, &mut bytes).expect("it is plain data");
+    bytes
 }

@@ -243,8 +243,8 @@ impl Entry {
 
     /// Names and values of the extended attributes, sorted by name.
     pub fn xattrs(&self) -> Vec<(&[u8], &[u8])> {
-        let rows = self.span(field::XATTRS).chunks_exact(XATTR_BYTES);
-        rows.map(|row| (self.tree.heap(row), self.tree.heap(&row[8..]))).collect()
+        let (rows, _) = self.span(field::XATTRS).as_chunks::<XATTR_BYTES>();
+        rows.iter().map(|row| (self.tree.heap(row), self.tree.heap(&row[8..]))).collect()
     }
 
     /// The attributes, as a builder takes them.
@@ -267,8 +267,8 @@ impl Entry {
 
     /// The names and entries in a folder, sorted by name.
     pub fn children(&self) -> impl ExactSizeIterator<Item = (&[u8], Entry)> {
-        let rows = self.child_rows().chunks_exact(CHILD_BYTES);
-        rows.map(|row| (self.tree.heap(row), self.tree.numbered(u32_at(row, 8))))
+        let (rows, _) = self.child_rows().as_chunks::<CHILD_BYTES>();
+        rows.iter().map(|row| (self.tree.heap(row), self.tree.numbered(u32_at(row, 8))))
     }
 
     /// The contents of a file.

@@ -64,7 +64,7 @@ impl Writer {
         let (ts, pid) = (micros(*time_ns), node.0);
         let flow = match passage {
             Passage::None => None,
-            Passage::Sent { arrivals, .. } => Some(("s", ordinal)).filter(|_| !arrivals.is_empty()),
+            Passage::Sent { arrivals, .. } => (!arrivals.is_empty()).then_some(("s", ordinal)),
             Passage::Received { sent, .. } => sent.map(|sent| ("f", sent)),
         };
         if *passage != Passage::None {

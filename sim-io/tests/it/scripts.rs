@@ -92,7 +92,7 @@ fn held_messages_arrive_in_their_order_when_they_are_released() {
         let mut stream = TcpStream::connect("n1:7").await.unwrap();
         stream.write_all(b"a").await.unwrap();
         script::hold("client", "server");
-        for byte in [b'b', b'c'] {
+        for byte in *b"bc" {
             stream.write_all(&[byte]).await.unwrap();
             assert!(!is_answered(byte).await);
         }

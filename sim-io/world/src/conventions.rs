@@ -79,9 +79,14 @@ mod as_on_linux {
     #[cfg(all(test, unix))]
     #[test]
     fn each_error_has_the_kind_and_the_text_of_the_real_one() {
+        // A stable program cannot name these kinds, so it cannot tell them from `Uncategorized` in a `match`.
+        let stable = |kind: ErrorKind| match format!("{kind:?}").as_str() {
+            "InputOutputError" | "TooManyOpenFiles" => Error::from_raw_os_error(i32::MAX).kind(),
+            _ => kind,
+        };
         for (errno, ..) in ERRORS {
             let (ours, real) = (os_error(errno), Error::from_raw_os_error(errno));
-            assert_eq!((ours.kind(), ours.to_string()), (real.kind(), real.to_string()));
+            assert_eq!((ours.kind(), ours.to_string()), (stable(real.kind()), real.to_string()));
         }
     }
 }

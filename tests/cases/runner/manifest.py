@@ -1,9 +1,8 @@
 """Reads the manifests. README.md explains their keys."""
 
+import tomllib
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-
-import tomllib
 
 CASES = Path(__file__).resolve().parents[1]
 ROOT = CASES.parents[1]

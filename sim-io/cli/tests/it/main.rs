@@ -41,10 +41,10 @@ fn simulation(&Flags { fails_once }: &Flags) -> Simulation {
 
 #[test]
 #[ignore = "the other tests start it"]
-fn command_line() {
+fn command_line() -> std::process::ExitCode {
     let (line, program) = (env::var("COMMAND_LINE").unwrap(), Program::new(simulation));
     let arguments = line.split(' ').map(Into::into);
-    sim_cli::execute(arguments, sim_cli::Command::results, |command, out| command.run(&program, out));
+    sim_cli::execute(arguments, sim_cli::Command::results, |command, out| command.run(&program, out))
 }
 
 /// The output of a command, and the JSON that it writes to `file`.

@@ -112,7 +112,7 @@ async fn accompany(services: &Services, host: &Host, began: Instant) -> Infallib
                 &shape,
                 details.formerly(Category::Crash, property, "post_start"),
             );
-            return pending().await;
+            match pending::<Infallible>().await {}
         }
         services.change_host(host.node, |state| state.finished_hooks += 1);
     }

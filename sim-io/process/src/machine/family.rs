@@ -137,7 +137,7 @@ impl Process {
             let signal = if self.is_zombie() {
                 self.exit_signal.get()
             } else {
-                Some(SIGCHLD).filter(|_| !action.has(libc::SA_NOCLDSTOP))
+                (!action.has(libc::SA_NOCLDSTOP)).then_some(SIGCHLD)
             };
             let is_ignored = signal == Some(SIGCHLD) && action.handler == libc::SIG_IGN;
             is_awaited = !(is_ignored || signal == Some(SIGCHLD) && action.has(libc::SA_NOCLDWAIT));

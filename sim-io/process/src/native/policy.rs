@@ -36,10 +36,13 @@ const HARMLESS: Unsupervised = &[
     #[cfg(target_arch = "x86_64")]
     (libc::SYS_arch_prctl, Arguments::Any),
     // Memory without a file.
-    (libc::SYS_mmap, Arguments::Only(4, &[-1..=-1])),
+    (libc::SYS_mmap, Arguments::Only(4, NO_FILE)),
     (libc::SYS_madvise, Arguments::Only(2, MADVISE_ADVICE)),
     (libc::SYS_prctl, Arguments::Only(0, PRCTL_OPTIONS)),
 ];
+
+/// The descriptor of an anonymous mapping.
+pub(crate) const NO_FILE: &[RangeInclusive<c_int>] = &[RangeInclusive::new(-1, -1)];
 
 /// Without `MADV_HWPOISON` and `MADV_SOFT_OFFLINE`, which take physical pages from the machine.
 pub(crate) const MADVISE_ADVICE: &[RangeInclusive<c_int>] = &[

@@ -47,6 +47,7 @@ unsafe impl Send for Deferred {}
 // SAFETY: as above.
 unsafe impl Sync for Deferred {}
 
+#[expect(clippy::manual_noop_waker, reason = "dropping the waker has the effect")]
 impl Wake for Deferred {
     fn wake(self: Arc<Self>) {}
 }

@@ -55,6 +55,7 @@ macro_rules! system_calls {
         real_functions!($($name)* socketpair getaddrinfo exit __cxa_atexit on_exit __register_atfork posix_spawnp posix_spawn_file_actions_init);
         $(
             #[unsafe(no_mangle)]
+            #[allow(suspicious_runtime_symbol_definitions, reason = "the arguments are registers")]
             unsafe extern "C" fn $name($($argument: u64),*) -> c_long {
                 $($first;)?
                 let (number, registers) = call_of_glibc!($($number [$($register),*])+);

@@ -1,6 +1,6 @@
 //! What is there on Linux with glibc alone.
 //!
-//! `open`, `openat` and `syscall` are variadic in C. Defined with all arguments they are the same to a caller in the
+//! `openat` and `syscall` are variadic in C. Defined with all arguments they are the same to a caller in the
 //! calling conventions of Linux on x86-64 and AArch64, which pass variadic integers as they pass others; an argument
 //! that was not given is passed on as it came, and not looked at by the real function either.
 
@@ -41,8 +41,11 @@ macro_rules! opening {
         /// # Safety
         /// As of that.
         #[unsafe(no_mangle)]
-        pub unsafe extern "C" fn $function(path: *const c_char, flags: c_int, mode: mode_t) -> c_int {
+        pub unsafe extern "C" fn $function(path: *const c_char, flags: c_int, mut rest: ...) -> c_int {
             static REAL: Real = Real::new(c_name(concat!(stringify!($function), "\0")));
+            let creates = flags & libc::O_CREAT != 0 || flags & libc::O_TMPFILE == libc::O_TMPFILE;
+            // SAFETY: the contract of the function: a mode follows these flags.
+            let mode: mode_t = if creates { unsafe { rest.next_arg() } } else { 0 };
             // SAFETY: the contract of the function: a string that ends with a zero.
             let name = unsafe { text_at(path) }.unwrap_or_default();
             if name == PROCESSOR_LIMITS && ask(|watcher| watcher.processors()).is_some() {
@@ -58,7 +61,7 @@ macro_rules! opening {
             }
             // SAFETY: the type is that of the C function, whose contract the caller keeps.
             unsafe {
-                REAL.get::<unsafe extern "C" fn(*const c_char, c_int, mode_t) -> c_int>()(path, flags, mode)
+                REAL.get::<unsafe extern "C" fn(*const c_char, c_int, ...) -> c_int>()(path, flags, mode)
             }
         }
     };

@@ -9,8 +9,16 @@ use super::{NS_PER_S, Real, ending, fill, ns_of, passing, real_wait, text_at, wa
 use crate::host_call::{Clock, HostCall, Variable};
 use crate::watch::{ask, call_thread_hook, has_thread_hook};
 
-passing!(socket(domain: c_int, kind: c_int, protocol: c_int) -> c_int, HostCall::Socket, hooked as SYS_socket);
-passing!(connect(fd: c_int, to: *const sockaddr, len: socklen_t) -> c_int, HostCall::Socket, hooked as SYS_connect);
+passing!(
+    socket(domain: c_int, kind: c_int, protocol: c_int) -> c_int,
+    HostCall::Socket,
+    hooked as SYS_socket
+);
+passing!(
+    connect(fd: c_int, to: *const sockaddr, len: socklen_t) -> c_int,
+    HostCall::Socket,
+    hooked as SYS_connect
+);
 passing!(getcwd(buffer: *mut c_char, len: size_t) -> *mut c_char, HostCall::Folder);
 
 type Start = extern "C" fn(*mut c_void) -> *mut c_void;

@@ -27,7 +27,7 @@ pub(crate) async fn run(session: &Session<'_>, http: &Http) -> Result<(), Detail
             None => until_accepted(session, http, request).await?,
         };
         // A step on the page at hand has only cookies, and not the headers of a login.
-        previous = Some(call).filter(|_| request.method == Method::Submit && http.login.headers.is_empty());
+        previous = (request.method == Method::Submit && http.login.headers.is_empty()).then_some(call);
     }
     session.forget_cookies();
     Ok(())

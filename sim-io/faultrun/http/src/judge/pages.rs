@@ -202,7 +202,7 @@ impl<'a> Pages<'a> {
         while !session.is_gone() {
             let is_affordable = waiting.is_cheap() && !session.was_throttled.get();
             let next = match self.relapsed.get() {
-                Some(page) => Some(page).filter(|_| right < STREAK_AFTER_RELAPSE),
+                Some(page) => (right < STREAK_AFTER_RELAPSE).then_some(page),
                 None => pages.next().filter(|_| right < SAMPLE && is_affordable),
             };
             let Some(page) = next else { return };

@@ -166,7 +166,7 @@ fn a_table_that_a_timer_keeps_changing_is_still_judged() {
         let process = process.clone();
         let id = process.database().insert("probes", &[("name", "own"), ("beats", "0")]);
         drop(sim_io::spawn(async move {
-            for beats in 1_u32.. {
+            for beats in 1..u32::MAX {
                 sleep(Duration::from_secs(7)).await;
                 process.database().update("probes", &[("id", &id)], &[("beats", &beats.to_string())]);
             }

@@ -127,7 +127,7 @@ fn keys_have_the_meaning_of_compose() {
     let health = db.health.as_ref().unwrap();
     assert_eq!((&health.test[2][..], health.retries), ("true", 2));
     assert_eq!([health.interval, health.start_period], [90, 5].map(Duration::from_secs));
-    assert_eq!(db.published, [80..=80]);
+    assert_eq!(db.published, [std::ops::RangeInclusive::new(80, 80)]);
     assert_eq!(web.environment.keys().collect::<Vec<_>>(), ["A", "LEVEL", "PATH"]);
     assert_eq!((&web.environment["A"][..], &web.depends_on[..]), ("b=c", &[(0, Condition::Healthy)][..]));
     let volumes: Vec<_> = web

@@ -128,7 +128,7 @@ mod tests {
                 let at = random.below(letters.len() as u64) as usize;
                 let end = at + random.below(2) as usize;
                 let new = *random.pick(&['{', '}', '[', ']', '"', '\\', ',', ':', ' ', '0', 'é', '€']);
-                letters.splice(at..end, Some(new).filter(|_| random.chance(700_000)));
+                letters.splice(at..end, random.chance(700_000).then_some(new));
             }
             let text = String::from_iter(letters);
             if let (Ok(read), Ok(parsed)) =

@@ -35,7 +35,7 @@ const SEQUEL: Duration = Duration::from_millis(2);
 
 /// For how many more hits the thread is followed.
 fn hits_left<'a>(thread: &Thread, places: &'a mut Places) -> &'a mut u64 {
-    places.followed.entry(Some(thread.id()).filter(|_| !places.has_python)).or_insert(0)
+    places.followed.entry((!places.has_python).then_some(thread.id())).or_insert(0)
 }
 
 /// The thread `is_new`, or has made a call.

@@ -125,10 +125,10 @@ fn read_control(ctx: &Context, socket: &Socket, mut bytes: &[u8], message: &mut 
         match (int_at(bytes, 8)?, int_at(bytes, 12)?) {
             (libc::SOL_SOCKET, libc::SCM_RIGHTS | libc::SCM_CREDENTIALS) if !socket.is_unix() => {}
             (libc::SOL_SOCKET, libc::SCM_RIGHTS) => {
-                let numbers = data.chunks_exact(size_of::<c_int>());
+                let (numbers, _) = data.as_chunks();
                 require(message.files.len() + numbers.len() <= MAX_FILES, libc::EINVAL)?;
                 for number in numbers {
-                    message.files.push(ctx.process.descriptors.get(Fd(int_at(number, 0)?))?);
+                    message.files.push(ctx.process.descriptors.get(Fd(c_int::from_ne_bytes(*number)))?);
                 }
             }
             (libc::SOL_SOCKET, libc::SCM_CREDENTIALS) => {

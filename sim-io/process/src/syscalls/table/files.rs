@@ -4,7 +4,7 @@ use libc::AT_SYMLINK_NOFOLLOW as NOFOLLOW;
 
 use super::{Row, call};
 use crate::abi::{Errno, Result};
-use crate::native::policy::MADVISE_ADVICE;
+use crate::native::policy::{MADVISE_ADVICE, NO_FILE};
 use crate::syscalls::Context;
 use crate::syscalls::files::paths::{HERE, find, opened, referred};
 use crate::syscalls::files::{
@@ -133,7 +133,7 @@ pub(super) const ROWS: &[Row] = &[
     call!(mremap).native(),
     call!(mprotect).native(),
     call!(mmap(Ptr, Size, Hex, Hex, Fd, Long) => memory::mmap)
-        .native_if(4, &[-1..=-1])
+        .native_if(4, NO_FILE)
         .partial("a store to a full disk raises no SIGBUS: the next sync fails with ENOSPC"),
     call!(madvise(Ptr, Size, Int) => memory::madvise).native_if(2, MADVISE_ADVICE),
     call!(msync(Ptr, Size, Hex) => async memory::msync),

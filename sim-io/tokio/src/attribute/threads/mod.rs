@@ -256,12 +256,12 @@ impl Forked {
 
     /// `None` once the runs are made in this process.
     fn in_forks(&self) -> Option<&Core> {
-        Some(&self.0.core).filter(|_| !self.0.repeats_here.load(Ordering::Relaxed))
+        (!self.0.repeats_here.load(Ordering::Relaxed)).then_some(&self.0.core)
     }
 
     /// `None` until then.
     fn here(&self) -> Option<&Core> {
-        Some(&self.0.core).filter(|_| self.in_forks().is_none())
+        self.in_forks().is_none().then_some(&self.0.core)
     }
 }
 

@@ -9,9 +9,8 @@ static START: Landmark = Landmark::Any(|line| line.starts_with("running "));
 static TEST: Landmark = Landmark::Any(|line| started_test(line).is_some());
 static CAPTURE: Landmark = Landmark::Keyed(|line| line.strip_prefix("---- ")?.strip_suffix(" stdout ----"));
 /// By the name of the thread.
-static PANIC: Landmark = Landmark::Keyed(|line| {
-    Some(line.split_once("thread '")?.1.split_once("' ")?.0).filter(|_| is_panic(line))
-});
+static PANIC: Landmark =
+    Landmark::Keyed(|line| is_panic(line).then_some(line.split_once("thread '")?.1.split_once("' ")?.0));
 
 /// An indented name in the list between `failures:` and the totals.
 pub(super) fn libtest<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {

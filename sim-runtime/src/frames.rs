@@ -7,12 +7,16 @@
 //!
 //! A frame belongs to the owner of its file. Without debug information no line is known.
 
+mod names;
+
 use std::borrow::Cow;
 use std::env;
 use std::fmt;
 use std::panic::Location;
 use std::path::{Path, PathBuf};
 
+#[doc(hidden)]
+pub use self::names::{DROP, plain_name};
 use crate::query::StackFrame;
 
 /// One frame of a backtrace.
@@ -175,10 +179,11 @@ impl Frames {
                 Some((number, function)) if number.parse::<u32>().is_ok() => function,
                 _ => line,
             };
+            let function = plain_name(function);
             if function.contains(EXECUTOR) || function == THREAD_START {
                 break;
             }
-            frames.push(Frame { function: function.to_owned(), place: None });
+            frames.push(Frame { function, place: None });
         }
         Self(frames)
     }
@@ -297,8 +302,11 @@ impl Frames {
     /// Whether `text` occurs in a function or file, from the innermost frame to the program's.
     pub fn mention(&self, text: &str) -> bool {
         let end = self.program().map_or(self.0.len(), |at| at + 1);
+        // A text can name a method with its type's parameters, as in `shop::Cache<K,V>::get`.
+        let function = plain_name(text);
         self.0[..end].iter().any(|frame| {
             frame.function.contains(text)
+                || frame.function.contains(&function)
                 || frame.place.as_ref().is_some_and(|place| place.path.contains(text))
         })
     }
@@ -440,6 +448,7 @@ mod tests {
         assert!(
             frames.mention("hyper") && frames.mention("src/metrics.rs") && frames.mention("metrics::answer")
         );
+        assert!(frames.mention("CachedDate<T>::check"));
         assert!(!frames.mention("shop::server") && !frames.mention("shop::tests"));
     }
 

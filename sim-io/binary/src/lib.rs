@@ -5,17 +5,20 @@
 //! | `headers` | the headers of the file, its segments and its sections |
 //! | `sections` | sections by their names, and relocations |
 //! | `symbols` | tables of symbols |
+//! | `mangling` | the path of a function of Rust, from its symbol |
 //!
 //! Invariant: any number in a file may be damaged. That gives `None` or an empty result, and no allocation exceeds the file.
 //! Not here: debug information (crate `sim-debug`).
 #![allow(missing_docs, reason = "elf(5) describes the fields")]
 
 mod headers;
+mod mangling;
 mod sections;
 mod symbols;
 
 pub use self::headers::{
     HEADER_BYTES, Header, MACHINE, PT_LOAD, SEGMENT_BYTES, Section, Segment, number, read,
 };
+pub use self::mangling::without_arguments;
 pub use self::sections::{Elf, Relocation};
 pub use self::symbols::{Symbol, SymbolTable, find};

@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use cpp_demangle::DemangleOptions;
 use sim_binary::{Symbol, SymbolTable};
+use sim_runtime::frames::plain_name;
 
 use super::elf::Elf;
 use crate::bytes::text_at;
@@ -61,6 +62,8 @@ pub(super) fn demangled(name: &str) -> String {
     let options = DemangleOptions::new().no_params().no_return_type();
     let of_cpp = || name.starts_with("_Z").then(|| cpp_demangle::Symbol::new(name.as_bytes()).ok())?;
     let is_complete = match rustc_demangle::try_demangle(name) {
+        // The demangler limits the length of its text.
+        Ok(generic) if name.starts_with("_R") => text.write_str(&plain_name(&format!("{generic:#}"))).is_ok(),
         Ok(name) => write!(text, "{name:#}").is_ok(),
         Err(_) => of_cpp().is_some_and(|symbol| symbol.structured_demangle(&mut text, &options).is_ok()),
     };
@@ -96,9 +99,10 @@ mod tests {
 
     use super::*;
 
-    const NAMES: [(&str, &str); 5] = [
+    const NAMES: [(&str, &str); 6] = [
         ("_ZN5store3Log6append17h0123456789abcdefE", "store::Log::append"),
         ("_RNvCs1234_5store6append", "store::append"),
+        ("_RNvMs_NtCs1a_4pool4idleINtB4_4ListNtCs2b_5tokio4TaskE3get", "pool::idle::List::get"),
         ("_ZN7leveldb6DBImpl3PutERKNS_12WriteOptionsEi", "leveldb::DBImpl::Put"),
         ("_Znot a name", "_Znot a name"),
         ("i", "i"),

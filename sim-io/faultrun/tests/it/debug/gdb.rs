@@ -82,7 +82,7 @@ fn gdb_goes_back_from_the_crash_of_a_rust_server_to_the_write_that_caused_it() {
     assert!(said.contains("dies of SIGSEGV"), "{said}");
     assert_in_order(
         &seen,
-        &["server::count", "server.rs:21", "Old value", "<server::REQUESTS", "server::store", "server.rs:17"],
+        &["server::count", "server.rs:21", "Old value", "::REQUESTS", "server::store", "server.rs:17"],
     );
 }
 

@@ -5,7 +5,7 @@
 use std::fs::File;
 use std::sync::OnceLock;
 
-use sim_binary::{Elf, Symbol, SymbolTable, number};
+use sim_binary::{Elf, Symbol, SymbolTable, number, without_arguments};
 use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::external::without_watchdog;
 use sim_runtime::rng::hash_name;
@@ -102,7 +102,8 @@ fn name_at(names: &[u8], at: u64) -> &str {
 
 fn of_symbols(table: &SymbolTable) -> impl Iterator<Item = Entry> {
     table.iter().filter(|symbol| symbol.kind() == Symbol::FUNCTION).map(|symbol| {
-        let name = table.name(&symbol).to_str().unwrap_or_default();
+        let name = without_arguments(table.name(&symbol));
+        let name = name.to_str().unwrap_or_default();
         (symbol.address, symbol.len, Package::of_symbol(name), Some(lasting_hash(name)))
     })
 }

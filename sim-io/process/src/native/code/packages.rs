@@ -45,6 +45,7 @@ impl Package {
         }
     }
 
+    /// `name` is a result of [`sim_binary::without_arguments`].
     pub(super) fn of_symbol(name: &str) -> Self {
         // Most names of an unoptimised program are these, and they need no parsing.
         if ["_ZN4core", "_ZN5alloc", "_ZN3std"].iter().any(|start| name.starts_with(start))
@@ -81,12 +82,9 @@ pub(super) fn without_hash(name: &str) -> Option<&str> {
     Some(name.rsplit_once("17h")?.0)
 }
 
-/// The first crate in a mangled name of Rust, in either scheme.
+/// The first crate in a mangled name of Rust.
 fn crate_of(name: &str) -> Option<&str> {
-    let counted = match name.strip_prefix("_R") {
-        Some(path) => path.split_once("Cs")?.1.split_once('_')?.1,
-        None => without_hash(name)?.strip_prefix("_ZN")?,
-    };
+    let counted = without_hash(name)?.strip_prefix("_ZN")?;
     let (len, rest) = counted.split_at(counted.find(|letter: char| !letter.is_ascii_digit())?);
     // The implementation of a trait begins as `_$LT$alloc..string..String`.
     rest.get(..len.parse().ok()?)?.split("..").next()?.rsplit('$').next()
@@ -104,7 +102,7 @@ mod tests {
         for name in ["net/http.Get", "aeshashbody", "type:.eq.main.T"] {
             assert_eq!(Package::of_go(name), Package::Standard, "{name}");
         }
-        for name in ["_ZN4pool3get17h01E", "_RNvCs12_4pool3get", "_ZN19_$LT$pool..Pool$GT$3get17h01E"] {
+        for name in ["_ZN4pool3get17h01E", "_ZN19_$LT$pool..Pool$GT$3get17h01E"] {
             assert_eq!(Package::of_symbol(name), other("pool"), "{name}");
         }
         assert_eq!(

@@ -9,7 +9,7 @@
 use std::ffi::CStr;
 use std::fs::File;
 
-use sim_binary::{Elf, Relocation, Symbol, SymbolTable};
+use sim_binary::{Elf, Relocation, Symbol, SymbolTable, without_arguments};
 use sim_ordered::{CompactSort, OrderedSet};
 use sim_runtime::rng::hash_name;
 
@@ -20,6 +20,9 @@ use super::sites::SiteKind;
 /// A call of these crates is a site of the caller. Their own sites would be hit by every poll.
 const PRIMITIVES: [&str; 5] = ["lock_api", "mio", "parking_lot", "parking_lot_core", "tokio"];
 
+const OF_TOKIO: &CStr = c"5tokio4sync";
+const DROP: &CStr = c"4core3ptr9drop_glue";
+
 /// A function synchronises if its symbol has the first part of a row, and one of the others if there are any.
 const SYNCHRONISING: [(&CStr, &[&str]); 8] = [
     (c"4sync6atomic", &["4load", "5store", "4swap", "fetch_", "compare_"]),
@@ -27,7 +30,7 @@ const SYNCHRONISING: [(&CStr, &[&str]); 8] = [
     (c"5alloc4sync", &["7upgrade", "strong_count", "try_unwrap", "into_inner"]),
     (c"8lock_api", &["lock1", "4read", "5write"]),
     (c"Waker", &["4wake1", "wake_by_ref", "8register"]),
-    (c"5tokio4sync", &[]),
+    (OF_TOKIO, &[]),
     (c"tokio..sync..", &[]),
     (c"5tokio4task5spawn", &[]),
 ];
@@ -105,12 +108,19 @@ fn has(symbol: &CStr, part: &CStr) -> bool {
 }
 
 fn is_operation(symbol: &CStr) -> bool {
-    has(symbol, OPERATION[0]) && has(symbol, OPERATION[1])
+    has(symbol, OF_TOKIO) && OPERATION.iter().all(|part| has(&without_arguments(symbol), part))
 }
 
 fn synchronises(symbol: &CStr) -> bool {
-    let has_any = |parts: &[&str]| parts.iter().any(|part| symbol.to_string_lossy().contains(part));
-    SYNCHRONISING.iter().any(|(first, others)| has(symbol, first) && (others.is_empty() || has_any(others)))
+    let is_in_table = |name: &CStr| {
+        let has_any = |parts: &[&str]| parts.iter().any(|part| name.to_string_lossy().contains(part));
+        SYNCHRONISING.iter().any(|(first, others)| has(name, first) && (others.is_empty() || has_any(others)))
+    };
+    if !SYNCHRONISING.iter().any(|(first, _)| has(symbol, first)) {
+        return false;
+    }
+    // Dropping a guard or the end of a channel wakes others, and only the type argument tells.
+    has(symbol, DROP) && has(symbol, OF_TOKIO) || is_in_table(&without_arguments(symbol))
 }
 
 /// Bytes of a function that look like a shared site. Each counts from the start of the function.
@@ -180,9 +190,20 @@ mod tests {
             (c"_ZN3std4sync6poison5mutex14Mutex$LT$T$GT$3new17h01E", false),
             (c"_ZN5tokio4sync6notify6Notify10notify_one17h01E", true),
             (c"_ZN4pool3get17h01E", false),
+            (c"_RNvMs5_NtNtNtCs1a_3std4sync6poison5mutexINtB5_5MutexlE4lockCs2b_4pool", true),
+            (c"_RNvMs5_NtNtNtCs1a_3std4sync6poison5mutexINtB5_5MutexNtCs2b_4pool4recvE3newBK_", false),
+            (c"_RINvCs2b_4pool3getNtNtNtCs3c_5tokio4sync6notify6NotifyEB2_", false),
+            (c"_RINvNtCs1a_4core3ptr9drop_glueNtNtNtCs3c_5tokio4sync6notify8NotifiedECs2b_4pool", true),
         ] {
             assert_eq!(synchronises(symbol), expected, "{symbol:?}");
         }
+    }
+
+    #[test]
+    fn an_async_fn_of_tokio_is_an_operation_in_both_manglings() {
+        assert!(is_operation(c"_ZN5tokio4sync4mpsc4send28_$u7b$$u7b$closure$u7d$$u7d$17h01E"));
+        assert!(is_operation(c"_RNCNvNtNtCs3c_5tokio4sync4mpsc4send0Cs2b_4pool"));
+        assert!(!is_operation(c"_RNCINvCs2b_4pool3getNtNtNtCs3c_5tokio4sync6notify6NotifyE0B4_"));
     }
 
     #[test]

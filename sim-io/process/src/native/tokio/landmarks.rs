@@ -2,7 +2,7 @@
 
 use std::fs::File;
 
-use sim_binary::{Elf, Symbol};
+use sim_binary::{Elf, Symbol, find, without_arguments};
 
 use super::executable_of;
 use super::stub::Stub;
@@ -22,11 +22,13 @@ impl Stub {
         let (path, _) = executable_of(self.program.code_of(0)).filter(|_| self.copies() == 1)?;
         let table = sim_guard::unwatched(|| Elf::of(&File::open(path).ok()?)?.symbols())?;
 
-        // Each mangling has the parts of a path in order, and each part after its length.
-        let of_tokio = table.iter().filter(|symbol| symbol.kind() == Symbol::FUNCTION);
-        let of_tokio =
-            of_tokio.filter_map(|symbol| Some((table.name(&symbol).to_str().ok()?, symbol.address)));
-        let of_tokio = Vec::from_iter(of_tokio.filter(|(name, _)| name.contains("5tokio7runtime")));
+        // A symbol has the parts of its path in order, and each part after its length.
+        let functions = table.iter().filter(|symbol| symbol.kind() == Symbol::FUNCTION);
+        let of_tokio = Vec::from_iter(functions.filter_map(|symbol| {
+            find(table.name(&symbol), c"5tokio7runtime")?;
+            let name = without_arguments(table.name(&symbol)).to_string_lossy().into_owned();
+            name.contains("5tokio7runtime").then_some((name, symbol.address))
+        }));
         let all = |module: &str, item: &str| {
             let found = of_tokio.iter().filter(|(name, _)| name.contains(module) && name.contains(item));
             Vec::from_iter(found.map(|(_, address)| self.loaded(*address)))

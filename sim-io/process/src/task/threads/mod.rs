@@ -47,7 +47,7 @@ pub use self::runtime::{
 pub use self::schedule::Continuation;
 use self::schedule::Schedule;
 use self::stacks::Stacks;
-pub use self::stacks::{DROP, Frame, Stand};
+pub use self::stacks::{Frame, Stand};
 use self::wakes::Wakes;
 use super::thread::{TaskThread, Wait};
 pub use crate::native::fiber::Visibility;

@@ -10,7 +10,7 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 use sim_ordered::OrderedMap;
 use sim_runtime::external::without_watchdog;
-use sim_runtime::frames::{Call, Frames, Owner};
+use sim_runtime::frames::{Call, DROP, Frames, Owner};
 use sim_runtime::work;
 
 use super::Moment;
@@ -20,9 +20,6 @@ use crate::task::thread::TaskThread;
 const MOST_WAITS_OF_POLL: usize = 4;
 /// To name the frames of a stack takes about a millisecond.
 const MOST_STACKS: usize = 200;
-
-/// The name of the function that drops a value, before its type.
-pub const DROP: &str = "core::ptr::drop_in_place";
 
 /// A function of the program or of a dependency.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -204,7 +201,10 @@ fn frames_of(stack: &Backtrace) -> Vec<Frame> {
             place: Some(format!("{file}:{line}")),
             is_of_program: owner == Owner::Program,
         }),
-        None if is_foreign(&function) => Some(Frame { function, place: None, is_of_program: false }),
+        // The program can call the instance of a lock's function that a library without lines has generated.
+        None if is_foreign(&function) || function.starts_with("std::sync::") => {
+            Some(Frame { function, place: None, is_of_program: false })
+        }
         None => None,
     };
     Frames::parse(&text).calls_above("").into_iter().filter_map(frame).collect()

@@ -2,8 +2,9 @@
 
 use std::fmt::Write;
 
+use sim_io::runtime::frames::DROP;
 use sim_io::runtime::words::counted;
-use sim_process::task::threads::{DROP, Frame, Stand};
+use sim_process::task::threads::{Frame, Stand};
 use sim_runner::certainty::Rise;
 
 /// Of these, only the function that was called says something about a race or a hang of the program.

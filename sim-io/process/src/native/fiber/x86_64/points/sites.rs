@@ -15,7 +15,7 @@ use std::ops::Range;
 use std::slice;
 
 use iced_x86::{ConstantOffsets, Decoder, Instruction, Mnemonic, OpKind, Register};
-use sim_binary::{Symbol, SymbolTable, find as find_text};
+use sim_binary::{Symbol, SymbolTable, find as find_text, without_arguments};
 use sim_ordered::OrderedSet;
 
 pub(super) const JUMP_BYTES: u64 = 5;
@@ -62,6 +62,10 @@ enum Name {
 
 impl Name {
     fn of(symbol: &CStr) -> Self {
+        if find_text(symbol, MODULE_OF_ATOMICS).is_none() && find_text(symbol, MODULE_OF_LOCKS).is_none() {
+            return Self::Other;
+        }
+        let symbol = &without_arguments(symbol);
         match after_module(symbol, MODULE_OF_ATOMICS) {
             Some(name) if name.starts_with(b"11atomic_load") => Self::Load,
             Some(name) if name.starts_with(b"12atomic_store") => Self::Store,
@@ -73,12 +77,8 @@ impl Name {
 }
 
 /// The rest of the name, if it is that of a function of `module`.
-#[inline(always)]
 fn after_module<'a>(symbol: &'a CStr, module: &CStr) -> Option<&'a [u8]> {
-    let (before, rest) = symbol.to_bytes().split_at(find_text(symbol, module)?);
-    // The newer mangling also names the module in the arguments of other generic functions, after the hash of their own crate.
-    let hashes = before.windows(2).filter(|pair| pair == b"Cs").count();
-    if hashes > 1 { None } else { Some(&rest[module.count_bytes()..]) }
+    symbol.to_bytes().strip_prefix(b"_ZN")?.strip_prefix(module.to_bytes())
 }
 
 /// # Safety
@@ -364,6 +364,7 @@ mod tests {
         for symbol in [
             c"_ZN4core4sync6atomic11atomic_load17h0123456789abcdefE",
             c"_RINvNtNtCs9nDXKWQ3dIN_4core4sync6atomic11atomic_loadjECs1a2b_5tokio",
+            c"_RINvNtNtCs9nDXCsQ3dIN_4core4sync6atomic11atomic_loadjKb0_ECs1a2b_5tokio",
         ] {
             assert!(Name::of(symbol) == Name::Load, "{symbol:?}");
         }

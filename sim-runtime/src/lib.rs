@@ -200,6 +200,8 @@ pub mod remark;
 pub mod secrets;
 #[doc(hidden)]
 pub mod shell;
+#[doc(hidden)]
+pub mod cargo;
 mod process_exit;
 pub mod frames;
 pub mod words;

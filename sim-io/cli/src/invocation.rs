@@ -71,7 +71,7 @@ fn with_cargo(executable: &Path) -> Option<String> {
     let folder = executable.parent()?;
     let is_example = folder.ends_with("examples");
     let build = if is_example { folder.parent()? } else { folder };
-    // Cargo locks the folder of each profile, and keeps tests in `deps`. `CACHEDIR.TAG` is no sign: a target folder lacks it if
+    // Cargo locks the folder of each profile, and keeps tests in subfolders. `CACHEDIR.TAG` is no sign: a target folder lacks it if
     // something else has created it, such as a mounted volume.
     if !build.join(".cargo-lock").exists() || !is_of_cargo(executable) {
         return None;
@@ -96,7 +96,7 @@ fn package_of(name: &str) -> Option<String> {
     (has_executable && package != name).then_some(package)
 }
 
-/// Whether Cargo has put an executable where it is: it links NAME to a file in `deps`, and `cargo build` lists its sources in
+/// Whether Cargo has put an executable where it is: it links NAME to a file in `build`, and `cargo build` lists its sources in
 /// NAME.d. A copy has neither.
 fn is_of_cargo(executable: &Path) -> bool {
     #[cfg(unix)]
@@ -125,7 +125,7 @@ mod tests {
         assert_eq!(started("release/service"), Some("cargo run --release --bin service --".into()));
         assert_eq!(started("debug/examples/lock"), Some("cargo run --example lock --".into()));
         assert_eq!(started("campaign/service"), Some("cargo run --profile campaign --bin service --".into()));
-        assert_eq!(started("debug/deps/test-0123"), None);
+        assert_eq!(started("debug/build/lock/0123/out/test-0123"), None);
         assert_eq!(started("release/copy"), None);
         std::fs::remove_dir_all(&target).expect("removed");
     }

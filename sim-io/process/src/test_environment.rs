@@ -9,8 +9,9 @@ pub struct TestEnvironment {
     pub folders: Vec<PathBuf>,
     /// One of them, or a folder within one.
     pub working_folder: PathBuf,
-    /// The folder with the test's executable and its debug information, which is readable and not copied. std reads these for the first
-    /// backtrace of a process only, and their copies would shift the numbers of the later files of that one run.
+    /// The folder with the test's executable and its debug information, which is readable and not copied, except for those of `folders`
+    /// within it. std reads these files for the first backtrace of a process only, and their copies would shift the numbers of the later
+    /// files of that one run.
     pub executables: Option<PathBuf>,
     /// The name of the node's first thread.
     pub thread_name: String,

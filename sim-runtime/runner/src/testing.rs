@@ -756,9 +756,8 @@ impl Test {
         // The file or folder that the target is named after may have dashes, which names in Rust cannot have.
         let mut parts = self.file.rsplit(['/', '\\']).map(|part| part.trim_end_matches(".rs"));
         let of = parts.find(|part| part.replace('-', "_") == name).unwrap_or(name);
-        // Cargo keeps examples in a folder of their own.
-        let executable = std::env::current_exe().unwrap_or_default();
-        let is_example = executable.parent().is_some_and(|folder| folder.ends_with("examples"));
+        // The next part is the folder that contains the target.
+        let is_example = parts.next() == Some("examples") && !self.is_integration_test;
         let target = match self.is_integration_test {
             _ if is_example => format!(" --example {of}"),
             true => format!(" --test {of}"),

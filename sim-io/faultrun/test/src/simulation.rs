@@ -431,8 +431,9 @@ impl TestCommand {
 
     fn is_started_by_cargo(&self) -> bool {
         let step = &self.steps[0];
-        let folder = Path::new(&step.words[0]).parent();
-        let is_target = folder.is_some_and(|folder| folder.ends_with("deps") || folder.ends_with("examples"));
+        let program = Path::new(&step.words[0]);
+        let is_target = sim_runtime::cargo::folder_of_tests(program).is_some()
+            || program.parent().is_some_and(|folder| folder.ends_with("examples"));
         is_target && !self.is_built && step.environment.contains_key("CARGO_MANIFEST_DIR")
     }
 }

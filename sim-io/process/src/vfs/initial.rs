@@ -24,7 +24,7 @@ use crate::copy_rules::CopyRules;
 use crate::engine::{BuiltIn, NameServer};
 use crate::machine::Machine;
 use crate::native::grants::{Program, normal};
-use crate::objects::fs::{BLOCK_BYTES, Files, Location, Node, initialise, real_origin};
+use crate::objects::fs::{BLOCK_BYTES, Files, Location, Node, Uncopied, initialise, real_origin};
 use crate::output::Sink;
 use crate::test_environment::TestEnvironment;
 
@@ -89,7 +89,7 @@ pub(crate) struct FileSettings {
     /// In place of the home folder.
     pub(crate) working_folder: Option<PathBuf>,
     /// See [`TestEnvironment::executables`].
-    pub(crate) executables: Option<PathBuf>,
+    pub(crate) executables: Option<Uncopied>,
     /// The node gets a copy of each real file that it looks for.
     pub(crate) copies_missed_files: bool,
 }
@@ -103,6 +103,7 @@ impl FileSettings {
         let mut folders: Vec<_> = test.folders.iter().filter_map(real).collect();
         // A folder comes right before those within it, which its copy includes.
         folders.compact_sort();
+        self.executables = test.executables.clone().map(|folder| Uncopied::new(folder, &folders));
         folders.dedup_by(|inner, outer| inner.starts_with(outer));
         let copy = |folder: PathBuf| (folder.clone(), Source::WorkingCopy(folder, rules.clone()));
         self.initial.extend(folders.into_iter().map(copy));
@@ -110,7 +111,6 @@ impl FileSettings {
         // This shows the links on the way to each copy.
         self.readable.extend_from_slice(&test.folders);
         self.readable.extend(test.executables.clone());
-        self.executables.clone_from(&test.executables);
         self.working_folder = Some(test.working_folder.clone());
         self.copies_missed_files = true;
     }
@@ -155,10 +155,12 @@ pub(crate) fn prepare(machine: &Rc<Machine>, settings: &FileSettings) -> io::Res
     if settings.has_tools {
         super::tools::add(machine);
     }
-    if let Some(folder) = &settings.executables {
-        files.uncopied.replace(Some(folder.clone()));
-        // This copies the folders above it in every run.
-        vfs.entry_at(folder);
+    if let Some(uncopied) = &settings.executables {
+        files.uncopied.replace(Some(uncopied.clone()));
+        // This copies the folders above them in every run.
+        for folder in uncopied.folders() {
+            vfs.entry_at(folder);
+        }
     }
     files.missed.are_copied.update(|are_copied| are_copied || settings.copies_missed_files);
     let working_folder = settings.working_folder.as_deref().unwrap_or(Path::new(HOME));

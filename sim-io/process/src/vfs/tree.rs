@@ -35,7 +35,11 @@ impl Vfs<'_> {
     pub(super) fn child(self, folder: &Location, name: &OsStr) -> Option<Location> {
         let path = joined(&folder.path, name);
         let node = match &folder.node {
-            _ if self.machine.files.uncopied.borrow().as_ref() == Some(&path) => self.unstored(&path)?,
+            Node::Stored(_)
+                if self.machine.files.uncopied.borrow().as_ref().is_some_and(|it| it.has(&path)) =>
+            {
+                self.unstored(&path)?
+            }
             Node::Stored(inode) => match inode.child(name) {
                 Some(child) => Node::Stored(child),
                 None if inode.is_removed() || inode.is_mounted() => return None,

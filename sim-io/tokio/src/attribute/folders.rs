@@ -10,7 +10,6 @@ use super::Settings;
 
 const MANIFEST: &str = "Cargo.toml";
 
-/// No folder of the result is within another.
 pub(super) fn of_test(settings: &Settings, working_folder: &Path) -> Vec<PathBuf> {
     let mut folders = packages_from(Path::new(settings.package_folder));
     folders.extend(settings.build_folders.into_iter().flatten().map(PathBuf::from));
@@ -22,13 +21,13 @@ pub(super) fn of_test(settings: &Settings, working_folder: &Path) -> Vec<PathBuf
     // A copy of the root would hide the node's `/dev` and `/proc`.
     folders.retain(|folder| folder.parent().is_some());
     folders.sort();
-    folders.dedup_by(|inner, outer| inner.starts_with(outer));
+    folders.dedup();
     folders
 }
 
-/// A folder such as `target/debug/deps`, unless this executable has been moved.
+/// A folder such as `target/debug/build`, unless this executable has been moved.
 pub(super) fn of_test_executables() -> Option<PathBuf> {
-    env::current_exe().ok()?.parent().filter(|folder| folder.ends_with("deps")).map(PathBuf::from)
+    sim_io::runtime::cargo::folder_of_tests(&env::current_exe().ok()?).map(PathBuf::from)
 }
 
 /// The folder of `package`, and those of all packages and workspaces that its manifest leads to.

@@ -243,6 +243,7 @@ mod user {
         fs::remove_file("../../LICENSE")?;
         assert!(!fs::exists("../../LICENSE")?);
         fs::File::create_new("src/new")?;
+        fs::File::create_new(concat!(env!("OUT_DIR"), "/new in each seed"))?;
         fs::File::create_new(concat!(env!("CARGO_TARGET_TMPDIR"), "/new in each seed")).map(drop)
     }
 

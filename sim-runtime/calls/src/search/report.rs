@@ -35,8 +35,9 @@ impl Test {
         let Some(name) = &self.name else { return format!("run this program with SIM_SEED={seed}") };
         let package = env::var_os("CARGO_PKG_NAME").map(|name| format!(" -p {}", name.to_string_lossy()));
         let package = package.unwrap_or_default();
+        // It is `PROFILE/build/PACKAGE/HASH/out/NAME`.
         let is_release = env::current_exe()
-            .is_ok_and(|file| file.ancestors().nth(2).is_some_and(|it| it.ends_with("release")));
+            .is_ok_and(|file| file.ancestors().nth(5).is_some_and(|it| it.ends_with("release")));
         let profile = if is_release { " --release" } else { "" };
         let target = self.target().map(|target| format!(" --test {target}")).unwrap_or_default();
         printable(format!(

@@ -69,7 +69,7 @@ pub enum Fresh {
 }
 
 impl Fresh {
-    /// By the name of this thread, if it looks like a test's: the executable lies in a folder `deps`, as Cargo has it,
+    /// By the name of this thread, if it looks like a test's: the executable lies where Cargo keeps tests,
     /// and the thread is not the main one, as it is in programs, documentation tests and with `--test-threads 1`.
     pub fn of_this_thread() -> Self {
         match thread::current().name() {
@@ -81,7 +81,7 @@ impl Fresh {
     /// Whether this executable is a command, and not one of tests.
     pub(crate) fn is_command() -> bool {
         !crate::alone::has_tests()
-            && env::current_exe().is_ok_and(|exe| exe.parent().is_none_or(|dir| !dir.ends_with("deps")))
+            && env::current_exe().is_ok_and(|exe| sim_runtime::cargo::folder_of_tests(&exe).is_none())
     }
 
     fn arguments(&self) -> Option<Vec<OsString>> {

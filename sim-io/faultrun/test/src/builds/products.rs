@@ -9,6 +9,7 @@ use std::time::Duration;
 use sim_io::fs::DiskSnapshot;
 use sim_io::fs::inodes::SharedBytes;
 use sim_process::copy_rules::AddedFile;
+use sim_runtime::cargo;
 
 use faultrun_common::Environment;
 
@@ -34,7 +35,8 @@ impl Products {
     pub(crate) fn on(disk: &DiskSnapshot, later: Duration) -> Self {
         let mut files = Files::new();
         disk.visit_written(|path, attributes, bytes| {
-            let is_in_folder = path.iter().any(|name| FOLDERS.iter().any(|folder| name == *folder));
+            let is_in_folder = path.iter().any(|name| FOLDERS.iter().any(|folder| name == *folder))
+                || path.parent().is_some_and(|folder| cargo::unit_of(folder, "fingerprint").is_some());
             let has_name = NAMES.iter().any(|name| path.ends_with(name))
                 || path.extension().is_some_and(|end| EXTENSIONS.iter().any(|known| end == *known));
 
@@ -76,7 +78,8 @@ pub(crate) fn is_build_tool(program: &Path, products: &Products) -> bool {
 
     let is_installed = ["/usr", "/bin", "/opt", "/nix"].iter().any(|folder| program.starts_with(folder))
         || program.iter().any(|folder| ["bin", "tool", "libexec"].iter().any(|known| folder == *known));
-    name == "build-script-build" || is_known && is_installed && !products.may_contain(program)
+    name.replace('_', "-").starts_with("build-script-")
+        || is_known && is_installed && !products.may_contain(program)
 }
 
 /// Whether a run of `program` is worth making for its products.

@@ -10,6 +10,7 @@
 //! | `real` | readable files of the real machine |
 //! | `image` | the files of an image |
 //! | `working_copy` | a writable copy of a real folder |
+//! | `uncopied` | a folder within such a copy that stays real |
 //! | `mounts` | tmpfs and volumes, and the state that machines share for volumes |
 //! | `locks` | `flock`, record locks and locks of open files |
 //! | `inotify` | watches |
@@ -25,6 +26,7 @@ mod page_cache;
 mod real;
 mod image;
 mod working_copy;
+mod uncopied;
 mod mounts;
 mod locks;
 mod inotify;
@@ -49,6 +51,7 @@ pub(crate) use page_cache::{Mapping, Mirror, copy_to, mappings_of};
 pub(crate) use permission::{may_set_group_id, mode_grants, owner_for};
 pub(crate) use real::is_for_debuggers;
 pub(crate) use stored::{initialise, mark_changed, mark_modified, seals};
+pub(crate) use uncopied::Uncopied;
 pub(crate) use working_copy::{copied_from, real_origin};
 
 /// The state that the processes of a machine share.
@@ -61,8 +64,7 @@ pub(crate) struct Files {
     pub(crate) real: real::RealFiles,
     image: image::ImageFiles,
     pub(crate) working_copies: RefCell<Vec<PathBuf>>,
-    /// A folder within a working copy that is shown as a readable one, and not copied.
-    pub(crate) uncopied: RefCell<Option<PathBuf>>,
+    pub(crate) uncopied: RefCell<Option<Uncopied>>,
     pub(crate) missed: MissedFiles,
     pub(crate) cache: Rc<page_cache::PageCache>,
     pub(crate) mounts: mounts::Mounts,

@@ -83,7 +83,7 @@ fn google_test(line: &str) -> Option<(&str, bool)> {
 /// `✔ gets (1.5ms)`, of Node, Jest, Vitest, Mocha and Playwright.
 fn marked(line: &str) -> Option<(&str, bool)> {
     let passed = ["✔ ", "✓ "].iter().find_map(|mark| line.strip_prefix(mark));
-    let skipped = || ["﹣ ", "○ skipped ", "↓ ", "- "].iter().find_map(|mark| line.strip_prefix(mark));
+    let skipped = || ["﹣ ", "⚠ ", "○ skipped ", "↓ ", "- "].iter().find_map(|mark| line.strip_prefix(mark));
     let test = passed.or_else(skipped)?;
 
     // Node puts the reason for which it excuses a test after its time.
@@ -120,6 +120,7 @@ mod tests {
             ("a", "1/2 Test #1: a ....   Passed    0.01 sec", "1/2 Test #1: a ....***Skipped   0.01 sec"),
             ("A.B", "[       OK ] A.B (3 ms)", "[  SKIPPED ] A.B (0 ms)"),
             ("a b", "✔ a b (1.5ms)", "✔ a b (1.5ms) # TODO"),
+            ("a b", "✔ a b (1.5ms)", "⚠ a b (1.5ms) # TODO"),
             ("a b", " ✓ v.test.js (1 test) 2ms\n    ✓ a b (2 ms)", "    ○ skipped a b"),
         ] {
             for (output, is_judged) in [(passed, true), (skipped, false)] {

@@ -1,27 +1,75 @@
 //! Reads the errors that Node prints, and the reporter `spec` of `node --test`.
 
 use super::failure::Failure;
+use super::landmarks::Landmark;
 use super::position::{Position, is_number, starts_with_any, until};
 
-/// `✖ gets (1.5ms)`, above its error. The summary repeats it below its place.
+/// Begins a suite. The result of that suite ends it.
+pub(super) const HEADING: &str = "▶ ";
+const FAILED: &str = "✖ ";
+const MARKS: [&str; 5] = [FAILED, "✔ ", "﹣ ", "⚠ ", HEADING];
+
+static SUITE: Landmark = Landmark::Keyed(|line| line.trim_start().strip_prefix(HEADING));
+static FAILURE: Landmark = Landmark::Keyed(|line| line.trim_start().strip_prefix(FAILED));
+
+/// `✖ gets (1.5ms)`. The summary repeats it below its place, and above its error. Older releases give the first line its error too.
 pub(super) fn result<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
-    let test = at.line().trim_start().strip_prefix("✖ ")?;
-    let place = Some(at.previous()).filter(|line| line.starts_with("test at "));
-    let timed = test.strip_suffix("ms)").and_then(|rest| rest.rsplit_once(" ("));
+    let test = at.line().trim_start().strip_prefix(FAILED)?;
+    let place = Some(at.previous()).filter(|line| is_place(line));
+    let timed = without_time(test);
     let error = at.nested();
 
     let is_excused = timed.is_none() && test.contains(" # ");
-    let is_parent = error
-        .first()
-        .is_some_and(|line| line.ends_with(" subtest failed'") || line.ends_with(" subtests failed'"));
-    let is_in_progress = timed.is_some() && !error.is_empty();
-    let is_result = place.is_some() || is_in_progress;
-    if is_excused || is_parent || !is_result {
+    let is_parent = match error.first() {
+        Some(line) => line.ends_with(" subtest failed'") || line.ends_with(" subtests failed'"),
+        None => timed.is_some_and(|name| at.earlier_with(&SUITE, name).is_some()),
+    };
+    if is_excused || is_parent || place.is_none() && timed.is_none() {
         return None;
     }
 
-    let failure = with_error(Failure::new(timed.map_or(test, |(name, _)| name)), error);
+    let failure = Failure::new(timed.unwrap_or(test));
+    if error.iter().all(|line| line.trim_start() == "'test failed'") {
+        let first = place.and_then(|_| at.earlier_with(&FAILURE, test)).unwrap_or(at);
+        if let errors @ [_, ..] = &errors_of_process(first)[..] {
+            return Some(failure.message(errors.iter().copied()));
+        }
+    }
+    let failure = with_error(failure, error);
     Some(if own_frame(error).is_none() { failure.place(place) } else { failure })
+}
+
+/// Node reports a whole file whose process has crashed, below the output of that process.
+fn errors_of_process<'a>(at: Position<'a, '_>) -> Vec<&'a str> {
+    if !at.previous().starts_with("Node.js v") {
+        return Vec::new();
+    }
+    let output = at.above().iter().rev().take_while(|line| !starts_with_any(line.trim_start(), &MARKS));
+    output.copied().filter(|line| line.contains("Error")).collect()
+}
+
+/// Whether `line` says where the next test of the summary is.
+pub(super) fn is_place(line: &str) -> bool {
+    line.starts_with("test at ")
+}
+
+/// Whether these lines are of `spec`. Mocha has the same mark for a test that passes.
+pub(super) fn is_of_spec(lines: &[&str]) -> bool {
+    let is_failure = |line: &str| line.strip_prefix(FAILED).and_then(without_time).is_some();
+    lines.iter().any(|line| starts_with_any(line, &[HEADING, "ℹ tests "]) || is_failure(line))
+}
+
+/// The name of a test or a suite with any result. `line` has no indentation.
+pub(super) fn ended_name(line: &str) -> Option<&str> {
+    let test = MARKS.iter().find_map(|mark| line.strip_prefix(mark))?;
+    let timed = without_time(test.find("ms) # ").map_or(test, |time| &test[..time + "ms)".len()]));
+    // A test that was cancelled before it began has no time.
+    timed.or((line.starts_with(FAILED) && test != "failing tests:").then_some(test))
+}
+
+fn without_time(test: &str) -> Option<&str> {
+    let (name, time) = test.strip_suffix("ms)")?.rsplit_once(" (")?;
+    time.parse::<f64>().is_ok().then_some(name)
 }
 
 /// `error` has a message, perhaps an excerpt of the source, and a stack.

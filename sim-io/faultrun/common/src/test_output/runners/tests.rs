@@ -162,3 +162,17 @@ fn tests_of_one_name_are_told_apart_whichever_fails() {
         assert!(expected.iter().all(|name| passed.iter().any(|result| result.name == *name)), "{output}");
     }
 }
+
+#[test]
+fn tests_of_one_name_are_told_apart_in_the_default_output_of_node() {
+    let output = "▶ a|  ✔ x (1ms)|✔ a (2ms)|▶ b|  ? x (1ms)|? b (2ms)|ℹ tests 2";
+
+    let failing = output.replace('?', "✖") + "|✖ failing tests:|test at t.js:2:1|✖ x (1ms)|  Error: lost";
+    assert_eq!(
+        read(&Vec::from_iter(failing.split('|'))),
+        ["=> b > x", "=>     Error: lost", "=>     test at t.js:2:1"]
+    );
+
+    let passed = named_results(&Vec::from_iter(output.replace('?', "✔").split('|')));
+    assert_eq!(Vec::from_iter(passed.iter().map(|result| &result.name)), ["a > x", "a", "b > x", "b"]);
+}

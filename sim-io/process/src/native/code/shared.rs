@@ -26,9 +26,12 @@ const DROP: &CStr = c"4core3ptr9drop_glue";
 /// A function synchronises if its symbol has the first part of a row, and one of the others if there are any.
 const SYNCHRONISING: [(&CStr, &[&str]); 8] = [
     (c"4sync6atomic", &["4load", "5store", "4swap", "fetch_", "compare_"]),
-    (c"3std4sync", &["lock1", "4read", "5write", "send", "recv", "wait", "get_or_init"]),
+    (
+        c"3std4sync",
+        &["lock1", "4read", "5write", "send", "recv", "wait", "get_or_init", "6RwLock", "8OnceLock"],
+    ),
     (c"5alloc4sync", &["7upgrade", "strong_count", "try_unwrap", "into_inner"]),
-    (c"8lock_api", &["lock1", "4read", "5write"]),
+    (c"8lock_api", &["lock1", "4read", "5write", "6RwLock"]),
     (c"Waker", &["4wake1", "wake_by_ref", "8register"]),
     (OF_TOKIO, &[]),
     (c"tokio..sync..", &[]),
@@ -192,6 +195,8 @@ mod tests {
             (c"_ZN4pool3get17h01E", false),
             (c"_RNvMs5_NtNtNtCs1a_3std4sync6poison5mutexINtB5_5MutexlE4lockCs2b_4pool", true),
             (c"_RNvMs5_NtNtNtCs1a_3std4sync6poison5mutexINtB5_5MutexNtCs2b_4pool4recvE3newBK_", false),
+            (c"_RNvMs9_NtNtNtCs1a_3std4sync6poison6rwlockINtB5_6RwLocklE8try_readCs2b_4pool", true),
+            (c"_RNvMNtNtCs1a_3std4sync9once_lockINtB2_8OnceLocklE3setCs2b_4pool", true),
             (c"_RINvCs2b_4pool3getNtNtNtCs3c_5tokio4sync6notify6NotifyEB2_", false),
             (c"_RINvNtCs1a_4core3ptr9drop_glueNtNtNtCs3c_5tokio4sync6notify8NotifiedECs2b_4pool", true),
         ] {

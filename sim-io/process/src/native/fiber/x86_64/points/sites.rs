@@ -217,9 +217,10 @@ impl Function {
             code.push((instruction, decoder.get_constant_offsets(&instruction)));
         }
 
-        let is_padding =
-            matches!(after, [0xcc | 0x90, ..] | [0x0f, 0x1f, ..] | [0x66, 0x0f | 0x2e | 0x66 | 0x90, ..]);
-        let room_end = start + bytes.len() as u64 + if is_padding { after.len() as u64 } else { 0 };
+        // A function with a smaller alignment can begin there.
+        let padding = Decoder::new(64, after, 0).into_iter();
+        let padding = padding.take_while(|it| matches!(it.mnemonic(), Mnemonic::Int3 | Mnemonic::Nop));
+        let room_end = start + (bytes.len() + padding.map(|it| it.len()).sum::<usize>()) as u64;
         Some(Self { code, targets, room_end })
     }
 
@@ -343,6 +344,9 @@ mod tests {
     fn a_short_function_has_a_site_only_before_padding() {
         assert_eq!(sites(&[&PAUSE, RETURN], &[0xcc; 13], Name::Other), [(0, Kind::Pause, 2)]);
         assert_eq!(sites(&[&PAUSE, RETURN], &[0x55; 13], Name::Other), []);
+
+        let next_function = [&[0xcc], STORE_ARGUMENT, RETURN, &[0xcc; 6]].concat();
+        assert_eq!(sites(&[&PAUSE, RETURN], &next_function, Name::Other), []);
     }
 
     #[test]

@@ -37,6 +37,9 @@ enum Policy {
     /// At one point in so many, the running thread is held, unless one is. Another thread that uses its address mostly releases it,
     /// and is held in its place. So a thread meets a window of one operation, however long the way to that is.
     Holds { one_in: u64 },
+    /// The same, but only where a thread returns to an address that it has read, and whose value it may rely on. Such points are few,
+    /// so each hold replaces the previous one, and the first use of its address ends it.
+    Returns { one_in: u64 },
 }
 
 impl Policy {
@@ -49,7 +52,8 @@ impl Policy {
             5..=6 => Self::Walk { one_in: 2 << (rest % 8) },
             // The length of a run is not known in advance, so these span runs of some dozen to ten thousand points.
             7..=9 => Self::Priorities { one_in: 8 << (rest % 9) },
-            _ => Self::Holds { one_in: 4 << (rest % 4) },
+            10..=12 => Self::Holds { one_in: 4 << (rest % 4) },
+            _ => Self::Returns { one_in: 2 << (rest % 2) },
         }
     }
 }
@@ -69,11 +73,25 @@ struct Seat {
     /// Of its latest operation, which it is about to make if another thread runs. 0 if it has waited since.
     address: u64,
     writes: bool,
+    /// The addresses of its latest reads since it has waited, for [`Policy::Returns`].
+    checked: [u64; 4],
     is_ready: bool,
     /// It is a thread of a runtime, and polls no task.
     is_between_polls: bool,
     /// It runs before all that are not. See [`Schedule::hurries_runtime`].
     is_hurried: bool,
+}
+
+impl Seat {
+    /// Whether it has just read the address of its next operation. Notes that operation.
+    fn has_checked(&mut self) -> bool {
+        let [a, b, c, d] = self.checked;
+        let is_known = self.address == a || self.address == b || self.address == c || self.address == d;
+        if !self.writes && !is_known {
+            self.checked = [self.address, a, b, c];
+        }
+        is_known
+    }
 }
 
 pub(super) struct Schedule {
@@ -200,6 +218,8 @@ impl Schedule {
         (seat.address, seat.writes) = (address, writes);
 
         let (policy, is_hurried) = (self.policy, seat.is_hurried);
+        // A read that is followed at once by a write is mostly a compare-and-swap, which relies on nothing.
+        let returns = matches!(policy, Policy::Returns { .. }) && seat.has_checked() && self.repeats == 0;
         match policy {
             _ if self.turn > LONGEST_TURN => self.give_way(thread),
             Policy::Calm => return true,
@@ -216,7 +236,16 @@ impl Schedule {
                     self.give_way(thread);
                 }
             }
-            Policy::Walk { .. } | Policy::Priorities { .. } | Policy::Holds { .. } => {}
+            Policy::Returns { one_in } if self.ready.len() > 1 => {
+                if std::mem::take(&mut self.is_hold_due) || returns && self.draw().is_multiple_of(one_in) {
+                    self.held = Some(thread);
+                    self.give_way(thread);
+                }
+            }
+            Policy::Walk { .. }
+            | Policy::Priorities { .. }
+            | Policy::Holds { .. }
+            | Policy::Returns { .. } => {}
         }
         self.goes_on(thread)
     }
@@ -258,7 +287,10 @@ impl Schedule {
                 self.held = None;
                 self.redraw(thread);
             }
-            (_, Some(held)) if self.conflict(thread, held) && !self.draw().is_multiple_of(4) => {
+            (policy, Some(held))
+                if self.conflict(thread, held)
+                    && (matches!(policy, Policy::Returns { .. }) || !self.draw().is_multiple_of(4)) =>
+            {
                 self.held = None;
                 self.redraw(held);
                 self.is_hold_due = true;
@@ -391,6 +423,20 @@ mod tests {
         };
         assert_eq!(orders(true).len(), 20);
         assert_eq!(Vec::from_iter(orders(false)), [[0, 0, 0, 1, 1, 1], [1, 1, 1, 0, 0, 0]]);
+    }
+
+    #[test]
+    fn some_seeds_hold_a_thread_only_where_it_relies_on_a_read() {
+        let is_held = |seed, last| {
+            let mut schedule = Schedule::new(seed, true, None);
+            schedule.policy = Policy::Returns { one_in: 2 };
+            (0..2).for_each(|_| _ = schedule.add());
+            let thread = schedule.best().unwrap();
+            let accesses = [Access::Read(8), Access::Write(16), Access::Read(24), last];
+            !accesses.into_iter().all(|access| schedule.goes_on_at(thread, access))
+        };
+        assert!((0..50).any(|seed| is_held(seed, Access::Write(8))));
+        assert!(!(0..50).any(|seed| is_held(seed, Access::Write(16)) || is_held(seed, Access::Write(24))));
     }
 
     #[test]

@@ -257,7 +257,6 @@ impl Reader<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Elf;
 
     const SYMBOLS: [(&CStr, &str); 6] = [
         (c"_RNvMs_NtCs1a_4pool4idleINtB4_4ListNtCs2b_5tokio4TaskE3get", "4pool4idle4List3get"),
@@ -286,7 +285,7 @@ mod tests {
     #[expect(clippy::disallowed_methods, reason = "the executable is a real file")]
     fn each_symbol_of_this_compiler_is_understood() {
         let file = std::fs::File::open("/proc/self/exe").unwrap();
-        let table = Elf::of(&file).unwrap().symbols().unwrap();
+        let table = crate::Elf::of(&file).unwrap().symbols().unwrap();
         let names = table.iter().map(|symbol| table.name(&symbol));
         let of_rust = Vec::from_iter(names.filter(|name| name.to_bytes().starts_with(b"_R")));
 

@@ -142,6 +142,7 @@ fn timelines_since_48ba09c_keep_their_bytes() {
         "89ce7dbb/raft-plan.json",
         WITH_ORDERS,
         WITH_LOST_ENTRY,
+        "3337ca0a/raft-shrunk.json",
     ];
     for name in TIMELINES_OF_48BA09C.into_iter().chain(later) {
         assert_eq!(RAFT_SIM.stdout(&released(""), &format!("replay {name} --plan")), stored(name), "{name}");

@@ -32,7 +32,7 @@ use rand_core::Rng;
 use serde::{Deserialize, Serialize};
 
 #[doc(hidden)]
-pub use sim_guard::{ANSWERS_ENTROPY, real_threads, statics};
+pub use sim_guard::{ANSWERS_ENTROPY, exempt, real_threads, statics, unwatched};
 use sim_guard::{Clock, Variable, Watcher};
 pub use sim_guard::{GuardSupport, HostCall};
 

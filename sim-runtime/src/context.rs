@@ -28,8 +28,7 @@ thread_local! {
     // A slot with a destructor checks at each access that it is alive: 3 instructions and a cold call, twice a step.
     static CURRENT: ManuallyDrop<RefCell<Option<Handle>>> = const { ManuallyDrop::new(RefCell::new(None)) };
     static EXIT_WATCH: ExitWatch = const { ExitWatch };
-    /// `None` outside [`needs_world`].
-    static HAS_NEEDED_WORLD: Cell<Option<bool>> = const { Cell::new(None) };
+    static REPORTS_NEEDS: Cell<bool> = const { Cell::new(false) };
 }
 
 pub(crate) fn replace(world: Option<Handle>) -> Option<Handle> {
@@ -82,25 +81,18 @@ pub(crate) fn note_need() {
     fn note() {
         // The simulator also calls such functions, when it answers a system call.
         sim_guard::watch::if_watched(|| {
-            HAS_NEEDED_WORLD.set(Some(true));
+            REPORTS_NEEDS.set(false);
             guest::hooks().inspect(|hooks| (hooks.on_need)());
         });
     }
-    if HAS_NEEDED_WORLD.get() == Some(false) {
+    if REPORTS_NEEDS.get() {
         note();
     }
 }
 
-/// Calls `code`, and also returns whether it has called a function that works only in a simulation, such as our `sleep`.
-pub fn needs_world<R>(code: impl FnOnce() -> R) -> (R, bool) {
-    let before = HAS_NEEDED_WORLD.replace(Some(false));
-    let result = code();
-    (result, HAS_NEEDED_WORLD.replace(before) == Some(true))
-}
-
-/// From now on, the hooks of the calling guest hear of such a function.
+/// From now on, the hooks of the calling guest hear of a function that works only in a simulation, such as our `sleep`.
 pub fn report_needs() {
-    HAS_NEEDED_WORLD.set(Some(false));
+    REPORTS_NEEDS.set(true);
 }
 
 /// A number that is greater while code of the simulator uses the world of this thread than before and after.

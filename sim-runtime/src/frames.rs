@@ -263,11 +263,15 @@ impl Frames {
     /// The innermost line of the program in a `backtrace` that passes through libc, or else that of a dependency.
     #[doc(hidden)]
     pub fn line_of_caller(backtrace: &str) -> Option<String> {
-        // Lines of libc would be taken for the program's.
-        let is_of_c = |line: &str| line.trim_start().starts_with("at ") && !line.contains(".rs:");
-        let frames =
-            Self::parse(&String::from_iter(backtrace.split_inclusive('\n').filter(|it| !is_of_c(it))));
+        let frames = Self::parse_without_libc(backtrace);
         frames.program_line().or_else(|| frames.dependency_line())
+    }
+
+    /// Lines of libc would be taken for the program's.
+    #[doc(hidden)]
+    pub fn parse_without_libc(backtrace: &str) -> Self {
+        let is_of_c = |line: &str| line.trim_start().starts_with("at ") && !line.contains(".rs:");
+        Self::parse(&String::from_iter(backtrace.split_inclusive('\n').filter(|it| !is_of_c(it))))
     }
 
     /// Whether a function that is neither of std nor of the simulator has no line.

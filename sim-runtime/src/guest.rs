@@ -11,7 +11,7 @@ use sim_guard::Clock;
 use tracing_core::{Dispatch, dispatcher};
 
 use crate::context;
-pub use crate::context::{NO_WORLD, needs_world, report_needs, uses_of_world};
+pub use crate::context::{NO_WORLD, report_needs, uses_of_world};
 pub use crate::forked::ForkedReport;
 use crate::handle::Handle;
 use crate::process_exit;
@@ -90,18 +90,8 @@ pub fn note_pass() {
     query::ask_anywhere(Topic::PassedTest);
 }
 
-/// The body of a test, in the calling guest or node process, has used its tokio runtime.
-pub fn note_use_of_runtime() {
-    query::ask_anywhere(Topic::UsedRuntime);
-}
-
 #[doc(hidden)]
 impl Handle {
-    /// Whether [`note_use_of_runtime`] was called.
-    pub fn has_used_runtime(&self) -> bool {
-        self.core.has_used_runtime.get()
-    }
-
     /// Whether [`note_pass`] was called.
     pub fn has_passed_test(&self) -> bool {
         self.core.has_passed_test.get()

@@ -39,8 +39,6 @@ pub(crate) enum Topic<'a> {
     FailedTest(String),
     /// It has returned without one.
     PassedTest,
-    /// It has used its tokio runtime.
-    UsedRuntime,
     /// See [`crate::work::add`].
     Work(u64),
     /// See [`crate::work::note_last_wait`].
@@ -116,7 +114,6 @@ impl Handle {
                 self.end_with_imported_panic(&message);
             }
             Topic::PassedTest => self.core.has_passed_test.set(true),
-            Topic::UsedRuntime => self.core.has_used_runtime.set(true),
             Topic::FailedTest(error) => {
                 self.note_failure_of_body();
                 let evidence = format!("the test returned {}", without_task_ids(&error));

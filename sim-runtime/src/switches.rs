@@ -54,8 +54,8 @@ pub fn warnings(coverage: &Coverage) -> Vec<String> {
     let all = [
         (
             has(REAL),
-            "a thread that a node has started outside the future of `on_tokio_task`. It is a real thread, with \
-             real files and sockets, and no seed repeats it: start it within `on_tokio_task(async { .. })`",
+            "a thread that a node has started outside the future of `on_tokio_task`. It is a real thread, and \
+             no seed repeats it: start it within `on_tokio_task(async { .. })`",
         ),
         (
             has(OF_TEST),

@@ -88,7 +88,6 @@ pub(crate) struct Core {
     pub(crate) has_passed_test: Cell<bool>,
     /// See [`crate::switches::note_threads_in_turns`].
     pub(crate) has_threads_in_turns: Cell<bool>,
-    pub(crate) has_used_runtime: Cell<bool>,
     /// The number of the latest spawn that no task has made, as of a node's main task; see `next_in_bucket`.
     pub(crate) spawn_outside_tasks: Cell<u64>,
     /// The main task. The run ends with it.
@@ -218,7 +217,6 @@ impl World {
             born: Cell::new(0),
             has_passed_test: Cell::new(false),
             has_threads_in_turns: Cell::new(false),
-            has_used_runtime: Cell::new(false),
             spawn_outside_tasks: Cell::new(0),
             main: Cell::new(None),
             last_place: Cell::new((None, 0)),

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use serde_json::Value;
-use sim_guard::unwatched;
+use sim_guard::{exempt, unwatched};
 
 use crate::cache::Cache;
 use crate::config::Config;
@@ -32,12 +32,12 @@ impl Image {
     ///
     /// The name is invalid, the image [is missing](Error::is_missing), or the cache cannot be read.
     pub fn find(name: &str) -> Result<Self, Error> {
-        unwatched(|| Self::search(Cache::user_folder().ok().as_deref(), name))
+        unwatched(|| exempt(|| Self::search(Cache::user_folder().ok().as_deref(), name)))
     }
 
     /// Like [`find`](Self::find), for the cache in the folder `cache`.
     pub fn find_in(cache: &Path, name: &str) -> Result<Self, Error> {
-        unwatched(|| Self::search(Some(cache), name))
+        unwatched(|| exempt(|| Self::search(Some(cache), name)))
     }
 
     /// A search does not create the cache.

@@ -128,6 +128,7 @@ pub use sim_images::{Error as ImageError, Image};
 pub use {
     inspect::crash::note_all_stacks,
     machine::attempts::AttemptReader,
+    native::confinement,
     native::requirements::check_machine,
     objects::fs::{image_entry_of, origin_of},
     program::{Activity, forget_surroundings, guest},

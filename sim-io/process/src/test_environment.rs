@@ -20,8 +20,6 @@ pub struct TestEnvironment {
 /// What the programs of a node have tried, as far as it bears on the real machine.
 #[derive(Clone, Default, Debug)]
 pub struct Attempts {
-    /// They have tried to create, change or remove a file, with or without success.
-    pub has_written: bool,
     /// They have found no server or host name that the real machine may have.
     pub lacks_server: bool,
     /// The real files that they have looked for and cannot see, without those that libraries merely try.

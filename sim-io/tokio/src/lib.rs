@@ -55,6 +55,7 @@ mod native;
 
 use std::cell::Cell;
 use std::future::Future;
+use std::path::Path;
 use std::rc::Rc;
 
 pub use sim_io::*;
@@ -71,6 +72,9 @@ pub use sim_io::*;
 /// It accepts tokio's arguments `flavor`, `worker_threads`, `start_paused` and `crate`, and `start_date = "2026-06-01"`. The body
 /// runs as with [`on_tokio_task`], with a copy of its workspace. If it has threads, the seed can switch between them at each
 /// atomic operation. If it turns out to need a process, the test says so, and starts again as with [`on_tokio`].
+///
+/// The test fails at any call that would change a real file or reach a real server. Its own code can write to [`std::env::temp_dir`], which is
+/// a new folder, and to cargo's build folder. [`allow_path`] and [`allow_server`] name further places.
 ///
 /// Where nodes cannot run, as on macOS and Windows, the body runs once as under `#[tokio::test]`, and says so. A test that means nothing
 /// without a simulation is ignored there. `SIM_TOKIO=native` asks for that single run on Linux too.
@@ -108,7 +112,8 @@ where
 /// Its threads take turns where they wait, and die with it. If the node starts a program, handles a signal, maps a file to write it, or
 /// uses a global pool of threads, the run ends as `undecided`, and says so.
 ///
-/// The output is dropped outside the node, but its destructor cannot change a real file: see the manual's page on task nodes.
+/// Only the code within `main` has the node's files and sockets. Its arguments are made outside the node, and its output is dropped there.
+/// Under [`#[sim_tokio::test]`](macro@test), a change of the real machine there fails the test.
 ///
 /// # Cancel safety
 /// Not cancel safe: dropping the future drops `main` and all its tasks, and closes their sockets and files.
@@ -130,4 +135,35 @@ where
 /// Call it at the start of a test, or of the main future of a node, that may rely on that order. Outside a simulation it does nothing.
 pub fn keep_task_order() {
     native::keep_order();
+}
+
+/// Lets the test change the real file or folder `path` and everything below it, or connect to a Unix socket there.
+///
+/// That holds for the code of the test itself, with its scripts, invariants, threads and programs. It never holds for a node or its closure.
+/// Without [`#[sim_tokio::test]`](macro@test), nothing is denied, so the call does nothing.
+///
+/// ```no_run
+/// sim_tokio::allow_path("reports");
+/// std::fs::create_dir_all("reports").unwrap();
+/// ```
+///
+/// # Panics
+/// Within a node, and so in the body of an `async fn` test.
+#[track_caller]
+pub fn allow_path(path: impl AsRef<Path>) {
+    native::confinement::allow_path(path.as_ref());
+}
+
+/// Lets the test reach a real server by TCP or UDP, or listen at its port. It holds for the same code as [`allow_path`].
+///
+/// ```no_run
+/// sim_tokio::allow_server("127.0.0.1:5432");
+/// std::net::TcpStream::connect("127.0.0.1:5432").unwrap();
+/// ```
+///
+/// # Panics
+/// Within a node, and if `address` cannot be resolved.
+#[track_caller]
+pub fn allow_server(address: impl std::net::ToSocketAddrs) {
+    native::confinement::allow_server(address);
 }

@@ -1,7 +1,6 @@
 //! The interface of `native` for systems on which nodes cannot run.
 
 use std::future::pending;
-use std::path::Path;
 use std::sync::Arc;
 
 use futures::future::LocalBoxFuture;
@@ -36,17 +35,22 @@ pub(crate) async fn run_in_task(
     pending().await
 }
 
-pub(crate) fn check_confinement(_folder: &Path) -> Result<(), String> {
-    Err(env!("NEEDS").to_owned())
-}
+pub(crate) mod confinement {
+    use std::net::ToSocketAddrs;
+    use std::path::{Path, PathBuf};
 
-pub(crate) fn confine(folder: &Path) -> Result<(), String> {
-    check_confinement(folder)
+    pub(crate) const FOLDER_VARIABLE: &str = "SIM_TOKIO_FOLDER";
+
+    pub(crate) fn begin(_: &Path, _: &[PathBuf]) -> Result<(), String> {
+        Err(concat!("that needs ", env!("NEEDS")).to_owned())
+    }
+
+    pub(crate) fn allow_path(_: &Path) {}
+
+    pub(crate) fn allow_server(_: impl ToSocketAddrs) {}
 }
 
 pub(crate) fn keep_order() {}
-
-pub(crate) fn seed_this_thread() {}
 
 pub(crate) fn let_polls_take_time() {}
 
@@ -58,10 +62,3 @@ pub(crate) fn poll_body<T>(
 ) -> T {
     poll(cx)
 }
-
-/// Nothing shows the use of a runtime here, so each body counts as using it.
-pub(crate) fn watch_use_of_runtime() {
-    sim_io::runtime::guest::note_use_of_runtime();
-}
-
-pub(crate) fn note_use_of_runtime() {}

@@ -53,6 +53,8 @@ pub use host_call::{Clock, HostCall, Variable};
 pub use interpose::{Real, c_name};
 pub use interrupt::ThreadSlot;
 pub use support::GuardSupport;
+#[doc(hidden)]
+pub use watch::exempt;
 pub use watch::{ReadClock, Watcher, set_process_clock, set_thread_hook, unwatched, watched};
 
 #[allow(deprecated)]

@@ -80,6 +80,30 @@ pub fn unwatched<R>(f: impl FnOnce() -> R) -> R {
     f()
 }
 
+thread_local! {
+    static IS_EXEMPT: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Calls `f`, in which the simulator itself writes real files or opens real sockets. A confined test allows that.
+#[doc(hidden)]
+pub fn exempt<R>(f: impl FnOnce() -> R) -> R {
+    struct Reset(bool);
+    impl Drop for Reset {
+        fn drop(&mut self) {
+            IS_EXEMPT.set(self.0);
+        }
+    }
+
+    let _reset = Reset(IS_EXEMPT.replace(true));
+    f()
+}
+
+/// Whether this thread is within [`exempt`].
+#[doc(hidden)]
+pub fn is_exempt() -> bool {
+    IS_EXEMPT.get()
+}
+
 /// Has `watcher` answer the host calls of this thread until it ends.
 #[doc(hidden)]
 pub fn watch_thread(watcher: &'static dyn Watcher) {

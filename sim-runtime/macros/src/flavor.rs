@@ -55,7 +55,7 @@ impl Flavor {
                 simulated: ::core::option::Option::{simulated:?},
                 names_seeds: {names_seeds},
                 package_folder: ::core::env!(\"CARGO_MANIFEST_DIR\"),
-                build_folders: [::core::option_env!(\"CARGO_TARGET_TMPDIR\"), ::core::option_env!(\"OUT_DIR\")],
+                build_folders: {BUILD_FOLDERS},
             }}",
             self.expression()?,
             self.start_date
@@ -92,6 +92,10 @@ impl Flavor {
         ))
     }
 }
+
+/// The value of `sim_tokio::attribute::BuildFolders`.
+pub(crate) const BUILD_FOLDERS: &str =
+    "[::core::option_env!(\"CARGO_TARGET_TMPDIR\"), ::core::option_env!(\"OUT_DIR\")]";
 
 /// Reads a literal such as `"2026-06-01"`, if `Simulation::start_date` accepts that day. A panic there would satisfy `#[should_panic]`.
 fn read_date(literal: &str) -> Option<(u32, u32, u32)> {

@@ -189,6 +189,8 @@ fn expand(runner: &str, arguments: TokenStream, item: TokenStream) -> Result<Tok
     let run = match (is_async, returns) {
         (true, _) if is_for_tokio => "::sim_tokio::attribute::run".to_owned(),
         (true, _) => format!("{runner}::testing::run_main"),
+        (false, true) if is_for_tokio => "::sim_tokio::attribute::run_scenario".to_owned(),
+        (false, false) if is_for_tokio => "::sim_tokio::attribute::run_once".to_owned(),
         (false, true) => format!("{runner}::testing::run_scenario"),
         (false, false) => format!("{runner}::testing::run_once"),
     };
@@ -196,14 +198,17 @@ fn expand(runner: &str, arguments: TokenStream, item: TokenStream) -> Result<Tok
     let expected_panic = before.iter().find_map(expected_panic);
     let simulated = (!is_async).then_some("a cluster").or(simulated);
     let simulated = simulated.or(expected_panic.as_ref().map(|_| "`should_panic`")).filter(|_| is_for_tokio);
-    let flavor =
-        if is_async && is_for_tokio { flavor.settings(simulated, seeds.is_some())? } else { String::new() };
+    let settings = match (is_for_tokio, is_async) {
+        (true, true) => flavor.settings(simulated, seeds.is_some())?,
+        (true, false) => flavor::BUILD_FOLDERS.to_owned(),
+        (false, _) => String::new(),
+    };
     let seeds = seeds.unwrap_or(SEEDS);
     let call = format!(
         "{run}(&{runner}::testing::Test {{ \
              name: {name:?}, module: ::core::module_path!(), package: ::core::env!(\"CARGO_PKG_NAME\"), \
              file: ::core::file!(), is_integration_test: ::core::option_env!(\"CARGO_TARGET_TMPDIR\").is_some(), \
-             seeds: {seeds}, check_determinism: {check_determinism}, accept: &[{accept}] }}, {name}, {flavor});"
+             seeds: {seeds}, check_determinism: {check_determinism}, accept: &[{accept}] }}, {name}, {settings});"
     );
     let call = match expected_panic {
         Some(expected) => format!("{runner}::should_panic::run({expected}, || {{ {call} }});"),

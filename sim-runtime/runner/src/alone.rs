@@ -14,6 +14,7 @@
 )]
 
 use std::any::Any;
+use std::ffi::OsString;
 use std::io::{self, BufRead, BufReader, Read};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::{Path, PathBuf};
@@ -21,6 +22,8 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::{env, fs, process, thread};
+
+use sim_runtime::ambient::exempt;
 
 use crate::determinism::Fresh;
 use crate::{nested, refused, should_panic};
@@ -68,7 +71,7 @@ pub(crate) static IS_DEBUGGED: LazyLock<bool> = LazyLock::new(|| {
 pub fn start_again_after_crash(note: &str, variables: &[(&str, &str)]) {
     let Some(file) = env::var_os(FAILURE) else { return };
     let request = serde_json::to_vec(&(note, variables)).expect("it is plain data");
-    fs::write(request_file(file.as_ref()), request).expect("the temporary folder can be written");
+    exempt(|| fs::write(request_file(file.as_ref()), request)).expect("the temporary folder can be written");
 }
 
 fn request_file(failure: &Path) -> PathBuf {
@@ -104,7 +107,7 @@ pub fn start_again(variables: &[(&str, &str)]) -> ! {
     let mut command = Command::new(env::current_exe().expect("the executable has a name"));
     command.args(env::args_os().skip(1)).envs(variables.iter().copied());
     #[cfg(unix)]
-    let error = std::os::unix::process::CommandExt::exec(&mut command);
+    let error = crate::unconfined::call(move || std::os::unix::process::CommandExt::exec(&mut command));
     #[cfg(not(unix))]
     let error = io::ErrorKind::Unsupported;
     panic!("cannot start the test anew: {error}")
@@ -113,20 +116,37 @@ pub fn start_again(variables: &[(&str, &str)]) -> ! {
 /// Runs `test`, whose name is `path`: here, or in a process of its own.
 #[doc(hidden)]
 pub fn run(path: &str, test: impl FnOnce()) {
+    run_with(path, Vec::new, test);
+}
+
+/// The same. `variables` is called before a process is started, and returns further ones for it.
+#[doc(hidden)]
+pub fn run_with(path: &str, variables: impl FnOnce() -> Vec<(OsString, OsString)>, test: impl FnOnce()) {
     HAS_TESTS.fetch_or(thread::current().name() == Some(path), Ordering::Relaxed);
     let Some(file) = env::var_os(FAILURE) else {
         if let Some(outer) = nested::outer() {
             return outer.leave_out(path);
         }
         return match inventory::iter::<Starter>.into_iter().next() {
-            Some(starter) if !is_alone() => run_alone(path, starter, Vec::new()),
+            Some(starter) if !is_alone() => run_alone(path, starter, variables()),
             _ => test(),
         };
     };
     let Err(payload) = catch_unwind(AssertUnwindSafe(test)) else { process::exit(0) };
-    // Without a message the parent says that there is none.
-    let _ = fs::write(file, message(&*payload));
+    note_failure(file.as_ref(), message(&*payload));
     process::exit(if should_panic::is_rejected() { REJECTED } else { 1 });
+}
+
+fn note_failure(file: &Path, message: &str) {
+    // Without a message the parent says that there is none.
+    let _ = exempt(|| fs::write(file, message));
+}
+
+/// The caller is about to end this process of a test, in a way that `#[should_panic]` must not accept. Returns the exit status for that.
+#[doc(hidden)]
+pub fn note_rejection(message: &str) -> i32 {
+    env::var_os(FAILURE).inspect(|file| note_failure(file.as_ref(), message));
+    REJECTED
 }
 
 fn message(payload: &(dyn Any + Send)) -> &str {
@@ -134,11 +154,11 @@ fn message(payload: &(dyn Any + Send)) -> &str {
     text.or_else(|| payload.downcast_ref::<&str>().copied()).unwrap_or("the test panicked")
 }
 
-fn run_alone(path: &str, starter @ Starter(start): &Starter, variables: Vec<(String, String)>) {
+fn run_alone(path: &str, starter @ Starter(start): &Starter, mut variables: Vec<(OsString, OsString)>) {
     let file = env::temp_dir().join(format!("sim-alone-{}-{}", process::id(), path.replace("::", "-")));
     let mut command = Command::new(env::current_exe().expect("the executable has a name"));
     command.args([path, "--exact", "--include-ignored", "--nocapture"]).env(FAILURE, &file);
-    command.envs(variables);
+    command.envs(variables.iter().cloned());
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     if crate::variables::debug().is_some() {
         // A shell reads commands, and its prompt is no whole line.
@@ -164,8 +184,9 @@ fn run_alone(path: &str, starter @ Starter(start): &Starter, variables: Vec<(Str
     // There is none when the test passes.
     let _ = fs::remove_file(&file);
     let may_start_again = status.code() == Some(START_AGAIN) || has_crashed(status);
-    if let Some((note, variables)) = take_request(&file).filter(|_| may_start_again) {
+    if let Some((note, further)) = take_request(&file).filter(|_| may_start_again) {
         refused::print_uncaptured(&note);
+        variables.extend(further.into_iter().map(|(name, value)| (name.into(), value.into())));
         return run_alone(path, starter, variables);
     }
     if !status.success() {

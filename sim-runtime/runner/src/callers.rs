@@ -124,6 +124,11 @@ impl RunObserver for StackObserver {
     }
 }
 
+/// The program's frames in the text of a backtrace that passes through libc, the innermost first.
+pub fn in_backtrace(text: &str) -> Vec<Caller> {
+    of_program(&Frames::parse_without_libc(text))
+}
+
 pub(crate) fn of_program(frames: &Frames) -> Vec<Caller> {
     let calls = frames.calls_above(sim_runtime::waits::POLL_FRAME);
     let polls_task =

@@ -115,6 +115,7 @@ fn run_on_new_thread(
     watch: &mut dyn FnMut(&End),
 ) {
     let is_repeat = is_repeat();
+    HAS_BEGUN_RUN.store(true, Ordering::Relaxed);
     // The caller may be a run itself.
     outside(|| {
         let end = &End { has_come: AtomicBool::new(false), caller: thread::current() };
@@ -127,6 +128,7 @@ fn run_on_new_thread(
                 let _running = EndOnDrop(end);
                 Running::begin_on_this_thread(progress.clone());
                 IS_REPEAT.set(is_repeat);
+                IS_OF_RUN.set(true);
                 run(RunContext::default().with_progress(progress.clone()))
             };
             let builder = thread::Builder::new().name("simulation".to_owned()).stack_size(STACK_BYTES);
@@ -207,8 +209,23 @@ pub(crate) fn print_hang(seed: u64, hang: &str) {
     let _ = writeln!(std::io::stderr(), "error: seed {seed} hangs: {}", printable(hang));
 }
 
+static HAS_BEGUN_RUN: AtomicBool = AtomicBool::new(false);
+
 thread_local! {
     static IS_REPEAT: Cell<bool> = const { Cell::new(false) };
+    static IS_OF_RUN: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Whether any run of this process has begun.
+#[doc(hidden)]
+pub fn has_begun_run() -> bool {
+    HAS_BEGUN_RUN.load(Ordering::Relaxed)
+}
+
+/// Whether this thread was started for a run. It still drops values after the end of its world.
+#[doc(hidden)]
+pub fn is_thread_of_run() -> bool {
+    IS_OF_RUN.get()
 }
 
 /// Calls `start`, whose runs only confirm or explain an earlier one. They do not print its diagnostics again.

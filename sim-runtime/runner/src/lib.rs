@@ -19,6 +19,7 @@
 //! | [`isolation`] | a new thread for each run |
 //! | `fork_gate` | no run is under way while the process forks |
 //! | [`alone`] | tests in processes of their own |
+//! | `unconfined` | the thread of a confined test that starts processes |
 //! | `nested` | tests that run under `faultrun test` |
 //! | `workers` | threads that make runs, and their watchdog |
 //! | [`campaign`] | many seeds on many threads |
@@ -55,6 +56,8 @@ pub mod overrun;
 pub mod isolation;
 mod fork_gate;
 pub mod alone;
+#[doc(hidden)]
+pub mod unconfined;
 #[doc(hidden)]
 pub mod nested;
 mod workers;

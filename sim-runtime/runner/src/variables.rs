@@ -98,6 +98,15 @@ pub fn tokio_node() -> Result<Option<TokioNode>, String> {
     })
 }
 
+/// Reads `SIM_UNCONFINED`.
+///
+/// # Errors
+/// The message for an invalid value.
+pub fn is_unconfined() -> Result<bool, String> {
+    let is_on = read("SIM_UNCONFINED", "0 or 1", |text| ["0", "1"].contains(&text).then_some(text == "1"))?;
+    Ok(is_on == Some(true))
+}
+
 pub(crate) fn shrink() -> Result<Option<u64>, String> {
     number("SIM_SHRINK", 0, "1, or a number of seconds without a unit")
 }

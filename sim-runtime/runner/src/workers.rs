@@ -151,6 +151,8 @@ impl<T: Send + 'static> Workers<T> {
                     return;
                 }
             }
+            // The caller drops the program, and so its guards. Here that would race with the exit of the process.
+            drop(shared);
             // The caller may be gone already.
             let _ = tell.send(None);
             Running::begin_on_this_thread(progress);

@@ -16,6 +16,7 @@ use tracing_core::subscriber::NoSubscriber;
 use tracing_core::{Dispatch, Event, Interest, LevelFilter, Metadata, Subscriber, dispatcher};
 
 use super::Capture;
+use crate::export::is_exporting;
 use crate::guest;
 
 static IS_WANTED: AtomicBool = AtomicBool::new(false);
@@ -93,7 +94,10 @@ impl Subscriber for Both {
         if self.is_captured(event.metadata()) {
             self.0.event(event);
         }
-        if let Some(theirs) = of_program().filter(|theirs| theirs.enabled(event.metadata())) {
+        // The simulator's own events come from outside the node, where their subscriber would write to the real machine.
+        let is_of_program = is_exporting() || sim_guard::watch::if_watched(|| ()).is_some();
+        if is_of_program && let Some(theirs) = of_program().filter(|theirs| theirs.enabled(event.metadata()))
+        {
             theirs.event(event);
         }
     }

@@ -83,8 +83,10 @@ pub(crate) fn serve(
     let failed = |error: io::Error| format!("cannot serve gdb: {error}");
     let sysroot = Sysroot::new().map_err(failed)?;
     let folder = sysroot.0.clone();
-    let command =
-        traveller.look(move |process| gdb_command(process, &folder)).expect("it exists").map_err(failed)?;
+    let command = traveller
+        .look(move |process| sim_guard::exempt(|| gdb_command(process, &folder)))
+        .expect("it exists")
+        .map_err(failed)?;
     // Otherwise Ctrl-C would leave it behind.
     let _ = std::fs::remove_dir(&sysroot.0);
     let address = listener.local_addr().map_err(failed)?;

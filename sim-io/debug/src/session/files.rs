@@ -69,13 +69,15 @@ pub(super) fn save_core(moment: &Moment, request: &Request, path: &Path) -> Resu
         let living: Vec<_> = process.threads().iter().map(ThreadView::id).collect();
         let latest = living.into_iter().max_by_key(|id| (*id == thread, program.finished.get(id)));
         let thread = latest.expect("a process has a thread");
-        let written = File::create_new(&temporary)
-            .and_then(|mut file| write_core(process, thread, signal, &mut file))
-            .and_then(|()| fs::rename(&temporary, &target));
-        if written.is_err() {
-            let _ = fs::remove_file(temporary);
-        }
-        written.and_then(|()| gdb_command(process, &with_suffix(&target, ".root")))
+        sim_guard::exempt(|| {
+            let written = File::create_new(&temporary)
+                .and_then(|mut file| write_core(process, thread, signal, &mut file))
+                .and_then(|()| fs::rename(&temporary, &target));
+            if written.is_err() {
+                let _ = fs::remove_file(temporary);
+            }
+            written.and_then(|()| gdb_command(process, &with_suffix(&target, ".root")))
+        })
     });
     let command = command.map_err(|error| cannot_write(path, &error))?;
     say(&format!("written: {}", path.display()));

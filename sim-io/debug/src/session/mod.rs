@@ -10,6 +10,7 @@ mod moment;
 mod command;
 pub(crate) mod files;
 
+use sim_guard::exempt;
 use sim_io::simulation::debugging::{Action, Debugged, Debugger, Request};
 use sim_io::simulation::{Core, CoreTimeline};
 use sim_process::inspect::processes;
@@ -42,11 +43,11 @@ fn debug(core: &Core, timeline: &CoreTimeline, request: &Request) -> Result<Debu
             Ok(Debugged::Left(0))
         }
         Action::Core(path) => {
-            files::check_core(path)?;
+            exempt(|| files::check_core(path))?;
             files::save_core(&reach()?, request, path).map(|()| Debugged::Left(0))
         }
         Action::Gdb(port) => {
-            let listener = gdb::listen(*port)?;
+            let listener = exempt(|| gdb::listen(*port))?;
             gdb::serve(&listener, core, timeline, reach()?, request)
         }
     }

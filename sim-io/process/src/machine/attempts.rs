@@ -9,7 +9,6 @@ use crate::test_environment::Attempts;
 
 #[derive(Default)]
 pub(crate) struct AttemptLog {
-    pub(crate) has_written: Cell<bool>,
     pub(crate) has_listened: Cell<bool>,
     lacks_server: Cell<bool>,
 }
@@ -34,7 +33,6 @@ impl AttemptReader {
     pub fn read(&self) -> Attempts {
         let hidden = self.0.files.real.hidden().into_iter().map(|file| file.path);
         Attempts {
-            has_written: self.0.attempts.has_written.get(),
             lacks_server: self.0.attempts.lacks_server.get(),
             lacking_files: hidden.filter(|path| !is_optional(path)).collect(),
             copied_files: self.0.files.missed.used.borrow().iter().cloned().collect(),

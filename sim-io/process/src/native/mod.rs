@@ -39,7 +39,7 @@
 //! | `grants` | the real files that a node may read or execute |
 //! | `interpreter` | the interpreters that Linux loads for a program |
 //! | `landlock` | second barrier: Linux refuses changes of files, connections and signals |
-//! | `confinement` | keeps the body of a test, on the real machine, from writing outside one folder |
+//! | `confinement` | keeps the process of a test itself from changing the real machine |
 //! | `fiber` | the threads of a task node, which has no process |
 //! | `fork` | gives one seed of such a node the statics of the test to itself |
 //! | `callers` | from where such a node starts a thread |
@@ -85,7 +85,7 @@ pub(crate) mod policy;
 pub(crate) mod grants;
 pub(crate) mod interpreter;
 pub(crate) mod landlock;
-pub(crate) mod confinement;
+pub mod confinement;
 pub(crate) mod fiber;
 pub(crate) mod fork;
 pub(crate) mod callers;

@@ -10,7 +10,7 @@ use std::io::{self, Read, Write};
 use std::sync::OnceLock;
 use std::sync::atomic::AtomicU8;
 
-use sim_runner::{isolation, nested};
+use sim_runner::{isolation, nested, unconfined};
 use sim_runtime::marks::HELP;
 
 use super::memory::Memory;
@@ -39,7 +39,10 @@ pub fn check_machine() -> Result<(), String> {
     let setting = |name: &str| fs::read_to_string(format!("/proc/sys/kernel/{name}")).unwrap_or_default();
     let explain = |it: Obstacle| it.explain(setting("osrelease").trim(), setting("yama/ptrace_scope").trim());
     // Other simulations must be able to fork while this one waits for the result.
-    sim_guard::unwatched(|| isolation::outside(|| RESULT.get_or_init(|| probe().map_err(explain)))).clone()
+    sim_guard::unwatched(|| {
+        isolation::outside(|| RESULT.get_or_init(|| unconfined::call(probe).map_err(explain)))
+    })
+    .clone()
 }
 
 fn probe() -> Result<(), Obstacle> {

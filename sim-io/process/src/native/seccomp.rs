@@ -17,7 +17,7 @@ use std::ffi::{c_int, c_long, c_uint, c_ulong};
 use std::io::{self, ErrorKind};
 use std::mem::{offset_of, zeroed};
 use std::ops::RangeInclusive;
-use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd, RawFd};
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
 
 use libc::{seccomp_data, seccomp_notif, seccomp_notif_resp, sock_filter, sock_fprog};
 
@@ -25,9 +25,9 @@ use super::policy::Reply;
 use crate::abi::{Fd, Pid, Tid};
 
 #[cfg(target_arch = "x86_64")]
-const ARCHITECTURE: u32 = 0xc000_003e;
+pub(super) const ARCHITECTURE: u32 = 0xc000_003e;
 #[cfg(target_arch = "aarch64")]
-const ARCHITECTURE: u32 = 0xc000_00b7;
+pub(super) const ARCHITECTURE: u32 = 0xc000_00b7;
 
 /// The arguments with which a call passes the filter.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -97,18 +97,28 @@ fn filter(unsupervised: Unsupervised) -> Vec<sock_filter> {
 /// # Errors
 /// Those of the kernel: EINVAL and ENOSYS before Linux 5.19.
 pub(crate) fn hand_over_system_calls(unsupervised: Unsupervised) -> io::Result<RawFd> {
-    install(&mut filter(unsupervised))
+    install(&mut filter(unsupervised), OF_NODE)
 }
 
 /// Fails as [`hand_over_system_calls`] does, but lets every call pass. Allocates nothing.
 pub(super) fn try_listener() -> io::Result<RawFd> {
     let code = (libc::BPF_RET | libc::BPF_K) as u16;
-    install(&mut [sock_filter { code, jt: 0, jf: 0, k: libc::SECCOMP_RET_ALLOW }])
+    install(&mut [sock_filter { code, jt: 0, jf: 0, k: libc::SECCOMP_RET_ALLOW }], OF_NODE)
 }
 
-fn install(program: &mut [sock_filter]) -> io::Result<RawFd> {
+/// Installs the filter of a confined test. A signal withdraws a call that waits for its answer.
+pub(super) fn stop_calls(program: &mut [sock_filter]) -> io::Result<OwnedFd> {
+    // Some kernels would otherwise slow the whole test down, to protect it from speculative execution.
+    let listener = install(program, libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW)?;
+    // SAFETY: the descriptor is new.
+    Ok(unsafe { OwnedFd::from_raw_fd(listener) })
+}
+
+const OF_NODE: c_ulong = libc::SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV;
+
+fn install(program: &mut [sock_filter], flags: c_ulong) -> io::Result<RawFd> {
     let program = sock_fprog { len: program.len() as u16, filter: program.as_mut_ptr() };
-    let flags = libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | libc::SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV;
+    let flags = libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | flags;
     // SAFETY: the arguments are those that the calls are documented with, and the program lives until they return.
     let listener = unsafe {
         if libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 {
@@ -273,11 +283,15 @@ impl Listener {
 
     /// Has a call return. Fails if the process was killed meanwhile.
     pub(super) fn reply(&self, reply: Reply) -> io::Result<()> {
-        let call = reply.call();
+        self.send(reply.call(), reply.answer())
+    }
+
+    /// The same without a policy, for a caller that is no node.
+    pub(super) fn send(&self, call: &SystemCall, answer: Answer) -> io::Result<()> {
         // SAFETY: zeros are valid.
         let mut response: seccomp_notif_resp = unsafe { zeroed() };
         response.id = call.id;
-        match reply.answer() {
+        match answer {
             Answer::Restart | Answer::NoReturn => unreachable!("these answers need a stopped thread"),
             Answer::Value(value) => response.val = value,
             Answer::Error(number) => response.error = -number,

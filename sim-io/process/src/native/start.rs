@@ -8,7 +8,7 @@
 //!
 //! What the program captured is there in the new process. The main thread is new, so that it has no thread-locals of the simulation.
 //!
-//! Invariants: no other simulation runs while the process is forked; a node process ends with the thread that started it.
+//! Invariants: no other simulation runs while the process is forked; a node process ends with the process that started it.
 #![allow(unsafe_code, reason = "fork is C's")]
 
 use std::env;
@@ -31,8 +31,8 @@ use rustix::net::{
 };
 use rustix::process::{Pid, WaitOptions, waitpid};
 use sim_runner::alone::{self, Starter};
-use sim_runner::isolation;
 use sim_runner::nested::Outer;
+use sim_runner::{isolation, unconfined};
 
 use super::exec::prepare_test;
 use super::host_call::HostCall;
@@ -67,7 +67,7 @@ pub(crate) fn start(main: Main, unsupervised: Unsupervised) -> io::Result<RealTr
     layout::warn_if_refused();
     tsc_switch::install_handler();
     limits::raise_own_descriptor_limit();
-    let mut main = Some(main);
+    let mut main = Some(Moved(main));
     for _ in 0..TRIES {
         if let Some(started) = fork(&mut main, unsupervised)? {
             return Ok(started);
@@ -82,9 +82,10 @@ const PATIENCE: Duration = Duration::from_secs(5);
 const TRIES: u32 = 5;
 
 /// `None` if the new process does not begin.
-fn fork(main: &mut Option<Main>, unsupervised: Unsupervised) -> io::Result<Option<RealTree>> {
+fn fork(main: &mut Option<Moved>, unsupervised: Unsupervised) -> io::Result<Option<RealTree>> {
     let prepared = fresh::prepare()?;
-    let (id, ours) = isolation::exclusively(move || {
+    let lent = main.take().expect("only a new process keeps it");
+    let job = move || {
         // Created here, so that no other node process inherits `theirs` and delays its end.
         let (ours, theirs) = UnixStream::pair()?;
         ours.set_read_timeout(Some(PATIENCE))?;
@@ -95,14 +96,19 @@ fn fork(main: &mut Option<Main>, unsupervised: Unsupervised) -> io::Result<Optio
                 // SAFETY: this is the new fork.
                 unsafe { prepared.reset() };
                 confine(&theirs);
-                run(main.take().expect("it is taken in the new process only"), theirs, unsupervised)
+                run(lent, theirs, unsupervised)
             }
             -1 => Err(io::Error::last_os_error()),
-            id => io::Result::Ok((id, ours)),
+            id => {
+                footprint::prefer_for_oom_kill(id);
+                io::Result::Ok((id, ours, lent))
+            }
         }
-    })?;
+    };
+    let (id, ours, lent) = isolation::exclusively(|| unconfined::call(job))?;
+    *main = Some(lent);
+
     let group = RealGroup::new(id);
-    footprint::prefer_for_oom_kill(id);
     match receive_listener(&ours) {
         Ok(listener) => {
             let listener = Listener::new(listener);
@@ -195,12 +201,13 @@ fn detect_processor() {
 
 struct Moved(Main);
 
-// SAFETY: the thread that had it does nothing any more but wait.
+// SAFETY: the thread that had it only waits, until it has it back or for ever.
 unsafe impl Send for Moved {}
 
 /// Variables that are about the real machine. No `TZ` stands for UTC.
-pub(crate) const FOREIGN: [&str; 10] = [
+pub(crate) const FOREIGN: [&str; 11] = [
     "TMPDIR",
+    super::confinement::FOLDER_VARIABLE,
     "TZ",
     "http_proxy",
     "https_proxy",
@@ -230,7 +237,7 @@ fn confine(simulation: &UnixStream) {
 }
 
 /// In the new process.
-fn run(main: Main, simulation: UnixStream, unsupervised: Unsupervised) -> ! {
+fn run(main: Moved, simulation: UnixStream, unsupervised: Unsupervised) -> ! {
     /// The number of the listener, or of an error below 0.
     static LISTENER: AtomicI32 = AtomicI32::new(0);
     // SAFETY: only integers.
@@ -247,7 +254,6 @@ fn run(main: Main, simulation: UnixStream, unsupervised: Unsupervised) -> ! {
         }
     }
     limits::reset();
-    let main = Moved(main);
     // The threads share the lock of the heap, for which the main thread cannot wait once its calls are handed over.
     static SPAWNED: Once = Once::new();
     let name = MAIN_THREAD.get().map_or("main", String::as_str);

@@ -3,7 +3,7 @@
 //! All are children of the simulator, in one real process group, and share one listener. Parents, groups and sessions as a node
 //! sees them are virtual.
 //!
-//! Invariant: none outlives its [`RealTree`], or the thread that started it.
+//! Invariant: none outlives its [`RealTree`], or the thread that traces it.
 #![allow(unsafe_code, reason = "processes are C's")]
 
 use std::cell::RefCell;
@@ -11,7 +11,7 @@ use std::ffi::c_int;
 use std::io::{self, ErrorKind};
 
 use sim_ordered::OrderedMap;
-use sim_runner::isolation;
+use sim_runner::{isolation, unconfined};
 
 use super::coverage::Coverage;
 use super::policy::Policy;
@@ -81,6 +81,8 @@ impl RealGroup {
 
     /// The next thread that stops or ends, or `only` that one, and its status. `flags` are those of `waitpid`.
     pub(super) fn wait(&self, only: Option<c_int>, flags: c_int) -> Option<(c_int, c_int)> {
+        // It spares Linux a look at the children of all other runs.
+        let of_this_thread = if unconfined::has_thread() { 0 } else { libc::__WNOTHREAD };
         let mut status = 0;
         while !self.members.borrow().is_empty() {
             // SAFETY: the status may be written.
@@ -88,7 +90,7 @@ impl RealGroup {
                 libc::waitpid(
                     only.unwrap_or(-self.id),
                     &raw mut status,
-                    flags | libc::__WALL | libc::__WNOTHREAD,
+                    flags | libc::__WALL | of_this_thread,
                 )
             } {
                 -1 if io::Error::last_os_error().kind() == ErrorKind::Interrupted => {}

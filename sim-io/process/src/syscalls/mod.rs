@@ -16,12 +16,10 @@
 //! | `tap` | the files of reports that a test listens to |
 //! | `tokio` | tells a watch of tokio's tasks about programs and threads |
 //! | `attempts` | notes the calls that try to write a file or to reach a server |
-//! | `real_paths` | the paths in a system call of this process |
 //!
 //! Invariant: each call, flag and option is modelled, listed as harmless to ignore, or refused.
 
 pub(crate) mod attempts;
-pub(crate) mod real_paths;
 pub(crate) mod table;
 mod context;
 mod files;

@@ -11,11 +11,12 @@ use sim_runner::printed::StandardStream;
 use sim_runtime::Handle;
 use sim_runtime::time::sleep;
 
+use super::Threading;
 use super::node::{FIRST_DESCRIPTOR, SIGNAL_PIPE, TaskNode};
 use super::support::{self, EPOLL_WAIT, Support};
 use super::thread::{Killed, TaskThread, Wait};
-use super::{Threading, escaped};
 use crate::abi::{Errno, Fd, Result};
+use crate::native::confinement::node_paths;
 use crate::native::fiber::{map_file, write_to_terminal};
 use crate::native::fork;
 use crate::native::seccomp::{Answer, SystemCall};
@@ -208,7 +209,7 @@ impl TaskThread {
         note_attempt(&node.context.machine.attempts, &call, &result);
         // The files of a test's body are copies of the real ones, and no value leaves its node.
         if node.test.is_none() {
-            escaped::note_call(number, arguments, result.is_ok());
+            node_paths::note_call(number, arguments, result.is_ok());
         }
         Ok(self.value_of(result, &call))
     }

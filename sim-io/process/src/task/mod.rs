@@ -18,7 +18,6 @@
 //! | `support` | which calls a task node can make |
 //! | `futex` | waits for locks |
 //! | `watcher` | answers the functions that the guard replaces |
-//! | `escaped` | values and hooks that leave a node, and run where calls are real |
 //!
 //! Invariant: a call is simulated, is harmless (`native/fiber/housekeeping.rs`), or ends the run as undecided.
 
@@ -32,9 +31,8 @@ mod shortcuts;
 mod support;
 mod futex;
 mod watcher;
-mod escaped;
 
-use std::ffi::{c_int, c_long};
+use std::ffi::c_int;
 use std::future::pending;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
@@ -44,14 +42,11 @@ use std::time::Duration;
 use sim_runtime::Handle;
 use sim_runtime::external::needs_process;
 
-pub use self::escaped::note_exit;
 pub use self::node::{FIRST_DESCRIPTOR, SIGNAL_PIPE};
 use self::node::{TaskNode, TaskNodes};
 use self::thread::{TaskThread, Wait, with_current};
-pub use crate::native::confinement::{answer_confined, check_confinement, confine, has_confined_thread};
 use crate::native::fiber::Fiber;
 pub use crate::native::fiber::system_call;
-pub use crate::syscalls::real_paths::named_by;
 use crate::test_environment::TestEnvironment;
 
 /// The threads that a task node may start.
@@ -87,7 +82,6 @@ pub async fn run(
 ) {
     refuse_in_task("starts another task node");
     LazyLock::force(&watcher::REPLACED);
-    escaped::note_task_node(test.is_some());
     // Only the body of a test is alone in its process, so that all later ids are those of its tasks.
     crate::tokio_tasks::memory::offer_task_node(test.as_ref().and(next_task_id));
 
@@ -114,11 +108,6 @@ fn check_entry_of_proc(names: &[&str]) {
         ["fd", number] if is_own_descriptor(number) => {}
         _ => refuse_in_task(&format!("reads /proc/self/{}", names.join("/"))),
     }
-}
-
-/// Answers a call of libc that no task node has answered, if it must not reach the real machine. An error is its negated number.
-pub fn answer_outside(number: c_long, arguments: [u64; 6]) -> Option<i64> {
-    escaped::answer(number, arguments)
 }
 
 /// The calling task node has looked for a host name that the simulation lacks.

@@ -10,11 +10,10 @@ use std::task::Waker;
 use sim_io::moments::NodeTurns;
 use sim_io::simulation::pools::StartedThreads;
 use sim_io::simulation::pools::real_threads::Contact;
-use sim_ordered::OrderedSet;
 use sim_runner::printed::Printer;
 use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::guest::WorldAccess;
-use sim_runtime::{Handle, JoinHandle, NodeId};
+use sim_runtime::{Handle, JoinHandle};
 
 use super::futex::Waiters;
 use super::thread::TaskThread;
@@ -75,7 +74,6 @@ impl TaskNode {
     pub(super) fn new(test: Option<Arc<TestEnvironment>>, threading: Threading) -> Rc<Self> {
         let world = Handle::current();
         let all = world.device::<TaskNodes>();
-        all.hosts.borrow_mut().insert(world.owner().node);
         sim_runtime::switches::note_task_node();
         let contact = test.is_none().then(|| sim_guard::unwatched(|| StartedThreads::note_task_node(&world)));
         let is_probe = contact.as_ref().is_some_and(|contact| contact.is_probe());
@@ -155,8 +153,6 @@ impl TaskNode {
 pub(super) struct TaskNodes {
     /// In the order of their descriptors.
     nodes: RefCell<Vec<Weak<TaskNode>>>,
-    /// The nodes on which one has started.
-    hosts: RefCell<OrderedSet<NodeId>>,
     pub(super) waiters: Waiters,
     /// Threads that were killed in the middle of the program's code.
     pub(super) interrupted: RefCell<Vec<Rc<TaskThread>>>,
@@ -165,10 +161,6 @@ pub(super) struct TaskNodes {
 }
 
 impl TaskNodes {
-    pub(super) fn has_run_on(&self, node: NodeId) -> bool {
-        self.hosts.borrow().contains(&node)
-    }
-
     /// A range is used again only when all others have been, since a waker of a dead node may still name it.
     fn free_place(&self, first: usize) -> usize {
         const PLACES: usize = ((c_int::MAX - FIRST_DESCRIPTOR) / DESCRIPTORS_EACH) as usize;

@@ -17,11 +17,11 @@ use sim_guard::unwatched;
 use sim_io::simulation::pools::Site;
 use sim_io::simulation::pools::real_threads::{note_answer, note_real_wake};
 use sim_ordered::OrderedMap;
+use sim_runner::isolation;
 use sim_runtime::export::is_exporting;
 use sim_runtime::external::{needs_no_real_thread, without_watchdog};
 
 use self::releases::awaits_release;
-use super::escaped;
 use super::node::FIRST_DESCRIPTOR_OF_PROBE;
 use super::thread::TaskThread;
 use crate::native::callers;
@@ -59,7 +59,7 @@ fn sites() -> MutexGuard<'static, OrderedMap<Site, Ending>> {
 /// Code outside all worlds wakes the event loop that has this `eventfd`.
 pub(super) fn note_event(descriptor: c_int) {
     // The thread of a run still drops values after its world.
-    if escaped::is_thread_of_run() || is_fiber() || is_exporting() {
+    if isolation::is_thread_of_run() || is_fiber() || is_exporting() {
         return;
     }
     if descriptor >= FIRST_DESCRIPTOR_OF_PROBE {

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::future::{pending, poll_fn};
 use std::io::{self, Write};
-use std::panic::{self, AssertUnwindSafe, Location, catch_unwind};
+use std::panic::{AssertUnwindSafe, Location, catch_unwind};
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 use std::{env, thread};
 
@@ -13,25 +13,18 @@ use futures::FutureExt;
 use futures::future::LocalBoxFuture;
 use serde::{Deserialize, Serialize};
 use sim_io::runtime::event::share_events;
-use sim_io::runtime::external::end_run_undecided;
 use sim_io::runtime::guest;
-use sim_io::runtime::verdict::{Failure, UNFIT_MACHINE};
 use sim_io::runtime::words::panic_message;
 use sim_process::test_environment::{Attempts, TestEnvironment};
 use sim_runner::should_panic;
-use tokio::runtime::Handle;
 use tokio::task::LocalSet;
 use tracing::Span;
 
-use super::stage::Conduct;
 use super::{Settings, folders};
 use crate::native;
 
 /// Makes the future of a test, whose output is its error.
 pub(super) type Main = Arc<dyn Fn() -> LocalBoxFuture<'static, Option<String>> + Send + Sync>;
-
-/// Parts of the messages with which tokio panics without a runtime.
-pub(super) const WITHOUT_RUNTIME: [&str; 2] = ["the context of a Tokio", "outside the Tokio runtime"];
 
 /// With `flavor = "local"`, every task can call `spawn_local`, as in tokio's `LocalRuntime`. Our oldest tokio has no stable one.
 pub(super) fn future_of(main: &Main, settings: &Settings) -> LocalBoxFuture<'static, Option<String>> {
@@ -62,7 +55,7 @@ pub(super) struct Body {
 /// A fork sends it to the test. Its paths are only shown, and need not be exact.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Record {
-    conduct: Conduct,
+    lacks_server: bool,
     lacking_files: Vec<PathBuf>,
     copied_files: BTreeSet<PathBuf>,
 }
@@ -70,12 +63,7 @@ pub(super) struct Record {
 impl Record {
     /// Adds that of a later run.
     pub(super) fn add(&mut self, other: Self) {
-        let Conduct { uses_runtime, calls_sim_io, attempts_write, lacks_server } = other.conduct;
-        self.conduct.uses_runtime |= uses_runtime;
-        self.conduct.calls_sim_io |= calls_sim_io;
-        self.conduct.attempts_write |= attempts_write;
-        self.conduct.lacks_server |= lacks_server;
-
+        self.lacks_server |= other.lacks_server;
         self.copied_files.extend(other.copied_files);
         if !other.lacking_files.is_empty() {
             self.lacking_files = other.lacking_files;
@@ -110,14 +98,10 @@ impl Body {
     pub(super) async fn in_node(self: Arc<Self>) {
         // The span stays entered while other tasks run, as it does around tokio's `block_on`.
         let _entered = self.span.enter();
-        let mut main = self.future();
-        native::watch_use_of_runtime();
+        let mut main = future_of(&self.main, &self.settings);
 
         let poll = |cx: &mut Context<'_>| {
-            let poll = native::poll_body(cx, |cx| self.poll(&mut main, cx));
-            if Handle::current().metrics().num_alive_tasks() > 0 {
-                native::note_use_of_runtime();
-            }
+            let poll = native::poll_body(cx, |cx| catch_unwind(AssertUnwindSafe(|| main.poll_unpin(cx))));
             poll.map_or_else(|panic| Poll::Ready(Err(panic)), |poll| poll.map(Ok))
         };
         let result = poll_fn(poll).await;
@@ -142,77 +126,19 @@ impl Body {
         }
     }
 
-    /// Runs it as a task of our executor. With `only_folder`, it can write nowhere else.
-    pub(super) async fn without_runtime(self: Arc<Self>, only_folder: Option<PathBuf>) -> Option<String> {
-        // Each run has a thread of its own, so the test can still write its reports and its code coverage.
-        if let Some(Err(lack)) = only_folder.as_deref().map(native::confine) {
-            end_run_undecided(UNFIT_MACHINE, format!("a body beside a real server needs {lack}"));
-            return pending().await;
-        }
-
-        // `tokio::select!` needs no runtime.
-        native::seed_this_thread();
-        self.watch_for_missing_runtime();
-
-        let _entered = self.span.enter();
-        let mut main = self.future();
-        poll_fn(|cx| self.poll(&mut main, cx).unwrap_or_else(|panic| panic::resume_unwind(panic))).await
-    }
-
-    /// The body may catch such a panic, and take it for the one that it expects.
-    fn watch_for_missing_runtime(self: &Arc<Self>) {
-        static HOOK: Once = Once::new();
-        HOOK.call_once(|| {
-            let body = self.clone();
-            let of_simulation = panic::take_hook();
-            panic::set_hook(Box::new(move |info| {
-                if WITHOUT_RUNTIME.iter().any(|words| panic_message(info.payload()).contains(words)) {
-                    body.note_use_of_runtime();
-                }
-                of_simulation(info);
-            }));
-        });
-    }
-
-    fn future(&self) -> LocalBoxFuture<'static, Option<String>> {
-        future_of(&self.main, &self.settings)
-    }
-
-    fn poll(
-        &self,
-        main: &mut LocalBoxFuture<'_, Option<String>>,
-        cx: &mut Context<'_>,
-    ) -> thread::Result<Poll<Option<String>>> {
-        let (result, calls_sim_io) =
-            guest::needs_world(|| catch_unwind(AssertUnwindSafe(|| main.poll_unpin(cx))));
-        if calls_sim_io {
-            self.record().conduct.calls_sim_io = true;
-        }
-        result
-    }
-
-    pub(super) fn note_use_of_runtime(&self) {
-        self.record().conduct.uses_runtime = true;
-    }
-
     /// After each run in a node.
     pub(super) fn note_attempts(&self, attempts: Attempts) {
         let as_text = |path: PathBuf| PathBuf::from(&*path.to_string_lossy());
-        let Attempts { has_written: attempts_write, lacks_server, .. } = attempts;
         self.record().add(Record {
-            conduct: Conduct { attempts_write, lacks_server, ..Conduct::default() },
+            lacks_server: attempts.lacks_server,
             lacking_files: attempts.lacking_files.into_iter().map(as_text).collect(),
             copied_files: attempts.copied_files.into_iter().map(as_text).collect(),
         });
     }
 
-    /// A node process has its own copy of this record, but there each call of `sim-io` panics.
-    pub(super) fn note_failure(&self, failure: &Failure) {
-        self.record().conduct.calls_sim_io |= failure.evidence.contains(guest::NO_WORLD);
-    }
-
-    pub(super) fn conduct(&self) -> Conduct {
-        self.record().conduct
+    /// Whether any run has found no server or host name that the real machine may have.
+    pub(super) fn lacks_server(&self) -> bool {
+        self.record().lacks_server
     }
 
     /// The real files that the latest such run has looked for in vain.

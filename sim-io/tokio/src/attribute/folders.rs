@@ -6,7 +6,7 @@
 use std::path::{Component, Path, PathBuf};
 use std::{env, fs};
 
-use super::Settings;
+use super::{BuildFolders, Settings};
 
 const MANIFEST: &str = "Cargo.toml";
 
@@ -23,6 +23,18 @@ pub(super) fn of_test(settings: &Settings, working_folder: &Path) -> Vec<PathBuf
     folders.sort();
     folders.dedup();
     folders
+}
+
+/// The folders in which cargo has built this test.
+pub(super) fn of_build(named_by_cargo: BuildFolders) -> Vec<PathBuf> {
+    let executables = of_test_executables();
+    let of_profile = executables.as_deref().and_then(Path::parent);
+    // Cargo marks a folder only if it has created it. Any other, as with `CARGO_TARGET_DIR=.`, has files of the user too.
+    let is_of_cargo = |folder: &&Path| folder.join("CACHEDIR.TAG").exists();
+    let target = of_profile.and_then(Path::parent).filter(is_of_cargo);
+
+    let named = named_by_cargo.into_iter().flatten().map(Path::new);
+    Vec::from_iter(named.chain(target.or(of_profile)).map(PathBuf::from))
 }
 
 /// A folder such as `target/debug/build`, unless this executable has been moved.

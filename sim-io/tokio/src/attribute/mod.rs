@@ -1,26 +1,28 @@
-//! Runs an `async fn` with the attribute [`test`](macro@crate::test). Its body begins in a task node, and starts again elsewhere if it
-//! needs to.
+//! Runs a test with the attribute [`test`](macro@crate::test). The body of an `async fn` begins in a task node, and starts again in another
+//! kind of node if it needs to.
 //!
 //! | module | contents |
 //! |---|---|
-//! | `folders` | the real folders of which a body gets copies |
+//! | `confined` | the process of a test, which cannot change the real machine |
+//! | `temporary` | its temporary folder |
+//! | `folders` | the build folders, and the real folders of which a body gets copies |
 //! | `body` | the body with the surroundings of its test, and what it has done |
 //! | `node` | the simulation around it |
 //! | `stage` | where it runs next |
 //! | `threads` | its seeds as forks, if it has threads |
-//! | `temporary` | its folder beside a real server |
 //! | `unsimulated` | runs it without a node |
-//! | `notes` | tells of a file or a date that may have decided the verdict |
+//! | `notes` | tells of a file, a server or a date that may have decided the verdict |
 //!
 //! Invariant: a test that has crashed, or has failed with fresh statics, does not pass.
 
+mod confined;
+mod temporary;
 mod folders;
 mod body;
 mod node;
 mod stage;
 #[cfg_attr(not(nodes), path = "no_threads.rs")]
 mod threads;
-mod temporary;
 mod unsimulated;
 mod notes;
 
@@ -41,14 +43,12 @@ use sim_runner::{alone, nested, should_panic};
 pub use tokio::runtime::Builder;
 
 use self::body::Body;
-use self::stage::{Conduct, Ending, Reason, Stage};
-use self::temporary::TemporaryFolder;
+use self::stage::{Ending, Reason, Stage};
 use self::threads::Forked;
 use crate::native::{self, Threading};
 
-/// These carry the [`Stage`] into the next process, and whether the body has used its runtime.
+/// Carries the [`Stage`] into the next process.
 const STAGE: &str = "SIM_TOKIO_STAGE";
-const USES_RUNTIME: &str = "SIM_TOKIO_USES_RUNTIME";
 
 /// Tells the crate `sim-calls`, which links none of ours, that the body's clock and tasks are simulated.
 const IN_NODE: &str = "SIM_TOKIO_IN_NODE";
@@ -74,9 +74,11 @@ pub struct Settings {
     pub names_seeds: bool,
     /// `CARGO_MANIFEST_DIR`.
     pub package_folder: &'static str,
-    /// `CARGO_TARGET_TMPDIR` and `OUT_DIR`, if cargo has set them.
-    pub build_folders: [Option<&'static str>; 2],
+    pub build_folders: BuildFolders,
 }
+
+/// `CARGO_TARGET_TMPDIR` and `OUT_DIR`, if cargo has set them.
+pub type BuildFolders = [Option<&'static str>; 2];
 
 /// The arguments of `#[tokio::test]`.
 #[derive(Copy, Clone)]
@@ -88,7 +90,23 @@ pub struct Flavor {
     pub starts_paused: bool,
 }
 
-/// Runs the seeds of a test.
+/// Runs the seeds of a test that returns its simulation.
+pub fn run_scenario<S>(test: &Test, scenario: fn() -> S, build_folders: BuildFolders)
+where
+    S: Scenario + Send + Sync + 'static,
+    S::Config: PartialEq + Send + Sync,
+    S::Plan: PartialEq + Send + Sync,
+{
+    confined::run(test, build_folders, || testing::run_scenario(test, scenario));
+}
+
+/// Runs a test that runs its simulations itself.
+pub fn run_once(test: &Test, main: fn(), build_folders: BuildFolders) {
+    testing::valid(variables::check_for_runs());
+    confined::run(test, build_folders, || testing::run_once(test, main));
+}
+
+/// Runs the seeds of an `async fn`.
 #[track_caller]
 pub fn run<F>(test: &Test, main: fn() -> F, settings: Settings)
 where
@@ -112,7 +130,7 @@ fn run_body(test: &Test, main: body::Main, settings: Settings) {
         return unsimulated::run(test, main, settings, place, reason);
     }
 
-    alone::run(&test.path(), || {
+    confined::run(test, settings.build_folders, || {
         if let (Some(_), Some(what)) = (reason, settings.simulated)
             && cfg!(nodes)
             && env::var_os(STAGE).is_none()
@@ -121,10 +139,6 @@ fn run_body(test: &Test, main: body::Main, settings: Settings) {
         }
 
         let body = Body::new(main, settings, place);
-        if settings.flavor.is_some() || env::var_os(USES_RUNTIME).is_some_and(|value| value == "1") {
-            body.note_use_of_runtime();
-        }
-
         let stage = env::var_os(STAGE).and_then(|name| Stage::named(name.to_str()?));
         let has_threads = settings.flavor.is_some_and(|flavor| flavor.has_threads);
         let stage = match (stage, chosen) {
@@ -134,9 +148,8 @@ fn run_body(test: &Test, main: body::Main, settings: Settings) {
             (None, _) => Stage::Tasks,
         };
         let stage = if stage == Stage::Threads { stage_for_threads(test, chosen) } else { stage };
-        let temporary = if stage == Stage::RealServer { Some(enter_temporary_folder()) } else { None };
         // A user who asks for one kind of node gets no other.
-        Attempt { test, body, stage, may_move: chosen.is_none(), temporary }.run();
+        Attempt { test, body, stage, may_move: chosen.is_none() }.run();
     });
 }
 
@@ -164,51 +177,30 @@ fn stage_for_threads(test: &Test, chosen: Option<TokioNode>) -> Stage {
     }
 }
 
-/// Makes a new folder that of `env::temp_dir`.
-fn enter_temporary_folder() -> TemporaryFolder {
-    let folder = TemporaryFolder::new().unwrap_or_else(|lack| {
-        should_panic::reject();
-        testing::end_without_verdict(format!("not a pass: a body beside a real server needs {lack}"))
-    });
-    #[allow(unsafe_code, reason = "a body inherits the variables of its process")]
-    // SAFETY: this process has only one test, whose first run has not begun.
-    unsafe {
-        env::set_var("TMPDIR", folder.path());
-    }
-    folder
-}
-
 /// The seeds of a test in one stage.
 struct Attempt<'a> {
     test: &'a Test,
     body: Arc<Body>,
     stage: Stage,
     may_move: bool,
-    /// Only in [`Stage::RealServer`].
-    temporary: Option<TemporaryFolder>,
 }
 
 impl Attempt<'_> {
     fn run(&self) {
-        let Self { test, body, stage, may_move, temporary } = self;
+        let Self { test, body, stage, may_move } = self;
+        let node = self.node();
         let forked = (*stage == Stage::Threads).then(|| self.forked());
         let supervision = Supervision {
             is_serial: matches!(stage, Stage::Tasks | Stage::Alone(_)),
             only_seed: if let Stage::Alone(seed) = stage { Some(*seed) } else { None },
             affordable_seeds: None,
             is_body: true,
-            node: self.node(),
+            node: Some(node),
             may_start_again: *may_move,
-            after_pass: Some(&|| _ = self.start_again_if_due(Ending::Passes, "")),
+            after_pass: Some(&|| self.start_again_if_due(Ending::Passes, "")),
             before_failure: Some(&|run| self.review_failure(run, forked.as_ref())),
         };
 
-        let Some(node) = self.node() else {
-            let of_runs = body.clone();
-            let only_folder = temporary.as_ref().map(|folder| folder.path().to_owned());
-            let make = move || of_runs.clone().without_runtime(only_folder.clone()).boxed_local();
-            return testing::run_main_seeds(test, Box::new(make), body.place, &supervision);
-        };
         #[allow(unsafe_code, reason = "a body inherits the variables of its process")]
         // SAFETY: this process has only one test, whose first run has not begun.
         unsafe {
@@ -216,7 +208,7 @@ impl Attempt<'_> {
         }
         if node == TokioNode::Task && forked.is_none() && *may_move {
             let note = note_of_processes(test, "a task node has crashed");
-            alone::start_again_after_crash(&note, &self.variables(&Stage::AfterCrash.name()));
+            alone::start_again_after_crash(&note, &[(STAGE, &Stage::AfterCrash.name())]);
         }
         match &forked {
             Some(forked) => forked.run_seeds(test, supervision),
@@ -254,11 +246,10 @@ impl Attempt<'_> {
         self.simulation(node).into_core().for_test()
     }
 
-    fn node(&self) -> Option<TokioNode> {
+    fn node(&self) -> TokioNode {
         match self.stage {
-            Stage::Tasks | Stage::Alone(_) | Stage::Threads => Some(TokioNode::Task),
-            Stage::Processes | Stage::AfterCrash | Stage::AfterFailure => Some(TokioNode::Process),
-            Stage::RealMachine | Stage::RealServer => None,
+            Stage::Tasks | Stage::Alone(_) | Stage::Threads => TokioNode::Task,
+            Stage::Processes | Stage::AfterCrash | Stage::AfterFailure => TokioNode::Process,
         }
     }
 
@@ -276,18 +267,18 @@ impl Attempt<'_> {
             _ => Ending::Fails { seed: *seed, has_fresh_statics },
         };
         let ending = forked.and_then(|forked| forked.ending_of(run)).unwrap_or(ending);
-        self.body.note_failure(first);
-        let of_server = self.start_again_if_due(ending, first.evidence.lines().next().unwrap_or_default());
+        self.start_again_if_due(ending, first.evidence.lines().next().unwrap_or_default());
 
-        let Some(node) = self.node() else {
-            self.reject_foreign_deadlock(run);
-            return String::new();
-        };
         // Under `#[tokio::test]`, a body that hangs or crashes does not satisfy `#[should_panic]`. Our assertions count as panics.
         let is_panic = first.property == PANIC || first.category == Category::Invariant;
         let lacking_files = self.body.lacking_files();
-        if !is_panic || notes::is_due_to_lacking_file(first, &lacking_files) || of_server.is_some() {
+        if !is_panic || notes::is_due_to_lacking_file(first, &lacking_files) || notes::is_due_to_sim_io(first)
+        {
             should_panic::reject();
+        }
+        // With its real server, the body might not panic.
+        if self.body.lacks_server() {
+            should_panic::reject_unless_named();
         }
         // Not in the report, which a test with `#[should_panic]` does not show.
         notes::tell_of_copied_files(self.test, &self.body.copied_files());
@@ -295,57 +286,27 @@ impl Attempt<'_> {
         let may_be_date =
             is_first_seed && first.category == Category::Crash && should_panic::expected().is_none();
         let of_date = may_be_date.then(|| {
-            notes::of_date(self.simulation(node), |simulation| match forked {
+            notes::of_date(self.simulation(self.node()), |simulation| match forked {
                 Some(_) => Forked::new(simulation.into_core(), self.body.clone()).run_one(*seed),
                 None => simulation.run_seed(*seed),
             })
         });
         forked.map(|forked| forked.examine(run)).unwrap_or_default()
             + &notes::of_lacking_files(&lacking_files)
-            + &of_server.unwrap_or_default()
+            + if self.body.lacks_server() { notes::OF_LACKING_SERVER } else { "" }
+            + if notes::is_due_to_sim_io(first) { notes::OF_SIM_IO } else { "" }
             + &of_date.unwrap_or_default()
     }
 
-    /// On the real machine, a hang satisfies `#[should_panic]` only in a body that is written for `sim-io`.
-    fn reject_foreign_deadlock(&self, run: &FailedRun) {
-        let never_ends = matches!(run.first.category, Category::Stuck | Category::Livelock | Category::Hung);
-        if never_ends && !self.body.conduct().calls_sim_io {
-            should_panic::reject_unless_named();
-        }
-    }
-
-    /// Returns a note for the report if a move is due, but this machine does not allow it.
-    fn start_again_if_due(&self, ending: Ending, evidence: &str) -> Option<String> {
+    fn start_again_if_due(&self, ending: Ending, evidence: &str) {
         // With threads, it is still a task node.
         if !self.may_move && ending != Ending::StartsThread {
-            return None;
+            return;
         }
-        let conduct = if self.may_move { self.body.conduct() } else { Conduct::default() };
-        let mut next = stage::next(self.stage, ending, conduct)?;
-        if next.0 == Stage::RealServer
-            && let Err(lack) = TemporaryFolder::new()
-        {
-            // The failure may still be due to the statics of a task node.
-            let among_nodes = stage::next(self.stage, ending, Conduct { lacks_server: false, ..conduct });
-            let Some(among_nodes) = among_nodes else { return Some(notes::of_unreached_server(&lack)) };
-            next = among_nodes;
-        }
+        let Some((stage, reason)) = stage::next(self.stage, ending) else { return };
 
-        let (stage, reason) = next;
         let test = self.test;
         let note = match reason {
-            Reason::CallsSimIo => format!(
-                "{}: note: the body runs with the real files and sockets of this machine: it uses no tokio runtime, and it calls `sim-io`\n",
-                test.path()
-            ),
-            Reason::LacksServer => format!(
-                "{}: note: the body runs with the real sockets of this machine, and can write only to a temporary folder: \
-                 it uses no tokio runtime, and it has failed without a server that the simulation lacks\n",
-                test.path()
-            ),
-            Reason::MissesRuntime => {
-                format!("{}: note: the body returns to a node: it needs a runtime\n", test.path())
-            }
             Reason::MayUseStatics | Reason::StartsThread => String::new(),
             Reason::DoesNotRepeat => {
                 note_of_processes(test, "a seed with threads does not repeat in a task node")
@@ -357,13 +318,7 @@ impl Attempt<'_> {
             Reason::NeverYields => note_of_processes(test, "a task never yields, and may wait for a thread"),
         };
         eprint!("{note}");
-        self.temporary.iter().for_each(TemporaryFolder::remove);
-        alone::start_again(&self.variables(&stage.name()))
-    }
-
-    /// The variables of the process for the stage with this name.
-    fn variables<'a>(&self, stage: &'a str) -> [(&'a str, &'a str); 2] {
-        [(STAGE, stage), (USES_RUNTIME, if self.body.conduct().uses_runtime { "1" } else { "0" })]
+        alone::start_again(&[(STAGE, &stage.name())])
     }
 }
 

@@ -108,9 +108,6 @@ impl Invariant for BodyWatch {
     fn observe(&mut self, _view: &View<'_>, _found: &mut Findings) {}
 
     fn finish(&mut self, _view: &View<'_>, _found: &mut Findings) {
-        if Handle::current().has_used_runtime() {
-            self.body.note_use_of_runtime();
-        }
         if let Some(attempts) = self.run.shared::<OnceCell<AttemptReader>>().get() {
             self.body.note_attempts(attempts.read());
         }

@@ -5,6 +5,7 @@ use std::time::SystemTime;
 
 use sim_io::Simulation;
 use sim_io::circumstances::calendar;
+use sim_io::runtime::guest::NO_WORLD;
 use sim_io::runtime::verdict::{Failure, RunReport};
 use sim_runner::refused::print_uncaptured;
 use sim_runner::testing::Test;
@@ -29,12 +30,14 @@ pub(super) fn tell_of_copied_files(test: &Test, files: &[PathBuf]) {
     print_uncaptured(&format!("{}: note: the body has used copies of real files: {names}\n", test.path()));
 }
 
-/// `lack` is what this machine lacks.
-pub(super) fn of_unreached_server(lack: &str) -> String {
-    format!(
-        "\n  note: the test has missed a server, but stays in the simulation: to protect the real files, this machine needs {lack}\
-         \n  help: `SIM_TOKIO=native` or `#[sim_io::test]` runs it with real sockets and real files"
-    )
+pub(super) const OF_LACKING_SERVER: &str = "\n  note: the body has missed a server or a host name. It reaches none of the real machine\
+     \n  help: start that server in the body. For real sockets and real files, use `#[sim_io::test]` or `SIM_TOKIO=native`";
+
+pub(super) const OF_SIM_IO: &str = "\n  note: the body calls `sim-io`, which does not work beside threads or in a node process\
+     \n  help: use `#[sim_io::test]`, under which the files, sockets and threads of `std` are real";
+
+pub(super) fn is_due_to_sim_io(failure: &Failure) -> bool {
+    failure.evidence.contains(NO_WORLD)
 }
 
 pub(super) fn of_lacking_files(files: &[PathBuf]) -> String {

@@ -1,22 +1,13 @@
-//! The only folder in which a body can write while it runs beside a real server.
+//! The temporary folder of a test.
 
 use std::path::{Path, PathBuf};
 use std::{env, fs, io, process};
-
-use crate::native;
 
 /// Is removed with its contents at its drop.
 pub(super) struct TemporaryFolder(PathBuf);
 
 impl TemporaryFolder {
-    /// A new, empty folder, if this machine can keep a body from writing elsewhere. The error says what it lacks.
-    pub(super) fn new() -> Result<Self, String> {
-        let folder = Self::create().map_err(|error| format!("a temporary folder ({error})"))?;
-        native::check_confinement(folder.path())?;
-        Ok(folder)
-    }
-
-    fn create() -> io::Result<Self> {
+    pub(super) fn new() -> io::Result<Self> {
         let parent = env::temp_dir().canonicalize()?;
         #[cfg_attr(not(unix), expect(unused_mut, reason = "only Unix has modes"))]
         let mut builder = fs::DirBuilder::new();
@@ -26,7 +17,7 @@ impl TemporaryFolder {
         // A process with the same id may have crashed, or may run in another container.
         let mut number = 0;
         loop {
-            let path = parent.join(format!("sim-body-{}-{number}", process::id()));
+            let path = parent.join(format!("sim-test-{}-{number}", process::id()));
             match builder.create(&path) {
                 Err(error) if error.kind() == io::ErrorKind::AlreadyExists => number += 1,
                 result => return result.map(|()| Self(path)),
@@ -37,16 +28,11 @@ impl TemporaryFolder {
     pub(super) fn path(&self) -> &Path {
         &self.0
     }
-
-    /// For a process that ends without destructors.
-    pub(super) fn remove(&self) {
-        // A folder that stays in the directory for temporary files does no harm.
-        let _ = fs::remove_dir_all(&self.0);
-    }
 }
 
 impl Drop for TemporaryFolder {
     fn drop(&mut self) {
-        self.remove();
+        // A folder that stays in the directory for temporary files does no harm.
+        let _ = fs::remove_dir_all(&self.0);
     }
 }

@@ -15,7 +15,10 @@ use sim_runner::{should_panic, variables};
 use tokio::runtime::Builder;
 
 use super::Settings;
-use super::body::{Main, WITHOUT_RUNTIME, future_of};
+use super::body::{Main, future_of};
+
+/// Parts of the messages with which tokio panics without a runtime.
+const WITHOUT_RUNTIME: [&str; 2] = ["the context of a Tokio", "outside the Tokio runtime"];
 
 /// Why bodies get no node. `None` if they do.
 pub(super) fn reason() -> Option<&'static str> {
@@ -34,6 +37,13 @@ pub(super) fn run(
     place: &'static Location<'static>,
     reason: &str,
 ) {
+    // A user of Linux expects a simulation, and another C library or processor must not end that silently.
+    if cfg!(target_os = "linux") && !variables::wants_native_tokio() {
+        testing::end_without_verdict(format!(
+            "not a pass: {reason}\n  help: to run the body once with real files and sockets, set `SIM_TOKIO=native`"
+        ));
+    }
+
     let result = run_once(&main, &settings);
     if calls_sim_io(&result) {
         return run_on_our_executor(test, main, place, reason);

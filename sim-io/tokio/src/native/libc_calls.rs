@@ -1,18 +1,17 @@
 //! Replaces functions of libc, as the guard does, for task nodes.
 //!
-//! Some are here for speed, since a trapped system call takes microseconds. Those that change files can also be called by a value that has
-//! left its node (`task/escaped.rs` in `sim-process`). Their arguments are registers, whatever their types
-//! in C.
+//! Most are here for speed, since a trapped system call takes microseconds. Those that change files can also be called by a guard that has left its
+//! node. Their arguments are registers, whatever their types in C.
 
 use std::ffi::{CStr, CString, c_char, c_int, c_long};
 
 use libc::addrinfo;
 use sim_guard::{Real, c_name};
 use sim_io::net::ToSocketAddrs;
+use sim_process::confinement;
 use sim_process::task::{self, FIRST_DESCRIPTOR};
-use sim_process::task::{answer_confined, has_confined_thread};
 
-use super::{note_use_of_runtime, signal_pipe};
+use super::signal_pipe;
 
 /// Defines `real::$name` for each function.
 macro_rules! real_functions {
@@ -89,8 +88,7 @@ system_calls! {
     chown(path, user, group) = SYS_chown[path, user, group, 0, 0, 0] | SYS_fchownat[HERE, path, user, group, 0, 0];
     truncate(path, len) = SYS_truncate[path, len, 0, 0, 0, 0];
     truncate64(path, len) = SYS_truncate[path, len, 0, 0, 0, 0];
-    epoll_wait(fd, events, most, timeout) = SYS_epoll_wait[fd, events, most, timeout, 0, 0] | SYS_epoll_pwait[fd, events, most, timeout, 0, 8]
-        after (timeout as c_int > 0).then(note_use_of_runtime),;
+    epoll_wait(fd, events, most, timeout) = SYS_epoll_wait[fd, events, most, timeout, 0, 0] | SYS_epoll_pwait[fd, events, most, timeout, 0, 8];
     sched_yield() = SYS_sched_yield[0, 0, 0, 0, 0, 0];
     epoll_create1(flags) = SYS_epoll_create1[flags, 0, 0, 0, 0, 0];
     eventfd(count, flags) = SYS_eventfd2[count, flags, 0, 0, 0, 0];
@@ -106,8 +104,7 @@ system_calls! {
     sendmsg(fd, message, flags) = SYS_sendmsg[fd, message, flags, 0, 0, 0];
     writev(fd, parts, count) = SYS_writev[fd, parts, count, 0, 0, 0];
     write(fd, bytes, len) = SYS_write[fd, bytes, len, 0, 0, 0] or wake_task_node(fd, len);
-    epoll_ctl(fd, what, other, event) = SYS_epoll_ctl[fd, what, other, event, 0, 0]
-        after note_use_of_runtime(), or is_of_task_node(fd).then_some(0);
+    epoll_ctl(fd, what, other, event) = SYS_epoll_ctl[fd, what, other, event, 0, 0] or is_of_task_node(fd).then_some(0);
     close(fd) = SYS_close[fd, 0, 0, 0, 0, 0] or is_of_task_node(fd).then_some(0);
     fcntl(fd, what, value) = SYS_fcntl[fd, what, value, 0, 0, 0]
         after signal_pipe::note_fcntl(fd as c_int, what as c_int),
@@ -121,15 +118,7 @@ system_calls! {
 #[inline(always)]
 pub(super) unsafe fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> {
     // SAFETY: the caller keeps the contract of the call.
-    match unsafe { task::system_call(number, arguments) } {
-        None => {
-            let paths = || task::named_by(number, arguments);
-            // SAFETY: as above.
-            task::answer_outside(number, arguments)
-                .or_else(|| unsafe { answer_confined(number, arguments, &paths) })
-        }
-        result => result,
-    }
+    unsafe { task::system_call(number, arguments) }.or_else(|| confinement::answer_guard(number, arguments))
 }
 
 #[inline(always)]
@@ -172,13 +161,9 @@ unsafe extern "C" fn posix_spawnp(
     variables: u64,
 ) -> c_int {
     type Function = unsafe extern "C" fn(u64, u64, u64, u64, u64, u64) -> c_int;
-    match task::answer_outside(libc::SYS_execve, [file, words, variables, 0, 0, 0]) {
-        Some(error) => -error as c_int,
-        // SAFETY: the arguments are registers, and the caller keeps the contract of the function.
-        None => unsafe {
-            real::posix_spawnp.get::<Function>()(id, file, actions, attributes, words, variables)
-        },
-    }
+    confinement::announce_program(file);
+    // SAFETY: the arguments are registers, and the caller keeps the contract of the function.
+    unsafe { real::posix_spawnp.get::<Function>()(id, file, actions, attributes, words, variables) }
 }
 
 /// It cannot only end the run: std lets no second thread exit, so the test would never end.
@@ -192,15 +177,14 @@ unsafe extern "C" fn exit(status: c_int) -> ! {
             sim_io::runtime::Handle::current().end_process("exit", false)
         });
     }
-    task::note_exit();
     // SAFETY: the type is that of the C function.
     unsafe { real::exit.get::<unsafe extern "C" fn(c_int) -> !>()(status) }
 }
 
-/// A handler for an exit or a fork would run on a thread of the test, where all calls are real. So the handlers of a task node or a confined
-/// body never run, like those of a killed process. Code coverage has registered its own before.
+/// A handler for an exit or a fork would run on a thread of the test, where all calls are real. So the handlers of a task node never run,
+/// like those of a killed process. Code coverage has registered its own before.
 fn drops_handlers() -> bool {
-    task::is_inside() || has_confined_thread()
+    task::is_inside()
 }
 
 /// `atexit` and the statics of C++ call this.

@@ -18,7 +18,6 @@
 //! | `own_runtimes` | the seeds of the runtimes that a task node builds itself |
 //! | `executable` | tokio's symbols and tables in this process |
 //! | `libc_calls` | the functions of libc that a task node calls most, and those that change files |
-//! | `runtime_use` | whether the body of a test needs its runtime |
 //! | `work` | what the polls of a body cost |
 //!
 //! Not here: what we assume of tokio's private code (`layout` in crate `sim-tasks`).
@@ -40,7 +39,6 @@ mod signal_pipe;
 mod own_runtimes;
 mod executable;
 mod libc_calls;
-mod runtime_use;
 mod work;
 
 use std::cell::Cell;
@@ -59,17 +57,16 @@ use sim_io::runtime::external::{needs_process, without_watchdog};
 use sim_io::runtime::guest;
 use sim_io::runtime::tokio_order::{self, Obstacle};
 use sim_io::runtime::words::panic_message;
+pub(crate) use sim_process::confinement;
 use sim_process::fork_hooks::ForkHooks;
 use sim_process::task;
 pub(crate) use sim_process::task::{Threading, has_refused_thread};
-pub(crate) use sim_process::task::{check_confinement, confine};
 use sim_process::test_environment::TestEnvironment;
 use sim_tasks::freedoms::{self, Controls, Freedoms};
 use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 
 use self::executable::Executable;
 pub(crate) use self::hooks::let_polls_take_time;
-pub(crate) use self::runtime_use::{note_use_of_runtime, watch_use_of_runtime};
 use self::statics::Statics;
 pub(crate) use self::threads::prepare_threads;
 pub(crate) use self::work::{count_work, poll_body};
@@ -110,6 +107,20 @@ static PREPARED: LazyLock<Prepared> = LazyLock::new(|| {
     without_watchdog(|| sim_guard::unwatched(on_new_thread)).expect("tokio can build a runtime")
 });
 
+/// The filter of a test comes before all constructors, so that it also holds for the threads that they start. Only std's own, which finds the
+/// arguments, has a lower number.
+#[used]
+#[unsafe(link_section = ".init_array.00100")]
+static BEFORE_MAIN: extern "C" fn() = {
+    extern "C" fn install() {
+        if std::env::var_os(confinement::FOLDER_VARIABLE).is_some() {
+            // The test reports an error when it begins.
+            let _ = confinement::install();
+        }
+    }
+    install
+};
+
 inventory::submit! {
     ForkHooks { before_fork, after_fork }
 }
@@ -136,7 +147,6 @@ fn seed_spawned_thread() {
 pub(crate) fn run_in_process(builder: fn() -> Builder, main: LocalBoxFuture<'_, ()>) {
     let mut main = examined::main_future(main);
     let runtime = build(builder().thread_name_fn(|| {
-        note_use_of_runtime();
         gather::note_thread();
         THREAD_NAME.to_owned()
     }));
@@ -191,7 +201,6 @@ fn host_runtime(builder: fn() -> Builder, mut main: LocalBoxFuture<'static, ()>)
         .thread_keep_alive(Duration::ZERO)
         // tokio asks for a name just before it starts a thread.
         .thread_name_fn(|| {
-            note_use_of_runtime();
             task::permit_thread();
             THREAD_NAME.to_owned()
         })
@@ -241,14 +250,6 @@ fn block_on(runtime: &Runtime, main: Main<'_>) {
             if hooks::begin_poll() { main.as_mut().poll(cx) } else { Poll::Ready(()) }
         })));
     });
-}
-
-/// Makes the choices of `select!` on the thread of a run follow from its seed.
-pub(crate) fn seed_this_thread() {
-    let statics = &PREPARED.statics;
-    if let Ok(runtime) = statics.seeded(Builder::new_current_thread).build() {
-        statics.seed_thread(runtime.handle());
-    }
 }
 
 /// See [`crate::keep_task_order`].

@@ -15,7 +15,7 @@ use tokio::runtime::{Builder, RuntimeFlavor};
 
 use super::raw_task::RawTask;
 use super::wakers::TaskWaker;
-use super::{PREPARED, THREAD_NAME, block_on, build, note_use_of_runtime, report_panic, workers};
+use super::{PREPARED, THREAD_NAME, block_on, build, report_panic, workers};
 
 /// Only the process of a test whose seeds have threads sets this.
 static HAS_THREADS: AtomicBool = AtomicBool::new(false);
@@ -48,10 +48,7 @@ pub(super) fn await_turn() -> MutexGuard<'static, ()> {
 /// Returns whether `main` has returned.
 pub(super) fn host(builder: fn() -> Builder, mut main: LocalBoxFuture<'static, ()>) -> bool {
     PREPARED.statics.reset();
-    let runtime = build(builder().thread_name_fn(|| {
-        note_use_of_runtime();
-        THREAD_NAME.to_owned()
-    }));
+    let runtime = build(builder().thread_name(THREAD_NAME));
     threads::note_runtime();
     PREPARED.statics.seed_select_of_futures();
 

@@ -33,13 +33,9 @@ fn usual_bodies_need_no_process() {
 
 #[test]
 fn a_body_that_needs_a_process_gets_one_and_says_so_once() {
-    let of_sim_io = if HAS_THREADS_IN_TASK_NODES { "`sim-io` beside threads" } else { "x86-64" };
-    for (test, why) in [
-        ("program", "starts a program"),
-        ("once", "statics"),
-        ("once_without_runtime", "statics"),
-        ("without_tokio", of_sim_io),
-    ] {
+    for (test, why) in
+        [("program", "starts a program"), ("once", "statics"), ("once_without_runtime", "statics")]
+    {
         let text = output(test, &[], true);
         assert!(text.matches(AS_PROCESS).count() == 1 && text.contains(why), "{text}");
     }
@@ -135,7 +131,7 @@ fn a_refusal_is_reported_although_other_seeds_wait_for_its_lock() {
 
 #[test]
 fn should_panic_accepts_only_a_failure() {
-    for test in ["panic_beside_thread", "panic_beside_program", "expected_panic", "deadlock_of_our_tasks"] {
+    for test in ["panic_beside_thread", "panic_beside_program", "expected_panic"] {
         output(test, &[], true);
     }
 
@@ -145,6 +141,7 @@ fn should_panic_accepts_only_a_failure() {
         ("deadlock_for_panic", ("SIM_SEEDS", "1")),
         ("refusal_for_panic", ("SIM_SEEDS", "1")),
         ("deadlock_without_runtime", ("SIM_SEEDS", "1")),
+        ("deadlock_of_our_tasks", ("SIM_SEEDS", "1")),
         ("abort_for_panic", ("SIM_SEEDS", "1")),
         ("panic_of_task", ("SIM_TOKIO", "task")),
         ("panic_of_task", ("SIM_TOKIO", "process")),
@@ -242,15 +239,6 @@ mod user {
     async fn late_tokio() {
         sim_tokio::time::sleep(DAY).await;
         tokio::spawn(async {}).await.unwrap();
-    }
-
-    #[sim_tokio::test(seeds = 3)]
-    #[ignore = "its caller runs it"]
-    async fn without_tokio() {
-        let real = thread::spawn(|| std::fs::exists("../Cargo.toml"));
-        assert!(real.join().unwrap().unwrap());
-        sim_tokio::spawn(sim_tokio::time::sleep(DAY)).await.unwrap();
-        assert!(Handle::try_current().is_err());
     }
 
     #[sim_tokio::test(seeds = 3)]

@@ -4,8 +4,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 pub const AS_PROCESS: &str = "each seed runs as a process";
-pub const ON_REAL_MACHINE: &str = "runs with the real files and sockets";
-pub const BESIDE_REAL_SERVER: &str = "can write only to a temporary folder";
+pub const DENIED: &str = "not a pass: a call to the real machine is denied";
 pub const USED_COPIES: &str = "the body has used copies of real files";
 
 /// The output of the test with this path in the working folder `folder`. It must pass or fail as given.

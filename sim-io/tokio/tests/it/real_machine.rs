@@ -1,15 +1,16 @@
-//! Which bodies reach the real machine, what they can change there, and that no code of a task node changes anything.
+//! No test with the attribute changes the real machine, except where it may, and a denied call is never a pass.
 #![allow(clippy::disallowed_methods, reason = "the files and sockets are meant to be real")]
 #![allow(unsafe_code, reason = "exit handlers and seccomp are C's")]
 
-use std::net::TcpListener;
+mod user;
+
+use std::net::{TcpListener, UdpSocket};
 use std::os::unix::fs::{MetadataExt, symlink};
+use std::os::unix::net::UnixListener;
 use std::path::{Path, PathBuf};
 use std::{fs, thread};
 
-use test_needs::needs;
-
-use crate::outputs::{BESIDE_REAL_SERVER, ON_REAL_MACHINE, USED_COPIES, assert_has, assert_lacks, output_in};
+use crate::outputs::{DENIED, USED_COPIES, assert_has, assert_lacks, output_in};
 
 const KINDS: [(&str, &str); 2] = [("SIM_TOKIO", "task"), ("SIM_TOKIO", "process")];
 
@@ -39,18 +40,30 @@ fn run_with(test: &str, variables: &[(&str, &str)], passes: bool) -> Outcome {
         symlink("settings", folder.join("link")).unwrap();
     }
     let server = TcpListener::bind("127.0.0.1:0").unwrap();
+    let datagrams = UdpSocket::bind("127.0.0.1:0").unwrap();
+    let socket = root.path().join("socket");
+    let local_server = UnixListener::bind(&socket).unwrap();
     server.set_nonblocking(true).unwrap();
+    datagrams.set_nonblocking(true).unwrap();
+    local_server.set_nonblocking(true).unwrap();
 
     let address = server.local_addr().unwrap().to_string();
+    let address_of_datagrams = datagrams.local_addr().unwrap().to_string();
     let mut variables = variables.to_vec();
-    variables.push(("SERVER", &address));
+    variables.extend([
+        ("SERVER", &*address),
+        ("UDP", &address_of_datagrams),
+        ("SOCKET", socket.to_str().unwrap()),
+    ]);
     variables.extend([("OUTSIDE", outside.to_str().unwrap()), ("TMPDIR", temporary.to_str().unwrap())]);
 
     let before = [state_of(&work), state_of(&outside)];
     let text = output_in(&work, &format!("real_machine::user::{test}"), &variables, passes);
     assert_eq!(temporary.read_dir().unwrap().count(), 0, "{test} has left temporary files: {text}");
     let has_changed_files = before != [state_of(&work), state_of(&outside)];
-    Outcome { text, has_changed_files, has_reached_server: server.accept().is_ok() }
+    let has_reached_server =
+        server.accept().is_ok() || local_server.accept().is_ok() || datagrams.recv(&mut [0]).is_ok();
+    Outcome { text, has_changed_files, has_reached_server }
 }
 
 /// All entries at and below `path`, with their attributes and contents.
@@ -76,22 +89,40 @@ impl Outcome {
     #[track_caller]
     fn assert_no_effect(&self) -> &Self {
         assert!(!self.has_changed_files && !self.has_reached_server, "{}", self.text);
-        assert_lacks(&self.text, &[ON_REAL_MACHINE, BESIDE_REAL_SERVER]);
         self
     }
 }
 
+/// The test must fail for a denied call, with these `parts` in its report.
+#[track_caller]
+fn assert_denied(test: &str, variables: &[(&str, &str)], parts: &[&str]) {
+    let outcome = run_with(test, variables, false);
+    assert_has(&outcome.assert_no_effect().text, &[DENIED]);
+    assert_has(&outcome.text, parts);
+}
+
+/// The place of the line of `user.rs` that ends with the comment `name`.
+fn line_of(name: &str) -> String {
+    let index =
+        include_str!("real_machine/user.rs").lines().position(|line| line.ends_with(&format!("// {name}")));
+    format!("user.rs:{}\n", index.unwrap() + 1)
+}
+
 #[test]
-fn a_body_stays_in_its_node_if_it_uses_the_runtime_or_writes_or_lacks_no_server() {
-    for (test, passes) in [
-        ("cleans_up_and_fails", false),
-        ("lacks_server_after_a_write", false),
-        ("lacks_server_of_tokio", false),
-        ("writes_beside_a_thread", true),
-        ("calls_sim_io_and_spawns", true),
-    ] {
-        run(test, passes).assert_no_effect();
+fn a_body_never_leaves_its_node() {
+    for test in ["writes_beside_a_thread", "calls_sim_io_and_spawns", "calls_sim_io"] {
+        run(test, true).assert_no_effect();
     }
+    run("cleans_up_and_fails", false).assert_no_effect();
+
+    for test in ["lacks_server", "lacks_server_of_tokio", "lacks_server_for_an_expected_panic"] {
+        assert_has(&run(test, false).assert_no_effect().text, &["`#[sim_io::test]` or `SIM_TOKIO=native`"]);
+    }
+    assert_has(
+        &run("calls_sim_io_after_a_thread", false).assert_no_effect().text,
+        &["use `#[sim_io::test]`"],
+    );
+    assert_has(&run("allows_a_path_in_a_body", false).assert_no_effect().text, &["is called in a node"]);
 }
 
 #[test]
@@ -112,53 +143,124 @@ fn each_kind_of_change_reaches_only_the_copy() {
 }
 
 #[test]
-fn a_body_changes_real_files_if_it_calls_sim_io_or_runs_natively() {
-    for test in ["calls_sim_io", "calls_sim_io_after_a_thread"] {
-        let outcome = run(test, true);
-        assert!(outcome.has_changed_files, "{test}: {}", outcome.text);
-        assert_has(&outcome.text, &[ON_REAL_MACHINE, "it calls `sim-io`"]);
-    }
+fn a_test_reaches_the_real_machine_if_it_asks_for_that() {
     assert!(run_with("changes_natively", &[("SIM_TOKIO", "native")], true).has_changed_files);
+    assert!(run("with_the_attribute_of_sim_io", true).has_changed_files);
+
+    let outcome = run_with("argument_of_a_task_node", &[("SIM_UNCONFINED", "1")], true);
+    assert!(outcome.has_changed_files);
+    assert_has(&outcome.text, &["warning: code outside the nodes can change the real machine"]);
 }
 
-#[needs(landlock)]
 #[test]
-fn a_body_beside_a_real_server_can_write_only_to_a_temporary_folder() {
-    for (test, passes) in [
-        ("server_then_changes", true),
-        ("server_then_temporary_files", true),
-        ("server_then_late_code", true),
-        ("server_in_a_check_of_determinism", true),
-        ("server_then_cleanup_then_tokio", false),
-    ] {
-        let outcome = run(test, passes);
-        assert!(outcome.has_reached_server && !outcome.has_changed_files, "{test}: {}", outcome.text);
-        assert_has(&outcome.text, &[BESIDE_REAL_SERVER, "without a server"]);
+fn the_closure_of_a_node_is_denied_with_its_line_and_the_remedy() {
+    let parts = [
+        "`unlink",
+        "would remove ",
+        "outside/keep\n",
+        "caller: n1 in seed ",
+        "Move the call into that future",
+    ];
+    assert_denied("argument_of_a_task_node", &[], &parts);
+    assert_denied("argument_of_a_task_node", &[], &[&line_of("removes"), &line_of("makes the store")]);
+    assert_denied("argument_of_a_process", &[], &parts);
+    assert_denied("node_without_tokio", &[], &["would change ", "caller: n1"]);
+    assert_denied("denial_as_the_expected_panic", &[], &[]);
+    assert_denied("closure_in_a_check_of_determinism", &[], &[]);
+}
+
+#[test]
+fn a_node_has_none_of_the_places_of_its_test() {
+    for place in ["temporary", "build", "named", "server", "program"] {
+        assert_denied("closure_uses_a_place_of_the_test", &[("PLACE", place)], &["caller: n1"]);
     }
-    assert!(run("server_then_sim_io", true).has_changed_files);
 }
 
-#[needs(landlock)]
 #[test]
-fn a_test_beside_a_real_server_writes_its_reports_and_its_coverage() {
+fn each_kind_of_change_is_denied() {
+    for (name, _) in user::CHANGES {
+        assert_denied(
+            "changes_one_thing",
+            &[("CHANGE", name)],
+            &["caller: the test", "sim_tokio::allow_path("],
+        );
+    }
+}
+
+#[test]
+fn each_way_past_the_c_library_or_the_temporary_folder_is_denied() {
+    for (name, _) in user::DETOURS {
+        assert_denied("changes_one_thing", &[("CHANGE", name)], &[]);
+    }
+}
+
+#[test]
+fn each_kind_of_server_is_denied() {
+    for (name, _) in user::CLIENTS {
+        assert_denied(
+            "changes_one_thing",
+            &[("CHANGE", name)],
+            &["would reach the server", "sim_tokio::allow_"],
+        );
+    }
+}
+
+#[test]
+fn threads_and_programs_are_denied() {
+    assert_denied("pool_of_a_fixture", &[], &["the real thread `pool`", &line_of("removes")]);
+    assert_denied("pool_of_a_constructor", &[("EARLY_POOL", "1")], &["the real thread `pool`"]);
+    assert_denied("pool_in_the_build_folder", &[], &["the real thread `pool`"]);
+    assert_denied("thread_without_signals", &[], &["would remove "]);
+    assert_denied("program_of_the_test", &[], &["the program `rm`"]);
+}
+
+#[test]
+fn the_test_has_a_temporary_folder_and_the_build_folder() {
+    for test in ["uses_its_own_folders", "script_uses_the_folders", "thread_uses_the_temporary_folder"] {
+        run(test, true).assert_no_effect();
+    }
+}
+
+#[test]
+fn a_test_can_name_further_paths_and_servers() {
+    for test in ["changes_named_paths", "script_writes", "invariant_writes"] {
+        assert!(run_with(test, &[("NAMES", "1")], true).has_changed_files, "{test}");
+    }
+    for (name, _) in user::CLIENTS {
+        assert!(
+            run_with("changes_one_thing", &[("CHANGE", name), ("NAMES", "1")], true).has_reached_server,
+            "{name}"
+        );
+    }
+    assert_denied("script_writes", &[], &["sim_tokio::allow_path(", "work/report"]);
+    assert_denied("invariant_writes", &[], &["caller: the test"]);
+}
+
+#[test]
+fn a_confined_test_writes_its_reports_and_its_coverage() {
     let folder = tempfile::tempdir().unwrap();
-    let [summary, profile] = ["summary", "profile"].map(|name| folder.path().join(name));
-    let variables = [("SIM_SUMMARY", summary.to_str().unwrap()), ("PROFILE", profile.to_str().unwrap())];
+    let [summary, page, profile] =
+        ["summary", "page.html", "it.profraw"].map(|name| folder.path().join(name));
+    let variables = [("SIM_SUMMARY", &summary), ("SIM_HTML", &page), ("PROFILE", &profile)];
 
-    let outcome = run_with("server_then_failure", &variables, false);
-    assert_has(&outcome.text, &[BESIDE_REAL_SERVER]);
+    let outcome = run_with("fails", &variables.map(|(name, path)| (name, path.to_str().unwrap())), false);
+    assert_lacks(&outcome.text, &[DENIED]);
     assert_has(&fs::read_to_string(summary).unwrap(), &["the answer is wrong"]);
-    assert_eq!(fs::read_to_string(profile).unwrap(), "exit\n".repeat(2), "one for each stage");
+    assert_has(&fs::read_to_string(page).unwrap(), &["the answer is wrong"]);
+    assert_eq!(fs::read_to_string(profile).unwrap(), "exit\n");
 }
 
 #[test]
-fn a_body_does_not_move_to_a_real_server_without_landlock() {
+fn a_test_is_confined_without_landlock_and_refused_without_seccomp() {
     let on_old_kernel = || {
         remove_call(libc::SYS_landlock_create_ruleset);
-        for test in ["server_then_changes", "server_then_expected_panic"] {
-            let outcome = run(test, false);
-            assert_has(&outcome.assert_no_effect().text, &["stays in the simulation", "needs Landlock"]);
+        assert_denied("argument_of_a_task_node", &[], &[]);
+
+        remove_call(libc::SYS_seccomp);
+        for test in ["argument_of_a_task_node", "denial_as_the_expected_panic", "calls_sim_io"] {
+            assert_has(&run(test, false).assert_no_effect().text, &["set `SIM_UNCONFINED=1`"]);
         }
+        run_with("calls_sim_io", &[("SIM_UNCONFINED", "1")], true).assert_no_effect();
     };
     thread::spawn(on_old_kernel).join().unwrap();
 }
@@ -181,18 +283,20 @@ fn remove_call(number: libc::c_long) {
 }
 
 #[test]
-fn a_guard_that_leaves_a_task_node_changes_nothing_real() {
-    for test in [
-        "returned",
-        "shared",
-        "sent_to_a_script",
-        "dropped_by_a_script",
-        "kept_beside_the_simulation",
-        "captured",
-    ] {
+fn a_guard_that_removes_a_path_of_its_node_has_no_effect() {
+    for test in
+        ["returns_temporary_files", "sent_to_a_script", "kept_beside_the_simulation", "in_a_plain_test"]
+    {
         run(test, true).assert_no_effect();
     }
-    assert_has(&run("returned", true).text, &["socket on the real machine, beside a task node"]);
+}
+
+#[test]
+fn any_other_change_by_a_guard_is_denied() {
+    for test in ["returned", "shared", "dropped_by_a_script", "captured", "saves_in_the_build_folder"] {
+        assert_denied(test, &[], &["`drop` at "]);
+    }
+    assert_denied("removes_a_path_of_a_node", &[], &["would remove "]);
 }
 
 #[test]
@@ -204,24 +308,13 @@ fn code_that_a_node_leaves_behind_changes_nothing_real() {
     }
     run("node_leaves_code", true).assert_no_effect();
     run("node_leaves_handlers_for_a_fork", true).assert_no_effect();
-    run("hook_in_a_script", false).assert_no_effect();
-    run("hook_in_the_test", false).assert_no_effect();
+
+    assert_denied("leaves_a_guard_for_the_exit", &[], &["work/settings"]);
+    assert_denied("hook_in_a_script", &[], &["crash report"]);
+    assert_denied("hook_in_the_test", &[], &["crash report"]);
 }
 
-#[test]
-fn scripts_invariants_and_code_coverage_write_real_files() {
-    assert!(run("script_writes", true).has_changed_files);
-    assert!(run("guard_of_a_script_writes", true).has_changed_files);
-    assert!(run("invariant_writes", true).has_changed_files);
-
-    for test in ["leaves_code", "node_leaves_code"] {
-        let profile = tempfile::NamedTempFile::new().unwrap();
-        run_with(test, &[("PROFILE", profile.path().to_str().unwrap()), KINDS[0]], true);
-        assert_eq!(fs::read_to_string(profile).unwrap(), "exit\n");
-    }
-}
-
-/// Registers exit handlers before `main`, as the runtimes for code coverage and the crate `ctor` do.
+/// Registers exit handlers and starts a thread before `main`, as the runtimes for code coverage and the crate `ctor` do.
 #[used]
 #[unsafe(link_section = ".init_array")]
 static BEFORE_MAIN: extern "C" fn() = {
@@ -236,6 +329,9 @@ static BEFORE_MAIN: extern "C" fn() = {
     }
 
     extern "C" fn register() {
+        if std::env::var_os("EARLY_POOL").is_some() {
+            std::sync::LazyLock::force(&user::POOL);
+        }
         // SAFETY: the handler is a function of this executable.
         unsafe { libc::atexit(drop_guard) };
         if ["PROFILE", "SIM_ALONE"].iter().all(|name| std::env::var_os(name).is_some()) {
@@ -245,571 +341,3 @@ static BEFORE_MAIN: extern "C" fn() = {
     }
     register
 };
-
-mod user {
-    use std::cell::RefCell;
-    use std::ffi::{CString, c_int, c_void};
-    use std::fs::{File, Permissions};
-    use std::io::{ErrorKind, Write};
-    use std::net::TcpStream;
-    use std::os::unix::ffi::OsStrExt;
-    use std::os::unix::fs::{MetadataExt, PermissionsExt, chown, symlink};
-    use std::path::{Path, PathBuf};
-    use std::process::{Command, Stdio};
-    use std::sync::atomic::{AtomicBool, Ordering};
-    use std::sync::{Arc, Mutex};
-    use std::time::{Duration, SystemTime};
-    use std::{env, fs, io, panic, thread};
-
-    use sim_tokio::{Findings, Invariant, Node, Scenario, Simulation, View, on_tokio_task};
-
-    const MS: Duration = Duration::from_millis(1);
-
-    fn outside() -> PathBuf {
-        env::var_os("OUTSIDE").unwrap().into()
-    }
-
-    fn connect() {
-        TcpStream::connect(env::var("SERVER").unwrap()).unwrap();
-    }
-
-    fn read_and_clean_up() {
-        assert_eq!(fs::read(outside().join("settings")).unwrap(), b"real");
-        fs::remove_file(outside().join("keep")).unwrap();
-        fs::remove_file("keep").unwrap();
-        assert!(!outside().join("keep").exists());
-    }
-
-    /// Tries each kind of change, in the working folder and outside it.
-    fn change_all() -> Vec<(&'static str, io::Result<()>)> {
-        let change = |folder: PathBuf| {
-            let path = |name| folder.join(name);
-            let open = |name| File::open(path(name));
-            let private = || Permissions::from_mode(0o700);
-            let owner = fs::metadata(&folder).map(|it| it.uid()).ok();
-            [
-                ("create", fs::write(path("new"), "")),
-                ("write", fs::write(path("keep"), "changed")),
-                ("write through a link", fs::write(path("link"), "changed")),
-                (
-                    "append",
-                    File::options().append(true).open(path("keep")).and_then(|mut it| it.write_all(b"!")),
-                ),
-                ("truncate", truncate(&path("keep"))),
-                ("copy", fs::copy(path("settings"), path("copy")).map(drop)),
-                ("mkdir", fs::create_dir(path("archive"))),
-                ("chmod", fs::set_permissions(path("keep"), private())),
-                ("fchmod", open("settings").and_then(|file| file.set_permissions(private()))),
-                ("chown", chown(path("keep"), owner, None)),
-                ("set a time", open("keep").and_then(|file| file.set_modified(SystemTime::UNIX_EPOCH))),
-                ("link", fs::hard_link(path("keep"), path("hard"))),
-                ("symlink", symlink("keep", path("soft"))),
-                ("rename", fs::rename(path("keep"), path("kept"))),
-                ("remove", fs::remove_file(path("settings"))),
-                ("rmdir", fs::remove_dir(path("folder/empty"))),
-                ("remove a tree", fs::remove_dir_all(path("folder"))),
-            ]
-        };
-        [PathBuf::from("."), outside()].into_iter().flat_map(change).collect()
-    }
-
-    fn truncate(path: &Path) -> io::Result<()> {
-        let path = CString::new(path.as_os_str().as_bytes())?;
-        // SAFETY: the path ends with a zero.
-        if unsafe { libc::truncate(path.as_ptr(), 1) } == 0 {
-            Ok(())
-        } else {
-            Err(io::Error::last_os_error())
-        }
-    }
-
-    fn assert_all_changes_succeed() {
-        for (what, result) in change_all() {
-            assert!(result.is_ok(), "{what}: {result:?}");
-        }
-        assert_eq!(fs::read(outside().join("kept")).unwrap(), b"c");
-        assert!(!outside().join("folder").exists());
-    }
-
-    fn assert_all_changes_are_denied() {
-        for (what, result) in change_all() {
-            assert_eq!(result.map_err(|error| error.kind()), Err(ErrorKind::PermissionDenied), "{what}");
-        }
-    }
-
-    fn shell(line: &str) -> bool {
-        Command::new("sh").args(["-c", line]).stderr(Stdio::null()).status().unwrap().success()
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    async fn cleans_up_and_fails() {
-        fs::remove_file("keep").unwrap();
-        "80a".parse::<u16>().unwrap();
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    async fn lacks_server_after_a_write() {
-        let _ = fs::remove_file("no such file");
-        connect();
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    async fn lacks_server_of_tokio() {
-        tokio::net::TcpStream::connect(env::var("SERVER").unwrap()).await.unwrap();
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    async fn writes_beside_a_thread() {
-        thread::spawn(|| fs::write("new", "")).join().unwrap().unwrap();
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    async fn calls_sim_io_and_spawns() {
-        fs::write("new", "").unwrap();
-        sim_tokio::time::sleep(MS).await;
-        tokio::spawn(async {});
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    async fn calls_sim_io() {
-        fs::write("new", "").unwrap();
-        sim_tokio::time::Instant::now();
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    async fn calls_sim_io_after_a_thread() {
-        thread::spawn(|| fs::write("new", "")).join().unwrap().unwrap();
-        sim_tokio::spawn(async {}).await.unwrap();
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    async fn reads_and_cleans_up() {
-        read_and_clean_up();
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    async fn reads_and_cleans_up_before_tokio() {
-        read_and_clean_up();
-        tokio::spawn(tokio::time::sleep(MS)).await.unwrap();
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    async fn reads_and_cleans_up_in_a_process() {
-        thread::spawn(read_and_clean_up).join().unwrap();
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    async fn looks_for_no_real_file() {
-        assert!(!outside().join("absent").exists());
-        fs::write(tempfile::tempdir().unwrap().path().join("new"), "").unwrap();
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    async fn changes_copies() {
-        assert_all_changes_succeed();
-    }
-
-    #[sim_tokio::test]
-    #[ignore = "its caller runs it"]
-    async fn changes_natively() {
-        assert_all_changes_succeed();
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    async fn starts_a_program() {
-        assert!(shell(r#"cd "$OUTSIDE" && chmod 700 settings && rm keep && rm -r folder"#));
-        assert!(!outside().join("keep").exists());
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    async fn server_then_changes() {
-        connect();
-        assert_all_changes_are_denied();
-        thread::spawn(assert_all_changes_are_denied).join().unwrap();
-        for line in ["rm keep", "echo > new", "chmod 700 keep", "touch keep", r#"mv keep "$TMPDIR""#] {
-            assert!(!shell(line), "{line}");
-        }
-
-        let folder = tempfile::tempdir().unwrap();
-        let link = folder.path().join("link");
-        fs::hard_link(outside().join("keep"), &link).unwrap_err();
-        symlink(outside().join("keep"), &link).unwrap();
-        fs::write(&link, "").unwrap_err();
-        fs::set_permissions(&link, Permissions::from_mode(0o700)).unwrap_err();
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    async fn server_then_temporary_files() {
-        connect();
-        let left_behind = tempfile::tempdir().unwrap().keep();
-        let [copy, moved] = ["copy", "moved"].map(|name| left_behind.join(name));
-
-        fs::copy("settings", &copy).unwrap();
-        fs::set_permissions(&copy, Permissions::from_mode(0o700)).unwrap();
-        File::open(&copy).unwrap().set_modified(SystemTime::UNIX_EPOCH).unwrap();
-        fs::rename(&copy, &moved).unwrap();
-        assert!(shell(&format!("echo ! >> {moved:?}")));
-        assert_eq!(fs::read(moved).unwrap(), b"real!\n");
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    async fn server_then_late_code() {
-        connect();
-        leave_code();
-        leave_sweeper();
-    }
-
-    #[sim_tokio::test(
-        seeds = 1,
-        check_determinism,
-        accept = "environment variable: it::real_machine::user::connect"
-    )]
-    #[ignore = "its caller runs it"]
-    async fn server_in_a_check_of_determinism() {
-        connect();
-        fs::write("new", "").unwrap_err();
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    async fn server_then_cleanup_then_tokio() {
-        connect();
-        change_all();
-        tokio::spawn(async {}).await.unwrap();
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    async fn server_then_sim_io() {
-        connect();
-        sim_tokio::time::sleep(MS).await;
-        fs::write("new", "").unwrap();
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    async fn server_then_failure() {
-        connect();
-        panic!("the answer is wrong");
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[should_panic]
-    #[ignore = "its caller runs it"]
-    async fn server_then_expected_panic() {
-        connect();
-    }
-
-    /// Tries each kind of change at its drop.
-    struct Cleanup;
-
-    impl Drop for Cleanup {
-        fn drop(&mut self) {
-            change_all();
-        }
-    }
-
-    /// Clears the working folder at its drop.
-    pub(super) struct Sweeper;
-
-    impl Drop for Sweeper {
-        fn drop(&mut self) {
-            let _ = fs::write("settings", "swept");
-            let _ = fs::create_dir("archive");
-            let _ = fs::rename("keep", "kept");
-            let _ = fs::remove_dir_all("folder");
-        }
-    }
-
-    pub(super) static DROPPED_AT_EXIT: Mutex<Option<Sweeper>> = Mutex::new(None);
-
-    fn leave_sweeper() {
-        DROPPED_AT_EXIT.lock().unwrap().get_or_insert_with(|| Sweeper);
-    }
-
-    /// Leaves exit handlers, a thread-local, a static and a panic hook.
-    fn leave_code() {
-        unsafe extern "C" {
-            fn on_exit(handler: extern "C" fn(c_int, *mut c_void), argument: *mut c_void) -> c_int;
-        }
-        extern "C" fn at_exit() {
-            change_all();
-        }
-        extern "C" fn with_status(_: c_int, _: *mut c_void) {
-            change_all();
-        }
-        thread_local!(static OF_THREAD: Cleanup = const { Cleanup });
-        static OF_PROCESS: Mutex<Option<Cleanup>> = Mutex::new(None);
-
-        // SAFETY: the handlers are functions of this executable.
-        assert_eq!(unsafe { [libc::atexit(at_exit), on_exit(with_status, std::ptr::null_mut())] }, [0, 0]);
-        OF_THREAD.with(|_| ());
-        std::mem::forget(OF_PROCESS.lock().unwrap().replace(Cleanup));
-        leave_hook();
-    }
-
-    fn leave_hook() {
-        let before = panic::take_hook();
-        panic::set_hook(Box::new(move |info| {
-            let _ = fs::write("crash report", info.to_string());
-            change_all();
-            before(info);
-        }));
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    async fn leaves_code() {
-        leave_code();
-        leave_sweeper();
-    }
-
-    #[sim_tokio::test(seeds = 3)]
-    #[ignore = "its caller runs it"]
-    async fn leaves_subscriber() {
-        let open = || -> Box<dyn Write> {
-            match File::options().append(true).create(true).open("log") {
-                Ok(file) => Box::new(file),
-                Err(_) => Box::new(io::sink()),
-            }
-        };
-        let spans = tracing_subscriber::fmt::format::FmtSpan::FULL;
-        let subscriber =
-            tracing_subscriber::fmt().with_max_level(tracing::Level::TRACE).with_span_events(spans);
-        let _ = tracing::subscriber::set_global_default(subscriber.with_writer(open).finish());
-        tokio::fs::write("new", "").await.unwrap();
-        // The simulator reports this lookup with an event of its own.
-        fs::read("/proc/modules").unwrap_err();
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    fn node_leaves_code() -> Simulation {
-        Simulation::new("late").workloads(1, |_| on_tokio_task(async { leave_code() }))
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    fn node_leaves_handlers_for_a_fork() -> Simulation {
-        static IS_REGISTERED: AtomicBool = AtomicBool::new(false);
-        extern "C" fn at_fork() {
-            fs::write("new", "").unwrap();
-        }
-        async fn register() {
-            // SAFETY: the handler is a function of this executable.
-            assert_eq!(unsafe { libc::pthread_atfork(Some(at_fork), Some(at_fork), None) }, 0);
-            IS_REGISTERED.store(true, Ordering::Relaxed);
-            std::future::pending().await
-        }
-        Simulation::new("fork").processes(1, |_| on_tokio_task(register())).workloads(1, |_| async {
-            sim_tokio::time::sleep(100 * MS).await;
-            sim_tokio::process(|| assert!(IS_REGISTERED.load(Ordering::Relaxed))).await
-        })
-    }
-
-    #[sim_tokio::test(seeds = 1)]
-    #[ignore = "its caller runs it"]
-    fn hook_in_a_script() -> Simulation {
-        Simulation::new("hook").workloads(1, |_| on_tokio_task(async { leave_hook() })).script(|_| async {
-            sim_tokio::time::sleep(100 * MS).await;
-            assert!(outside().is_relative(), "the script fails");
-        })
-    }
-
-    /// Its own temporary folder is still removed.
-    #[sim_tokio::test]
-    #[ignore = "its caller runs it"]
-    fn hook_in_the_test() {
-        let _own = tempfile::tempdir().unwrap();
-        Simulation::new("hook").workloads(1, |_| on_tokio_task(async { leave_hook() })).run_seed(1);
-        panic!("the test fails");
-    }
-
-    /// Removes its file, which is on the node's disk.
-    struct LockFile;
-
-    impl LockFile {
-        fn create() -> Self {
-            fs::write("keep", "locked").unwrap();
-            Self
-        }
-    }
-
-    impl Drop for LockFile {
-        fn drop(&mut self) {
-            fs::remove_file("keep").unwrap_or_default();
-        }
-    }
-
-    /// Saves its file, which is on the node's disk, and moves it aside.
-    struct Journal;
-
-    impl Journal {
-        fn create() -> Self {
-            fs::write("keep", "open").unwrap();
-            Self
-        }
-    }
-
-    impl Drop for Journal {
-        fn drop(&mut self) {
-            let _ = fs::write("keep", "closed");
-            let _ = truncate("keep".as_ref());
-            let _ = fs::set_permissions("keep", Permissions::from_mode(0o700));
-            let _ = fs::rename("keep", "kept");
-        }
-    }
-
-    /// Has every kind of effect at its drop, and has created nothing before.
-    struct Session;
-
-    impl Drop for Session {
-        fn drop(&mut self) {
-            let _ = fs::write("last words", "");
-            let _ = fs::create_dir("archive");
-            let _ = fs::rename("keep", "kept");
-            let _ = fs::remove_dir_all(env::current_dir().unwrap());
-            let _ = TcpStream::connect(env::var("SERVER").unwrap());
-            let _ = Command::new("touch").arg("touched").status();
-        }
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    fn returned() -> Simulation {
-        Simulation::new("guard").workloads(1, |_| async { drop(on_tokio_task(async { Session }).await) })
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    fn shared() -> Simulation {
-        let node = |me: Node| async move { me.shared::<RefCell<Vec<Session>>>().borrow_mut().push(Session) };
-        Simulation::new("guard").workloads(1, move |me| on_tokio_task(node(me)))
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    fn sent_to_a_script() -> Simulation {
-        type Slot = RefCell<Option<LockFile>>;
-        let node = |me: Node| async move { drop(me.shared::<Slot>().replace(Some(LockFile::create()))) };
-        Simulation::new("guard").workloads(1, move |me| on_tokio_task(node(me))).script(|run| async move {
-            sim_tokio::time::sleep(100 * MS).await;
-            drop(run.shared::<Slot>().take().unwrap());
-        })
-    }
-
-    /// Has a folder that may exist, and a new file.
-    struct Workspace;
-
-    impl Workspace {
-        fn create() -> Self {
-            for _ in 0..2 {
-                fs::create_dir_all("folder").unwrap();
-            }
-            fs::write("state", "open").unwrap();
-            Self
-        }
-    }
-
-    impl Drop for Workspace {
-        fn drop(&mut self) {
-            let _ = fs::write("state", "closed");
-            let _ = fs::rename("folder/inner", "moved");
-            let _ = fs::remove_dir_all("folder");
-        }
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    fn dropped_by_a_script() -> Simulation {
-        type Slot = RefCell<Option<(Journal, Workspace)>>;
-        let node = |me: Node| async move {
-            me.shared::<Slot>().replace(Some((Journal::create(), Workspace::create())));
-        };
-        Simulation::new("guard").workloads(1, move |me| on_tokio_task(node(me))).script(|run| async move {
-            sim_tokio::time::sleep(100 * MS).await;
-            drop(run.shared::<Slot>().take().unwrap());
-        })
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    fn guard_of_a_script_writes() -> Simulation {
-        let node = |_| on_tokio_task(async { fs::create_dir_all("folder").unwrap() });
-        Simulation::new("script").workloads(1, node).script(|_| async {
-            sim_tokio::time::sleep(100 * MS).await;
-            drop(Journal);
-        })
-    }
-
-    #[sim_tokio::test]
-    #[ignore = "its caller runs it"]
-    fn kept_beside_the_simulation() {
-        let locks = Arc::new(Mutex::new(Vec::new()));
-        let of_node = locks.clone();
-        let simulation = Simulation::new("guard").workloads(1, move |_| {
-            let locks = of_node.clone();
-            on_tokio_task(async move { locks.lock().unwrap().push(LockFile::create()) })
-        });
-        simulation.run_seed(1);
-        drop(locks.lock().unwrap().pop().unwrap());
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    fn captured() -> Simulation {
-        let journals = Arc::new(Mutex::new(Vec::new()));
-        Simulation::new("guard").workloads(1, move |_| {
-            let journals = journals.clone();
-            on_tokio_task(async move { journals.lock().unwrap().push(Journal::create()) })
-        })
-    }
-
-    struct Reporter;
-
-    impl Invariant for Reporter {
-        fn name(&self) -> &'static str {
-            "reporter"
-        }
-
-        fn observe(&mut self, _view: &View<'_>, _found: &mut Findings) {}
-
-        fn finish(&mut self, _view: &View<'_>, _found: &mut Findings) {
-            fs::write("keep", "report").unwrap();
-        }
-    }
-
-    #[sim_tokio::test]
-    #[ignore = "its caller runs it"]
-    fn invariant_writes() {
-        let node = |_| on_tokio_task(async { fs::write("keep", "on the node's disk").unwrap() });
-        let simulation =
-            Simulation::new("invariant").workloads(1, node).observe(|_, world| world.attach(Reporter));
-        assert_eq!(simulation.run_seed(1).findings.first(), None);
-    }
-
-    #[sim_tokio::test(seeds = 2)]
-    #[ignore = "its caller runs it"]
-    fn script_writes() -> Simulation {
-        Simulation::new("script").workloads(1, |_| on_tokio_task(async {})).script(|_| async {
-            sim_tokio::time::sleep(100 * MS).await;
-            fs::write("report", "").unwrap();
-        })
-    }
-}

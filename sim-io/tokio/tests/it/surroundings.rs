@@ -1,6 +1,6 @@
 //! A body has the subscriber, files and thread that it has under `#[tokio::test]`, and only one of its runs prints.
 
-use crate::outputs::{AS_PROCESS, ON_REAL_MACHINE, USED_COPIES, assert_has, assert_lacks, output_in};
+use crate::outputs::{AS_PROCESS, USED_COPIES, assert_has, assert_lacks, output_in};
 
 const KINDS: [(&str, &str); 2] = [("SIM_TOKIO", "task"), ("SIM_TOKIO", "process")];
 
@@ -87,7 +87,6 @@ fn a_file_that_cannot_be_copied_is_named() {
     }
     let text = output("panics_without_file", &[("FILE", path)], false);
     assert_has(&text, &["not the panic that `#[should_panic]` expects"]);
-    assert_lacks(&text, &[ON_REAL_MACHINE]);
 }
 
 #[test]

@@ -23,7 +23,7 @@ mod probes;
 mod prober;
 
 use std::any::{Any, TypeId};
-use std::cell::{Cell, OnceCell, RefCell};
+use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
@@ -79,23 +79,6 @@ struct State {
 struct SharedValue {
     is_separate: bool,
     value: Rc<dyn Any>,
-}
-
-thread_local! {
-    static IS_DROPPING_SHARED: Cell<bool> = const { Cell::new(false) };
-}
-
-/// Whether the caller is the destructor of a value of [`Run::shared`]. That runs after the world is gone.
-pub fn is_dropping_shared_values() -> bool {
-    IS_DROPPING_SHARED.get()
-}
-
-impl Drop for State {
-    fn drop(&mut self) {
-        IS_DROPPING_SHARED.set(true);
-        self.values.get_mut().clear();
-        IS_DROPPING_SHARED.set(false);
-    }
 }
 
 impl<P> Clone for Run<P> {

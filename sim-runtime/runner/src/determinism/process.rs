@@ -235,7 +235,8 @@ impl Children<'_> {
             command.env("TMPDIR", folder);
         }
         command.env(REQUEST, &path);
-        let mut child = command.spawn()?;
+        // The child confines itself.
+        let mut child = crate::unconfined::call(move || command.spawn())?;
         let since = Instant::now();
         while child.try_wait()?.is_none() {
             if since.elapsed() > PATIENCE || status::is_interrupted() {
@@ -254,7 +255,7 @@ fn change_variables(command: &mut Command) {
     let needed = |name: &str| {
         // Windows ignores the case of names, and shells differ in it.
         let name = if cfg!(windows) { name.to_ascii_uppercase() } else { name.to_owned() };
-        ["LD_", "DYLD_", "LLVM_", "SYSTEMROOT", "SIM_ALONE", "SIM_TOKIO"]
+        ["LD_", "DYLD_", "LLVM_", "SYSTEMROOT", "SIM_ALONE", "SIM_TOKIO", "SIM_UNCONFINED"]
             .iter()
             .any(|prefix| name.starts_with(prefix))
             || ["PATH", "TMPDIR", "TZ", "SIM_HUNG_AFTER", "SIM_WORK_LIMIT"].contains(&name.as_str())

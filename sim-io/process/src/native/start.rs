@@ -81,6 +81,9 @@ pub(crate) fn start(main: Main, unsupervised: Unsupervised) -> io::Result<RealTr
 const PATIENCE: Duration = Duration::from_secs(5);
 const TRIES: u32 = 5;
 
+/// The error of a new process that stays registered with `rseq`. It is above all numbers of Linux.
+const RSEQ_STAYS: i32 = 4096;
+
 /// `None` if the new process does not begin.
 fn fork(main: &mut Option<Moved>, unsupervised: Unsupervised) -> io::Result<Option<RealTree>> {
     let prepared = fresh::prepare()?;
@@ -94,7 +97,9 @@ fn fork(main: &mut Option<Moved>, unsupervised: Unsupervised) -> io::Result<Opti
         match unsafe { libc::fork() } {
             0 => {
                 // SAFETY: this is the new fork.
-                unsafe { prepared.reset() };
+                if unsafe { prepared.reset() }.is_err() {
+                    give_up(&theirs, RSEQ_STAYS);
+                }
                 confine(&theirs);
                 run(lent, theirs, unsupervised)
             }
@@ -137,6 +142,9 @@ fn receive_listener(mut process: &UnixStream) -> io::Result<OwnedFd> {
     process.read_to_end(&mut Vec::new())?;
     listeners.ok_or_else(|| match i32::from_ne_bytes(error) {
         0 => ErrorKind::UnexpectedEof.into(),
+        RSEQ_STAYS => io::Error::other(
+            "cannot end glibc's registration with `rseq`; set `GLIBC_TUNABLES=glibc.pthread.rseq=0`",
+        ),
         error => io::Error::from_raw_os_error(error),
     })
 }
@@ -228,12 +236,17 @@ fn confine(simulation: &UnixStream) {
     let _ = rustix::process::setpgid(None, None);
     // SAFETY: the process has just been forked, and `run` never returns.
     if let Err(error) = unsafe { inherited::release(simulation.as_raw_fd()) } {
-        let _ = send_listener(simulation, -error.raw_os_error().unwrap_or(libc::EIO));
-        // SAFETY: it has no demands.
-        unsafe { libc::_exit(1) };
+        give_up(simulation, error.raw_os_error().unwrap_or(libc::EIO));
     }
     // A container may forbid Landlock. The policy holds without it.
     let _ = landlock::restrict();
+}
+
+/// In the new process: reports the number of an error, and exits.
+fn give_up(simulation: &UnixStream, error: i32) -> ! {
+    let _ = send_listener(simulation, -error);
+    // SAFETY: it has no demands.
+    unsafe { libc::_exit(1) }
 }
 
 /// In the new process.

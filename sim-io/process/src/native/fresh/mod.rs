@@ -3,6 +3,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `thread_id` | Rust's counter of threads |
+//! | `rseq` | the kernel's record of the real processor |
 //! | `heap`, `size_classes` | the addresses of allocations, stacks and mappings |
 //! | `redirect` | puts that heap in the place of glibc's, and disables the kernel's vDSO |
 //!
@@ -10,6 +11,7 @@
 #![allow(unsafe_code, reason = "the state belongs to std, glibc and the kernel")]
 
 mod thread_id;
+mod rseq;
 #[cfg(target_arch = "x86_64")]
 mod heap;
 #[cfg(target_arch = "x86_64")]
@@ -23,6 +25,7 @@ use std::ptr::null_mut;
 use std::sync::{Once, OnceLock};
 use std::{fs, io};
 
+use self::rseq::{Rseq, StaysRegistered};
 use super::exec::AuxiliaryVector;
 use super::limits::STACK_BYTES;
 use super::memory::Memory;
@@ -38,8 +41,7 @@ unsafe extern "C" {
 /// The results of the searches that are too slow to repeat in each node.
 pub(super) struct Prepared {
     vector: AuxiliaryVector,
-    /// The offset of glibc's `struct rseq` from the thread pointer.
-    rseq_offset: Option<isize>,
+    rseq: Option<Rseq>,
 }
 
 /// In the simulation, before each fork.
@@ -50,10 +52,7 @@ pub(super) fn prepare() -> io::Result<&'static Prepared> {
         let mut vector = AuxiliaryVector::read(Memory(std::process::id() as c_int), __libc_stack_end)?;
         vector.virtualise(&Credentials::default());
         vdso::map_here(&vector.entries)?;
-        // SAFETY: since glibc 2.35, the symbol is a constant of that type.
-        let rseq_offset =
-            unsafe { libc::dlsym(libc::RTLD_DEFAULT, c"__rseq_offset".as_ptr()).cast::<isize>().as_ref() };
-        Ok(Prepared { vector, rseq_offset: rseq_offset.copied() })
+        Ok(Prepared { vector, rseq: Rseq::find() })
     });
     prepared.as_ref().map_err(|errno| (*errno).into())
 }
@@ -90,36 +89,20 @@ impl Prepared {
     ///
     /// # Safety
     /// The process is a new fork with one thread.
-    pub(super) unsafe fn reset(&self) {
+    pub(super) unsafe fn reset(&self) -> std::result::Result<(), StaysRegistered> {
         thread_id::reset_counter();
+        self.rseq.map_or(Ok(()), Rseq::unregister)?;
         // SAFETY: see above. The vector is written where it was read.
         unsafe {
             let AuxiliaryVector { address, entries } = &self.vector;
             (*address as *mut [u64; 2]).copy_from(entries.as_ptr(), entries.len());
-            self.unregister_rseq();
             // Where the system forbids it, addresses differ.
             #[cfg(target_arch = "x86_64")]
             let _ = redirect::apply();
             let _ = coverage::disable_writing();
             reset_stacks();
         }
-    }
-
-    /// Linux writes the real processor there. glibc registers a new thread only if its creator is registered.
-    unsafe fn unregister_rseq(&self) {
-        const BYTES: usize = 32;
-        const UNREGISTER: usize = 1;
-        const SIGNATURE: usize = if cfg!(target_arch = "x86_64") { 0x5305_3053 } else { 0xd428_bc00 };
-        let Some(offset) = self.rseq_offset else { return };
-        let thread_pointer: isize;
-        // SAFETY: the instruction only reads. Linux rejects any address but the registered one.
-        unsafe {
-            #[cfg(target_arch = "x86_64")]
-            std::arch::asm!("mov {}, fs:0", out(reg) thread_pointer);
-            #[cfg(target_arch = "aarch64")]
-            std::arch::asm!("mrs {}, tpidr_el0", out(reg) thread_pointer);
-            libc::syscall(libc::SYS_rseq, thread_pointer + offset, BYTES, UNREGISTER, SIGNATURE);
-        }
+        Ok(())
     }
 }
 

@@ -133,9 +133,9 @@ impl Tool {
         self
     }
 
-    /// Passes a path in the variable `name`.
-    pub fn env(&mut self, name: &'static str, path: &Path) -> &mut Self {
-        self.command.env(name, path);
+    /// Sets a variable. Neither its name nor its value may come from a timeline.
+    pub fn env(&mut self, name: &str, value: impl AsRef<OsStr>) -> &mut Self {
+        self.command.env(name, value);
         self
     }
 

@@ -57,9 +57,32 @@ fn a_test_that_needs_its_own_simulation_is_no_failure_and_no_pass() {
 }
 
 #[test]
-fn a_plain_test_that_starts_nodes_is_told_the_cure() {
-    let (text, _) = search(1, &["plain_cluster"], &[], 1);
-    assert!(text.contains("it is itself simulated") && !text.contains("its kernel"), "{text}");
+fn a_plain_test_that_starts_nodes_is_no_failure_and_no_pass() {
+    let (text, _) = search(2, &["correct", "plain"], &[], 0);
+    assert!(text.contains("warning: not covered: 4 tests (`user::plain_"), "{text}");
+
+    let (text, _) = search(1, &["plain"], &[], 3);
+    assert!(text.contains("the command has skipped 4 tests, and run none"), "{text}");
+}
+
+#[test]
+fn a_plain_test_that_starts_nodes_hides_no_failure() {
+    let (text, result) = search(1, &["always_fails", "plain"], &[], 1);
+    assert_eq!(sorted_names(&result["tests"]), ["user::always_fails"], "{text}");
+}
+
+#[test]
+fn a_script_that_stops_at_a_plain_test_with_nodes_is_undecided() {
+    let folder = tempfile::tempdir().unwrap();
+    let script = r#""$0" --ignored user::correct user::plain_task && false"#;
+    let mut command = Command::new(env!("CARGO_BIN_EXE_faultrun"));
+    command
+        .args(["test", "--seeds", "1", "--", "env", "sh", "-c", script])
+        .arg(std::env::current_exe().unwrap());
+
+    let output = command.env_remove("RUST_BACKTRACE").current_dir(folder.path()).output().unwrap();
+    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert!(output.status.code() == Some(3) && text.contains("has tried to start a node"), "{text}");
 }
 
 #[test]
@@ -88,7 +111,7 @@ mod user {
     use std::sync::{Arc, Mutex};
     use std::time::Duration;
 
-    use sim_tokio::{Scenario, Simulation, on_tokio};
+    use sim_tokio::{Scenario, Simulation, on_tokio, on_tokio_task};
 
     async fn nap() {
         tokio::time::sleep(Duration::from_millis(1)).await;
@@ -155,6 +178,28 @@ mod user {
     fn plain_cluster() {
         let report = Simulation::new("cluster").workloads(1, |_| on_tokio(nap())).run_seed(1);
         assert_eq!(report.findings.first().map(|failure| &failure.evidence), None);
+    }
+
+    #[test]
+    #[ignore = "its caller runs it"]
+    fn plain_task_node_on_another_thread() {
+        let run = || Simulation::new("cluster").workloads(1, |_| on_tokio_task(nap())).run_seed(1);
+        let report = std::thread::spawn(run).join().unwrap();
+        assert_eq!(report.findings.first().map(|failure| &failure.evidence), None);
+    }
+
+    #[test]
+    #[ignore = "its caller runs it"]
+    fn plain_program() {
+        let program = |_| sim_process::exec(&mut std::process::Command::new("true"));
+        let report = Simulation::new("cluster").workloads(1, program).run_seed(1);
+        assert_eq!(report.findings.first().map(|failure| &failure.evidence), None);
+    }
+
+    #[test]
+    #[ignore = "its caller runs it"]
+    fn plain_without_a_check() {
+        Simulation::new("cluster").workloads(1, |_| on_tokio_task(nap())).run_seed(1);
     }
 
     #[sim_tokio::test]

@@ -12,6 +12,8 @@ pub struct Report {
     pub has_unnamed_test: bool,
     /// The tests with the attribute that need a simulation of their own. Their harness reports a pass, but they have not run.
     pub left_out: Vec<String>,
+    /// The other tests that have tried to start a node. `None` stands for code that belongs to no known test, or to one whose name another test has too.
+    pub with_nodes: Vec<Option<String>>,
     /// Whether tokio has offered any task. That is seen only while their order is varied.
     pub has_tasks: bool,
     /// Whether it has begun a job of its blocking pool. The same holds for that.

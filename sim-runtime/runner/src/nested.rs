@@ -2,6 +2,8 @@
 //!
 //! Nodes cannot run within a node. So the body of a tokio test runs as a plain test there, whose tasks faultrun orders. A test that needs
 //! a simulation of its own is left out, and faultrun counts it as skipped.
+//!
+//! Not here: a plain test that starts nodes. The node tells faultrun, which then disregards the result of that test.
 
 use std::panic::resume_unwind;
 

@@ -86,6 +86,7 @@ pub(super) fn prepare(
     let built = builds::build(typed)?;
     let steps = built.as_ref().map_or_else(|| vec![typed.clone()], |built| built.steps(typed));
     steps.iter().for_each(|step| view.add_step(step));
+    built.iter().flat_map(|built| &built.folders).for_each(|folder| view.add_build_folder(folder));
     view.go_build = built.as_ref().and_then(|built| built.go_build.clone()).or(view.go_build);
 
     // cargo and uv write the real path into their products.
@@ -157,10 +158,14 @@ fn suite_of(typed: &Step, command: &dyn Fn() -> TestCommand) -> Suite {
             }
             if !has_news {
                 let failures = &report.findings.failures;
+                let ran = survey.programs_and_names();
                 let mut suite =
                     survey.into_suite(&|test| failures.iter().any(|failure| failure.shape == test));
                 if is_nextest {
                     suite.note_count_of_nextest(collected.passed_tests() + failures.len());
+                }
+                if suite.is_exhaustive {
+                    suite.note_executables(&nextest::executables(typed), &ran);
                 }
                 let is_new =
                     |failure: &&Failure| !simulation.known_failures().is_some_and(|it| it.contains(failure));

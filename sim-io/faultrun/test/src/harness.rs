@@ -23,10 +23,13 @@ pub(super) enum Harness {
 
 impl Harness {
     pub(super) fn of(step: &Step) -> Option<Self> {
-        if step.words.starts_with(&["cargo", "nextest", "run"].map(str::to_owned)) {
-            // A second filterset would add tests to those of the user.
-            let has_filterset =
-                step.words.iter().any(|word| word.starts_with("-E") || word.starts_with("--filter"));
+        if is_nextest(&step.words) {
+            // A second filterset would add tests to those of the user, and change the tests of a partition.
+            let is_filterset = |word: &String| match word.strip_prefix("--") {
+                Some(flag) => flag.starts_with("filter") || flag.starts_with("partition"),
+                None => word.starts_with('-') && word.contains('E'),
+            };
+            let has_filterset = step.words.iter().any(is_filterset);
             let lock =
                 step.folder.ancestors().find_map(|folder| fs::read_to_string(folder.join("Cargo.lock")).ok());
             return (!has_filterset && lock?.contains("name = \"tokio\"")).then_some(Self::Nextest);
@@ -60,6 +63,25 @@ impl Harness {
             }
         }
     }
+
+    /// The line of totals among its `lines`, and the number of failed tests there. `None` unless it has run all tests.
+    pub(super) fn totals_of_whole_run<'a>(self, lines: &[&'a str]) -> Option<(&'a str, usize)> {
+        let totals = match self {
+            Self::Libtest => lines.iter().rfind(|line| line.starts_with("test result: "))?,
+            Self::Nextest => lines.iter().rfind(|line| is_whole_run_of_nextest(line))?,
+        };
+        // nextest counts these apart.
+        if ["timed out", "exec failed"].iter().any(|other| totals.contains(other)) {
+            return None;
+        }
+        let failed =
+            totals.split([';', ',']).find_map(|part| part.trim().strip_suffix(" failed")?.parse().ok());
+        Some((*totals, failed?))
+    }
+}
+
+pub(super) fn is_nextest(words: &[String]) -> bool {
+    words.starts_with(&["cargo", "nextest", "run"].map(str::to_owned))
 }
 
 /// The `words` of a test executable without the tests `names`. `None` if no test is left.
@@ -81,17 +103,19 @@ pub(super) fn go_on_after_failures(words: &mut Words) {
     const CHOICES: [&str; 6] = ["--fail-fast", "--no-fail-fast", "--ff", "--nff", "--max-fail", "--no-run"];
 
     let has_chosen = words.iter().any(|word| CHOICES.contains(&word.split('=').next().unwrap_or(word)));
-    if words.starts_with(&["cargo", "nextest", "run"].map(str::to_owned)) && !has_chosen {
+    if is_nextest(words) && !has_chosen {
         words.insert(3, "--no-fail-fast".to_owned());
     }
 }
 
-/// For the output of a harness in which a test has failed. nextest may stop then, and counts as in "3/5 tests run".
+/// For the output of a harness in which a test has failed.
 pub(super) fn has_run_all_tests(lines: &[&str]) -> bool {
-    let is_of_nextest = |line: &str| {
-        line.trim_start().starts_with("Summary [") && line.contains(" run: ") && !line.contains('/')
-    };
-    lines.iter().any(|line| line.starts_with("test result: FAILED") || is_of_nextest(line))
+    lines.iter().any(|line| line.starts_with("test result: FAILED") || is_whole_run_of_nextest(line))
+}
+
+/// nextest may stop at a failure, and then counts as in "3/5 tests run".
+fn is_whole_run_of_nextest(line: &str) -> bool {
+    line.trim_start().starts_with("Summary [") && line.contains(" run: ") && !line.contains('/')
 }
 
 /// The name of the target of a test executable, which a new build keeps.

@@ -11,6 +11,7 @@
 //! | `checkout` | fits a recording to the checkout in which its timeline lies |
 //! | `builds` | builds the code of other commands once |
 //! | `alias` | shows another checkout at the recorded path |
+//! | `cargo_settings` | the paths that cargo's configuration needs |
 //! | `view` | the real files that the command sees |
 //! | `seeds` | what each seed contains |
 //! | `order` | how a runner can vary the order of its tests |
@@ -23,6 +24,7 @@
 //! | `verdict` | the failures that an exit and its output show |
 //! | `known` | the failures that a project has accepted |
 //! | `rust_tests` | tests of Rust that hang, and panics of their tasks |
+//! | `nodes` | the tests that try to start nodes of their own |
 //! | `captured` | the messages of tests that have failed beside one that hangs |
 //! | `busy` | the tests that use up their work before the search |
 //! | `unjudged` | the failures of runs that have not ended |
@@ -41,6 +43,7 @@ mod go;
 mod checkout;
 mod builds;
 mod alias;
+mod cargo_settings;
 mod view;
 mod seeds;
 mod order;
@@ -53,6 +56,7 @@ mod roster;
 mod verdict;
 mod known;
 mod rust_tests;
+mod nodes;
 mod captured;
 mod busy;
 mod unjudged;

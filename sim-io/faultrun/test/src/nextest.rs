@@ -6,9 +6,9 @@
 //! Invariant: if a test could notice the difference, or the configuration changes its result, nextest runs it.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use super::builds::{self, Step};
+use super::builds::{self, Executable, Step};
 use super::tokio_tasks::has_constant;
 
 /// Parts of the keys that prepare, wrap, repeat or end a test. The others only choose tests, limit their number, or shape the output.
@@ -16,38 +16,27 @@ const NEEDS_NEXTEST: [&str; 5] = ["script", "setup", "retries", "timeout", "run-
 const PREFIX: &str = "NEXTEST_";
 
 /// The test executables of the `typed` command, without arguments. Empty if its tests need nextest.
-pub(super) fn executables(typed: &Step) -> Vec<Step> {
+pub(super) fn executables(typed: &Step) -> Vec<Executable> {
     let read = |folder: &Path| fs::read_to_string(folder.join(".config/nextest.toml")).ok();
     let is_configured = typed.folder.ancestors().filter_map(read).any(|text| sets(&text, &NEEDS_NEXTEST));
-    if is_configured || has_runner(typed) || typed.environment.keys().any(|name| name.starts_with(PREFIX)) {
+    if is_configured || typed.environment.keys().any(|name| name.starts_with(PREFIX)) {
         return Vec::new();
     }
 
     // nextest has built them, so it can still run them if cargo fails here.
-    let mut steps = builds::executables_of_nextest(typed).unwrap_or_default();
-    if steps.iter().any(|step| has_constant(&step.folder.join(&step.words[0]), PREFIX)) {
+    let mut executables = builds::executables_of_nextest(typed).unwrap_or_default();
+    let needs_nextest =
+        |step: &Step| !step.runner.is_empty() || has_constant(&step.folder.join(&step.words[0]), PREFIX);
+    if executables.iter().any(|executable| needs_nextest(&executable.step)) {
         return Vec::new();
     }
-    for step in &mut steps {
+    for Executable { step, .. } in &mut executables {
         step.words.truncate(1);
         for (name, value) in [("NEXTEST", "1"), ("NEXTEST_EXECUTION_MODE", "process-per-test")] {
             step.environment.insert(name.to_owned(), value.to_owned());
         }
     }
-    steps
-}
-
-/// Whether cargo's configuration may name a program through which nextest starts each test.
-fn has_runner(typed: &Step) -> bool {
-    let variable = |name: &str| typed.environment.get(name).map(PathBuf::from);
-    let home = variable("CARGO_HOME").or_else(|| Some(variable("HOME")?.join(".cargo")));
-    let folders = typed.folder.ancestors().map(|folder| folder.join(".cargo")).chain(home);
-
-    let files = folders.flat_map(|folder| ["config.toml", "config"].map(|name| folder.join(name)));
-    let is_in_file =
-        files.filter_map(|file| fs::read_to_string(file).ok()).any(|text| sets(&text, &["runner"]));
-    is_in_file
-        || typed.environment.keys().any(|name| name.starts_with("CARGO_TARGET_") && name.ends_with("_RUNNER"))
+    executables
 }
 
 fn sets(configuration: &str, keys: &[&str]) -> bool {

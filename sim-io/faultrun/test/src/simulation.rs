@@ -16,14 +16,16 @@ use sim_process::copy_rules::CopyRules;
 use sim_process::tokio_tasks::{self, Test, TokioWatch};
 use sim_process::{Activity, Process};
 use sim_runtime::Handle;
+use sim_runtime::check::Reason;
 use sim_runtime::counter::Counter;
 use sim_runtime::invariant::AtLimit;
 use sim_runtime::rng::hash_name;
 use sim_runtime::secrets::Secrets;
 use sim_runtime::work::{WORK_LIMIT, WorkLimit};
 
-use super::builds::Step;
+use super::builds::{Executable, Step};
 use super::harness::{self, Harness};
+use super::nodes::{self, Rest};
 use super::seeds::{Seeds, UNDISTURBED};
 use super::suite::{Suite, Survey, spares_lone_threads};
 use super::tokio_tasks::{TaskOrder, TokioUse};
@@ -54,7 +56,7 @@ pub(super) struct TestCommand {
     /// By the index of a step. A step without an entry has none.
     pub(super) harnesses: Vec<Option<Harness>>,
     /// Empty unless the only step is nextest, and its tests can do without it.
-    pub(super) executables_of_nextest: Vec<Step>,
+    pub(super) executables_of_nextest: Vec<Executable>,
     pub(super) suite: Suite,
     /// In the run that lists the tests. That has only the steps with a harness.
     pub(super) survey: Option<Arc<Mutex<Survey>>>,
@@ -74,6 +76,10 @@ struct Progress {
     hung_tests: Vec<String>,
     /// See `Report::left_out`.
     left_out: u64,
+    /// The totals of the steps that have failed only for tests with nodes.
+    of_excused_steps: Vec<String>,
+    /// See [`Rest::Unknown`].
+    has_unknown_rest: bool,
     pipelines: Pipelines,
     /// A debugger still finds the processes of a command that does not end.
     endless: Option<Process>,
@@ -135,9 +141,10 @@ impl TestCommand {
         let translated = self.view.alias.as_ref().map(|alias| alias.step_in_node(step));
         let step = translated.as_ref().unwrap_or(step);
 
-        let mut command = Command::new(&step.words[0]);
+        let words = [&step.runner[..], &step.words[..1], &results::begin(CHECK, &step.words)[1..]].concat();
+        let mut command = Command::new(&words[0]);
         command
-            .args(&results::begin(CHECK, &step.words)[1..])
+            .args(&words[1..])
             .envs(&step.environment)
             .envs(results::variables(&step.environment))
             .env("PWD", &step.folder)
@@ -183,6 +190,8 @@ impl TestCommand {
             is_cut_short,
             hung_tests,
             left_out,
+            of_excused_steps,
+            has_unknown_rest,
             pipelines,
             endless: _endless,
         } = progress;
@@ -192,13 +201,22 @@ impl TestCommand {
         if self.focus.is_none() {
             verdicts.extend(self.suite.busy.verdicts(self.work_limit, &self.secrets));
         }
+        if has_unknown_rest {
+            world.check(CHECK).undecided(Reason::Inconclusive, nodes::why_unknown());
+        }
         if verdicts.is_empty() {
             if is_own_run {
                 unjudged::forget(world.seed());
             }
-            self.judge_success(
-                &Success::of_output(&of_passed_steps).with_pipelines(&pipelines).with_left_out(left_out),
-            );
+            let mut success = Success::of_output(&of_passed_steps).with_pipelines(&pipelines);
+            if let Some(excused) = Success::of_output(&of_excused_steps).totals {
+                let totals = success.totals.get_or_insert(TestTotals { ran: 0, skipped: 0 });
+                totals.ran += excused.ran;
+                totals.skipped += excused.skipped;
+            }
+            if !has_unknown_rest {
+                self.judge_success(&success.with_left_out(left_out));
+            }
         } else {
             world.count(Repetition::NOTHING_PASSED, (!has_passed_test).into());
         }
@@ -267,13 +285,14 @@ impl TestCommand {
                     watch.spend_only_on_tests();
                 }
             }
-            let ending = self.run_process(&step, watch.as_ref(), rules, output, progress).await;
+            let ending = self.run_process(&step, harness, watch.as_ref(), rules, output, progress).await;
             work += watch.as_ref().map_or(0, TokioWatch::work);
             let report = watch.map(|watch| watch.report()).unwrap_or_default();
             all.tests.extend(report.tests);
             all.programs.extend(report.programs);
             all.has_unnamed_test |= report.has_unnamed_test;
             all.left_out.extend(report.left_out);
+            all.left_out.extend(report.with_nodes.into_iter().flatten());
             all.has_tasks |= report.has_tasks;
             all.has_jobs |= report.has_jobs;
 
@@ -317,6 +336,7 @@ impl TestCommand {
     async fn run_process(
         &self,
         step: &Step,
+        harness: Option<Harness>,
         watch: Option<&TokioWatch>,
         rules: &Arc<CopyRules>,
         output: &Rc<Output>,
@@ -341,9 +361,11 @@ impl TestCommand {
 
         let lines = Vec::from_iter(printed.iter().map(String::as_str));
         roster::read(&lines, &self.secrets);
-        let watched = watch.map(|watch| watch.report().tests).unwrap_or_default();
+        let tokio_tasks::Report { tests: watched, with_nodes, .. } =
+            watch.map(TokioWatch::report).unwrap_or_default();
+        progress.has_unknown_rest |= with_nodes.contains(&None);
         let has_ended = ended.is_ok();
-        let (verdicts, ending) = match ended {
+        let (mut verdicts, ending) = match ended {
             Ok(Ok(())) => {
                 progress.has_passed_test = true;
                 progress.of_passed_steps.extend(printed);
@@ -370,6 +392,12 @@ impl TestCommand {
                 }
             }
         };
+
+        match nodes::excuse(&mut verdicts, &with_nodes, step, harness, &lines) {
+            Rest::Unchanged => {}
+            Rest::Passed { totals } => progress.of_excused_steps.push(totals),
+            Rest::Unknown => progress.has_unknown_rest = true,
+        }
 
         let with_details = |verdict| {
             let verdict = match watched.len() {

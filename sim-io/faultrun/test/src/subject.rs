@@ -147,7 +147,7 @@ impl TestFlags {
             print_error(&escaped(&message));
         }
         let environment = recording.restore(&mut words, &set);
-        let typed = Step { words, folder, environment, is_doc_tests: false };
+        let typed = Step { runner: Words::new(), words, folder, environment, is_doc_tests: false };
         let Settings { faults, max_delay, keep_task_order, reads } = &self.settings;
         let order = if !recording.sees_tokio {
             TaskOrder::Unseen

@@ -4,14 +4,14 @@
 //! are *narrow*: they leave out the others. The third lets all tests disturb each other. In both, slow tests take turns.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use sim_io::circumstances::Selection;
 use sim_process::tokio_tasks::Test;
 use sim_runtime::rng::hash_name;
 
-use super::builds::Step;
+use super::builds::{Executable, Step};
 use super::busy::BusyTests;
 use super::harness::{Harness, target_of};
 use super::seeds::UNDISTURBED;
@@ -63,6 +63,9 @@ pub(super) struct Suite {
     /// Whether its runner is nextest, and has run no test that is missing here. Runs can then do without nextest.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_exhaustive: bool,
+    /// By [`Executable::id`]: the tests of its target's name that nextest has run only in other executables.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    elsewhere: BTreeMap<String, BTreeSet<String>>,
     /// Whether a test has begun a job of tokio's blocking pool.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) has_jobs: bool,
@@ -102,6 +105,11 @@ impl Survey {
         self.tests.extend(tests);
     }
 
+    /// The executable and the name of each test.
+    pub(super) fn programs_and_names(&self) -> BTreeSet<(PathBuf, String)> {
+        self.tests.iter().map(|test| (test.program.clone(), test.name.clone())).collect()
+    }
+
     pub(super) fn tests_out_of_work(&self) -> impl Iterator<Item = &Test> {
         self.tests.iter().filter(|test| test.work_left == 0)
     }
@@ -136,6 +144,7 @@ impl Survey {
             targets,
             busy: BusyTests::default(),
             is_exhaustive: false,
+            elsewhere: BTreeMap::new(),
             has_jobs: self.has_jobs,
         }
     }
@@ -215,10 +224,32 @@ impl Suite {
         self.is_exhaustive = self.is_listed() && self.len() == tests;
     }
 
+    /// Notes which of nextest's `executables` have which of the tests that it `ran`. Its filters can tell apart two tests of one name.
+    pub(super) fn note_executables(&mut self, executables: &[Executable], ran: &BTreeSet<(PathBuf, String)>) {
+        // The name of a file has a hash, so it is unique. Its folder may be behind a link.
+        let ran = BTreeSet::from_iter(ran.iter().map(|(program, name)| (program.file_name(), name)));
+
+        let ids = BTreeSet::from_iter(executables.iter().map(|executable| &executable.id));
+        let are_all_known =
+            ran.iter().all(|(program, _)| executables.iter().any(|it| it.file_name() == *program));
+        self.is_exhaustive &= executables.is_empty() || are_all_known && ids.len() == executables.len();
+
+        for executable in executables {
+            let Some(target) = self.targets.get(&target_of(Path::new(&executable.step.words[0]))) else {
+                continue;
+            };
+            for name in target.concurrent.iter().chain(&target.others) {
+                if !ran.contains(&(executable.file_name(), name)) {
+                    self.elsewhere.entry(executable.id.clone()).or_default().insert(name.clone());
+                }
+            }
+        }
+    }
+
     /// The processes that a run with `selection` starts in place of nextest, which has these `executables`. `None` if it needs nextest.
     pub(super) fn without_nextest(
         &self,
-        executables: &[Step],
+        executables: &[Executable],
         selection: Option<Selection>,
     ) -> Option<Vec<Step>> {
         let selection = selection?;
@@ -228,12 +259,12 @@ impl Suite {
 
         let has_others = self.has_others(selection);
         let mut steps = Vec::new();
-        for executable in executables {
-            if let Some(target) = self.targets.get(&target_of(Path::new(&executable.words[0]))) {
-                steps.extend(
-                    target.names(selection, has_others).map(|test| nextest::start_of(executable, test)),
-                );
-            }
+        for Executable { id, step } in executables {
+            let Some(target) = self.targets.get(&target_of(Path::new(&step.words[0]))) else { continue };
+            let is_own = |test: &&str| self.elsewhere.get(id).is_none_or(|others| !others.contains(*test));
+            steps.extend(
+                target.names(selection, has_others).filter(is_own).map(|test| nextest::start_of(step, test)),
+            );
         }
         Some(steps).filter(|steps| !steps.is_empty())
     }

@@ -12,6 +12,7 @@ use sim_process::copy_rules::{AddedFile, CopyRules};
 
 use super::alias::Alias;
 use super::builds::Step;
+use super::cargo_settings;
 use super::recording::{GO_BUILD, Recording, SAVED};
 use faultrun_common::Programs;
 
@@ -32,6 +33,8 @@ const READ_ONLY: [&str; 3] = ["/usr", "/etc", "/nix"];
 const GENERATED: [&str; 3] = ["/proc", "/sys", "/dev"];
 /// Other programs keep changing them, so only their named entries are shown.
 const SHARED: [&str; 7] = ["/", "/etc", "/home", "/run", "/tmp", "/var", "/var/tmp"];
+/// `CARGO_TARGET_TMPDIR`, within a build folder.
+const OF_CARGO_TESTS: &str = "tmp";
 
 #[derive(Clone)]
 pub(super) struct View {
@@ -90,6 +93,9 @@ impl View {
             programs.read_program(program);
             view.add(program);
         }
+        if let Some(top) = sim_runtime::cargo::folder_of_tests(program).and_then(|it| it.ancestors().nth(2)) {
+            view.add_build_folder(&top.join(OF_CARGO_TESTS));
+        }
         for part in programs.readable {
             for source in editable_installs(&part) {
                 view.add(&source);
@@ -99,6 +105,9 @@ impl View {
             view.add(&part);
         }
         view.add_named(&command.words[1..], command);
+        for path in cargo_settings::paths(command) {
+            view.add(&path);
+        }
 
         view.keep_reachable(folder, Path::new(&command.words[0]));
         view.alias.take_if(|alias| {
@@ -120,6 +129,22 @@ impl View {
     pub(super) fn add_step(&mut self, step: &Step) {
         self.add(&step.folder);
         self.add_named(&step.words[usize::from(step.words[0].starts_with(GO_BUILD))..], step);
+        self.add_named(&step.runner, step);
+    }
+
+    /// Shows a folder in which a tool keeps its build. Tests write there, so it is a copy even among the system's folders.
+    pub(super) fn add_build_folder(&mut self, folder: &Path) {
+        // The subfolder counts if other programs share the folder itself.
+        for folder in [folder, &folder.join(OF_CARGO_TESTS)].into_iter().filter(|folder| folder.is_dir()) {
+            self.add(folder);
+            let is_own = |real: &PathBuf| {
+                may_be_copied(real) && !SHARED.iter().chain(&INSTALLED).any(|other| real == Path::new(other))
+            };
+            if let Some(real) = folder.canonicalize().ok().filter(is_own) {
+                self.readable.remove(&real);
+                self.copied.insert(real);
+            }
+        }
     }
 
     /// They replace the real files at their paths.

@@ -29,11 +29,13 @@ pub(crate) enum HostCall {
     Tokio,
     /// A test asks whether `faultrun test` runs it, or sends its name if it is left out: see `sim_runner::nested`.
     NestedTest,
+    /// A simulation within this one has tried to start a node.
+    NestedNode,
 }
 
 impl HostCall {
     /// In the order of their numbers.
-    const ALL: [Self; 9] = [
+    const ALL: [Self; 10] = [
         Self::Exported,
         Self::Returned,
         Self::Busy,
@@ -43,6 +45,7 @@ impl HostCall {
         Self::SilentQuestion,
         Self::Tokio,
         Self::NestedTest,
+        Self::NestedNode,
     ];
 
     /// Sends `bytes`.

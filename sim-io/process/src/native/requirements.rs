@@ -13,6 +13,7 @@ use std::sync::atomic::AtomicU8;
 use sim_runner::{isolation, nested, unconfined};
 use sim_runtime::marks::HELP;
 
+use super::host_call::HostCall;
 use super::memory::Memory;
 use super::tree::RealGroup;
 use super::{ptrace, seccomp};
@@ -43,6 +44,12 @@ pub fn check_machine() -> Result<(), String> {
         isolation::outside(|| RESULT.get_or_init(|| unconfined::call(probe).map_err(explain)))
     })
     .clone()
+}
+
+/// For a node that cannot start. If the cause is that `faultrun test` runs this process, tells it so, and returns that cause.
+pub(crate) fn note_nested_node() -> Option<String> {
+    let is_nested = sim_guard::unwatched(|| HostCall::NestedNode.try_send(&[]));
+    is_nested.then(|| Obstacle::Simulated.explain("", ""))
 }
 
 fn probe() -> Result<(), Obstacle> {
@@ -88,7 +95,7 @@ impl Obstacle {
         let (cause, cure) = match self {
             Self::Simulated => (
                 "it is itself simulated, by `faultrun test`".to_owned(),
-                "give this test the attribute `#[sim_tokio::test]`, so that faultrun skips it, and run it with plain `cargo test`",
+                "run this test without faultrun, as with plain `cargo test`",
             ),
             Self::Fork(error) => (
                 format!("it cannot start another process: {error}"),

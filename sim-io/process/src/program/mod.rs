@@ -39,7 +39,7 @@ use crate::machine::timing::Switches;
 use crate::machine::timing::{MAX_PROCESSORS, TimingOptions};
 use crate::machine::{CrashListener, Launch, Machine, Role, facts};
 use crate::native::grants::Program;
-use crate::native::requirements::check_machine;
+use crate::native::requirements::{check_machine, note_nested_node};
 use crate::native::start::{MAIN_THREAD, Main};
 use crate::native::unshared::Unshared;
 use crate::objects::pipe::PipeEnd;
@@ -522,7 +522,7 @@ impl Future for Process {
                 crate::task::refuse_in_task("starts a node process");
                 // An error of the future would be taken for a failure of the program.
                 if let Err(obstacle) = check_machine() {
-                    end_run_undecided(UNFIT_MACHINE, obstacle);
+                    end_run_undecided(UNFIT_MACHINE, note_nested_node().unwrap_or(obstacle));
                     return Poll::Pending;
                 }
                 let main = main.take().expect("a future is not polled after its end");

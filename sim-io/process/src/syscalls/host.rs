@@ -50,6 +50,9 @@ pub(crate) fn receive(ctx: &Context, message: HostCall) -> Result<()> {
                 ));
             }
         }
+        HostCall::NestedNode => {
+            ctx.process.launch.tokio.as_ref().ok_or(Errno(libc::EBADF))?.note_node(ctx.thread.id());
+        }
         HostCall::Busy | HostCall::Stack | HostCall::Reading => {}
     }
     Ok(())

@@ -40,13 +40,15 @@ use std::task::Waker;
 use std::time::Duration;
 
 use sim_runtime::Handle;
-use sim_runtime::external::needs_process;
+use sim_runtime::external::{end_run_undecided, needs_process};
+use sim_runtime::verdict::UNFIT_MACHINE;
 
 pub use self::node::{FIRST_DESCRIPTOR, SIGNAL_PIPE};
 use self::node::{TaskNode, TaskNodes};
 use self::thread::{TaskThread, Wait, with_current};
 use crate::native::fiber::Fiber;
 pub use crate::native::fiber::system_call;
+use crate::native::requirements::note_nested_node;
 use crate::test_environment::TestEnvironment;
 
 /// The threads that a task node may start.
@@ -88,7 +90,10 @@ pub async fn run(
     match Fiber::spawn(test.as_ref().map(|test| test.thread_name.as_str()), main) {
         Ok(fiber) => TaskThread::first(TaskNode::new(test, threading), fiber).await,
         Err(error) => {
-            needs_process(&format!("cannot start, because {error}"));
+            match note_nested_node() {
+                Some(obstacle) => end_run_undecided(UNFIT_MACHINE, obstacle),
+                None => needs_process(&format!("cannot start, because {error}")),
+            }
             pending().await
         }
     }

@@ -168,6 +168,7 @@ impl TokioWatch {
             tests: state.tests.all.clone(),
             has_unnamed_test: state.tests.has_unnamed,
             left_out: state.left_out.clone(),
+            with_nodes: state.harnesses.with_nodes(),
             has_tasks: state.tests.has_tasks,
             has_jobs: state.jobs.has_any(),
             programs: state.programs.iter().map(|(path, is_known)| (path.clone(), *is_known)).collect(),
@@ -320,6 +321,11 @@ impl TokioWatch {
     /// See [`Report::left_out`].
     pub(crate) fn note_left_out(&self, test: &str) {
         self.0.borrow_mut().left_out.push(test.to_owned());
+    }
+
+    /// `thread` has tried to start a node: see [`Report::with_nodes`].
+    pub(crate) fn note_node(&self, thread: Tid) {
+        self.0.borrow_mut().harnesses.note_node(thread);
     }
 
     /// `thread` makes a system call.

@@ -1,6 +1,4 @@
-//! Names the tests of Rust that are running, for the report of a run that is abandoned. Unlike all else here, it needs no tokio.
-//!
-//! Invariant: no run reads these names.
+//! Names the tests of Rust that are running, and the test of each thread. Unlike all else here, it needs no tokio.
 
 use std::fs::File;
 
@@ -16,18 +14,26 @@ use crate::native::tokio::ThreadNames;
 pub(super) struct Harnesses {
     pub(super) running: RunningTests,
     threads: OrderedMap<Tid, Role>,
+    /// In the order of their starts.
+    tests: Vec<Begun>,
+    /// Whether a thread of no test has tried to start a node.
+    has_other_node: bool,
+}
+
+struct Begun {
+    name: String,
+    has_node: bool,
 }
 
 enum Role {
     /// The first thread of a program with Rust's harness.
     Harness(ThreadNames),
     /// The harness has started it.
-    Unnamed {
-        names: ThreadNames,
-        memory: Memory,
-        pointer: u64,
-    },
-    Test(String),
+    Unnamed { names: ThreadNames, memory: Memory, pointer: u64 },
+    /// With its index.
+    Test(usize),
+    /// That test has started it, directly or not.
+    OfTest(usize),
 }
 
 impl Harnesses {
@@ -41,7 +47,34 @@ impl Harnesses {
         if let Some(Role::Harness(names)) = self.threads.get(&creator) {
             let NewThread { id, pointer, .. } = child();
             self.threads.insert(id, Role::Unnamed { names: names.clone(), memory, pointer });
+        } else if let Some(test) = self.test_of(creator) {
+            self.threads.insert(child().id, Role::OfTest(test));
         }
+    }
+
+    fn test_of(&self, thread: Tid) -> Option<usize> {
+        match self.threads.get(&thread)? {
+            Role::Test(index) | Role::OfTest(index) => Some(*index),
+            Role::Harness(_) | Role::Unnamed { .. } => None,
+        }
+    }
+
+    pub(super) fn note_node(&mut self, thread: Tid) {
+        match self.test_of(thread) {
+            Some(index) => self.tests[index].has_node = true,
+            None => self.has_other_node = true,
+        }
+    }
+
+    /// See [`super::Report::with_nodes`].
+    pub(super) fn with_nodes(&self) -> Vec<Option<String>> {
+        let is_clear = |name: &String| self.tests.iter().all(|other| other.has_node || other.name != *name);
+        let names = self
+            .tests
+            .iter()
+            .filter(|test| test.has_node)
+            .map(|test| Some(test.name.clone()).filter(is_clear));
+        names.chain(self.has_other_node.then_some(None)).collect()
     }
 
     pub(super) fn note_name(&mut self, thread: Tid, start: &[u8]) {
@@ -53,12 +86,13 @@ impl Harnesses {
         let whole = if start.len() == NAME_BYTES { names.whole(*memory, *pointer, start) } else { None };
         let name = whole.unwrap_or_else(|| String::from_utf8_lossy(start).into_owned());
         self.running.lock().push(name.clone());
-        self.threads.insert(thread, Role::Test(name));
+        self.threads.insert(thread, Role::Test(self.tests.len()));
+        self.tests.push(Begun { name, has_node: false });
     }
 
     pub(super) fn note_end(&mut self, thread: Tid) {
-        if let Some(Role::Test(name)) = self.threads.remove(&thread) {
-            self.running.lock().retain(|other| *other != name);
+        if let Some(Role::Test(index)) = self.threads.remove(&thread) {
+            self.running.lock().retain(|other| *other != self.tests[index].name);
         }
     }
 }

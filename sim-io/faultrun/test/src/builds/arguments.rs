@@ -44,10 +44,46 @@ const CARGO_TARGETS: &str =
 pub(super) enum Build {
     /// The arguments after `go test`.
     Go(Words),
-    /// The arguments of `cargo test` before and from `--`, and whether they select its documentation tests.
-    Cargo { own: Words, of_tests: Words, has_doc_tests: bool },
-    /// A tool, and the arguments with which it builds or installs, and starts no test executable.
-    Other(&'static str, Words),
+    Cargo(CargoTest),
+    /// The arguments with which `cargo-nextest` builds, and starts no test executable.
+    Nextest(Words),
+    /// The arguments with which `uv` installs, and starts no program of the project.
+    Uv(Words),
+}
+
+/// The arguments of `cargo test`.
+#[derive(PartialEq, Debug)]
+pub(super) struct CargoTest {
+    /// Those before `--`.
+    pub(super) own: Words,
+    /// Those from `--` on.
+    pub(super) of_tests: Words,
+    pub(super) has_doc_tests: bool,
+}
+
+impl CargoTest {
+    /// Its own arguments without those about output. They always select targets, and cargo then runs no documentation tests.
+    pub(super) fn of_executables(&self) -> Words {
+        let mut kept = Vec::from_iter((!has_target(&self.own)).then(|| "--tests".to_owned()));
+        let mut words = self.own.iter();
+        while let Some(word) = words.next() {
+            if word == "--color" {
+                words.next();
+            } else if !is_in("--quiet -q --verbose -v", word) && !word.starts_with("--color=") {
+                kept.push(word.clone());
+            }
+        }
+        kept
+    }
+
+    /// The command for its documentation tests.
+    pub(super) fn of_doc_tests(&self) -> Words {
+        [&["cargo", "test", "--doc"].map(str::to_owned), &self.own[..], &self.of_tests].concat()
+    }
+}
+
+fn has_target(own: &[String]) -> bool {
+    own.iter().any(|word| is_in(CARGO_TARGETS, word.split('=').next().unwrap_or(word)))
 }
 
 impl Build {
@@ -68,26 +104,21 @@ impl Build {
             ["cargo", "test", ..] => {
                 let (own, of_tests) = before("--", 2);
                 let has_filter = !CARGO.others(own)?.is_empty();
-                let has_target =
-                    own.iter().any(|word| is_in(CARGO_TARGETS, word.split('=').next().unwrap_or(word)));
-                Some(Self::Cargo {
+                Some(Self::Cargo(CargoTest {
                     own: own.to_vec(),
                     of_tests: of_tests.to_vec(),
-                    has_doc_tests: !has_filter && !has_target,
-                })
+                    has_doc_tests: !has_filter && !has_target(own),
+                }))
             }
             ["cargo", "nextest", "run", ..] => {
                 let (own, _) = before("--", 3);
                 CARGO.others(own)?;
-                Some(Self::Other("cargo", nextest_build(own)))
+                Some(Self::Nextest(nextest_build(own)))
             }
             ["uv", "run", ..] => {
                 let program = (3..=words.len())
                     .find(|end| UV.others(&words[2..*end]).is_some_and(|it| !it.is_empty()))?;
-                Some(Self::Other(
-                    "uv",
-                    words[1..program - 1].iter().cloned().chain(["true".to_owned()]).collect(),
-                ))
+                Some(Self::Uv(words[1..program - 1].iter().cloned().chain(["true".to_owned()]).collect()))
             }
             _ => None,
         }
@@ -126,7 +157,7 @@ impl Flags {
     }
 }
 
-/// The arguments of cargo that build for `cargo nextest run`. `run --no-run` would start each test executable to list its tests, and one
+/// The arguments of nextest that build for `cargo nextest run`. `run --no-run` would start each test executable to list its tests, and one
 /// without a harness would then run.
 fn nextest_build(of_run: &[String]) -> Words {
     const ONLY_OF_RUN: &str = "--no-fail-fast --no-capture --nocapture --jobs -j --test-threads";
@@ -146,7 +177,7 @@ fn nextest_build(of_run: &[String]) -> Words {
 /// The `cargo test` that has the same executables as the `words` of `cargo nextest run`. `None` if those choose a profile of nextest, or
 /// have arguments for the tests.
 pub(super) fn cargo_arguments_of_nextest(words: &[String]) -> Option<Words> {
-    let Some(Build::Other("cargo", list)) = Build::of(words) else { return None };
+    let Some(Build::Nextest(list)) = Build::of(words) else { return None };
     if words.iter().any(|word| word == "--") {
         return None;
     }
@@ -193,7 +224,7 @@ mod tests {
     fn usual_commands_are_read() {
         let tool = |line| Build::of(&words(line));
         let cargo = |own, of_tests, has_doc_tests| {
-            Some(Build::Cargo { own: words(own), of_tests: words(of_tests), has_doc_tests })
+            Some(Build::Cargo(CargoTest { own: words(own), of_tests: words(of_tests), has_doc_tests }))
         };
 
         assert_eq!(
@@ -207,9 +238,9 @@ mod tests {
         assert_eq!(tool("cargo test a::b"), cargo("a::b", "", false));
         assert_eq!(
             tool("cargo nextest run -j 2 -j2 -r --test-threads=1 --no-capture a"),
-            Some(Build::Other("cargo", words("nextest list --list-type=binaries-only -r a")))
+            Some(Build::Nextest(words("nextest list --list-type=binaries-only -r a")))
         );
-        assert_eq!(tool("uv run --group a pytest -x"), Some(Build::Other("uv", words("run --group a true"))));
+        assert_eq!(tool("uv run --group a pytest -x"), Some(Build::Uv(words("run --group a true"))));
     }
 
     #[test]
@@ -241,7 +272,7 @@ mod tests {
 
             match Build::of(&line) {
                 // It is an argument of the program that `uv run` starts.
-                Some(Build::Other(_, native)) => {
+                Some(Build::Uv(native)) => {
                     assert!(!native.iter().any(|word| HARMFUL.contains(&&**word)), "{line:?}")
                 }
                 tool => assert_eq!(tool, None, "{line:?}"),

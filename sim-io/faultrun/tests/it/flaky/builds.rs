@@ -76,6 +76,16 @@ fn go_test_runs_its_tests_despite_a_cached_result() {
     shell(&project, &replay).expect(2, &["`go` cannot build the tests", "t.Missing"]);
 }
 
+#[needs(go)]
+#[test]
+fn the_runner_in_goflags_runs_inside_the_simulation() {
+    let source = "package a\nimport (\"os\"; \"testing\")\n\
+                  func TestPrepared(t *testing.T) { if os.Remove(\"precious\") != nil || os.Getenv(\"A\") == \"\" { t.Fail() } }";
+    let project = Project::empty().with("a_test.go", source).with("go.mod", "module a").with("precious", "");
+    shell(&project, r#"GOFLAGS="'-exec=env A=b'" faultrun test --seeds 1 go test"#).expect(0, &["1 test"]);
+    assert!(project.path("precious").exists());
+}
+
 #[test]
 #[ignore = "slow"]
 fn slow_cargo_test_runs_each_target_and_its_documentation_tests() {

@@ -1,6 +1,7 @@
 //! `faultrun test`: its verdicts, its timelines and its guide.
 
 mod builds;
+mod cargo;
 mod causes;
 mod classes;
 mod fixes;

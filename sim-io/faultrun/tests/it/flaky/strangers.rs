@@ -17,7 +17,7 @@ use crate::project::{Ended, Project};
 const SETUP: &str = r#"set -e; T=$PWD
     mkdir -p own/.git tools/pyenv/bin tools/pyenv/shims mail/.git mail/pyenv/bin mail/pyenv/shims
     program() { printf '#!/bin/sh\n%s\nexit 1\n' "$2" >$1; chmod +x $1; }
-    for name in go cargo uv cc pyenv/bin/pyenv pyenv/shims/check; do
+    for name in go cargo cargo-nextest uv cc pyenv/bin/pyenv pyenv/shims/check; do
         program tools/$name "if [ \$(pwd -P) = $T/own ]; then echo \$* >>started; else echo \$0 >>$T/marker; fi"
         program mail/$name "echo \$0 >>$T/marker"
     done

@@ -612,3 +612,31 @@ fn nextest_keeps_its_setup_scripts_its_retries_and_the_runner_of_cargo() {
             .expect(0, &["no failure in 1 run"]);
     }
 }
+
+#[test]
+#[ignore = "needs cargo-nextest"]
+fn nextest_filters_tell_apart_two_tests_of_one_name() {
+    let smoke =
+        |end| format!("#[tokio::test] async fn smoke() {{ tokio::spawn(async {{}}).await.unwrap(); {end} }}");
+    let project = project("twin", &smoke(r#"assert!(std::env::args().count() == 0, "it is selected")"#));
+
+    // Both executables have the name `twin`. Without nextest, the parent of a test is the first process.
+    let manifest = project.read("Cargo.toml") + "\n[[bin]]\nname = 'twin'\npath = 'twin.rs'";
+    let source = smoke(r#"assert!(std::os::unix::process::parent_id() == 1, "nextest has started it")"#)
+        + "fn main() {}";
+    let project = project.with("Cargo.toml", &manifest).with("twin.rs", &source);
+    shell(
+        &project,
+        "mkdir .config; echo 'profile.default.default-filter = \"kind(bin)\"' >.config/nextest.toml",
+    )
+    .expect(0, &[]);
+
+    let (found, tests) = failed_tests(&project, "--seeds 4 -- cargo nextest run --offline");
+    assert_eq!(
+        Vec::from_iter(tests.iter().map(|test| test["seeds"].to_string())),
+        ["[1]"],
+        "{}",
+        found.stdout
+    );
+    assert!(!found.stdout.contains("it is selected"), "{}", found.stdout);
+}

@@ -161,9 +161,13 @@ unsafe extern "C" fn posix_spawnp(
     variables: u64,
 ) -> c_int {
     type Function = unsafe extern "C" fn(u64, u64, u64, u64, u64, u64) -> c_int;
-    confinement::announce_program(file);
+    let mut error = 0;
     // SAFETY: the arguments are registers, and the caller keeps the contract of the function.
-    unsafe { real::posix_spawnp.get::<Function>()(id, file, actions, attributes, words, variables) }
+    confinement::start_program(file, &mut || unsafe {
+        error = real::posix_spawnp.get::<Function>()(id, file, actions, attributes, words, variables);
+        (id as *const c_int).as_ref().filter(|_| error == 0).copied()
+    });
+    error
 }
 
 /// It cannot only end the run: std lets no second thread exit, so the test would never end.

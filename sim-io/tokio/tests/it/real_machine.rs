@@ -211,7 +211,7 @@ fn threads_and_programs_are_denied() {
     assert_denied("pool_of_a_constructor", &[("EARLY_POOL", "1")], &["the real thread `pool`"]);
     assert_denied("pool_in_the_build_folder", &[], &["the real thread `pool`"]);
     assert_denied("thread_without_signals", &[], &["would remove "]);
-    assert_denied("program_of_the_test", &[], &["the program `rm`"]);
+    assert_denied("program_of_the_test", &[], &["the program `rm`", &line_of("starts the program")]);
 }
 
 #[test]

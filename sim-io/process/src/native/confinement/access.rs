@@ -7,8 +7,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use super::calls::{Change, Target};
 use super::paths::resolve_own;
 
-/// Devices that store nothing, terminals, and files in memory.
-const DEVICES: [&str; 9] = [
+/// Devices that store nothing, and terminals.
+const DEVICES: [&str; 8] = [
     "/dev/null",
     "/dev/zero",
     "/dev/full",
@@ -17,7 +17,6 @@ const DEVICES: [&str; 9] = [
     "/dev/tty",
     "/dev/ptmx",
     "/dev/pts",
-    "/dev/console",
 ];
 
 /// They are open already, wherever the shell has sent them.
@@ -93,7 +92,9 @@ impl Places {
     pub(super) fn access_to(&self, target: &Target) -> Access {
         let is_named = |address| self.named_servers.contains(address);
         match target {
-            Target::File(path, _) if is_within(&path.named, &STANDARD_STREAMS) => Access::Anyone,
+            Target::File(path, Change::Contents) if is_within(&path.named, &STANDARD_STREAMS) => {
+                Access::Anyone
+            }
             Target::File(path, change) => self.access_to_file(&path.resolved, *change),
 
             Target::UnixServer(path) if is_within(&path.named, &NAME_SERVICES) => Access::Anyone,
@@ -123,7 +124,7 @@ impl Places {
     }
 
     fn access_to_file(&self, path: &Path, change: Change) -> Access {
-        if change == Change::Other && (is_within(path, &DEVICES) || is_of_process(path)) {
+        if change == Change::Contents && is_within(path, &DEVICES) || is_of_process(path) {
             return Access::Anyone;
         }
 
@@ -151,7 +152,8 @@ fn is_within(path: &Path, folders: &[impl AsRef<Path>]) -> bool {
     folders.iter().any(|folder| path.starts_with(folder))
 }
 
-/// The memory and the settings of a process, which the simulator writes for its nodes. The rest of `/proc` has the settings of the machine.
+/// The memory and the settings of a process, which the simulator writes for its nodes, and files in memory.
+/// The rest of `/proc` has the settings of the machine.
 fn is_of_process(path: &Path) -> bool {
     let entry = path.strip_prefix("/proc").ok().and_then(|rest| rest.iter().next());
     let is_number = entry.is_some_and(|name| name.as_encoded_bytes().iter().all(u8::is_ascii_digit));

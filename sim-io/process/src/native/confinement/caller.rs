@@ -109,7 +109,11 @@ pub(super) struct Stack {
 
 impl Stack {
     pub(super) fn of_this_thread() -> Self {
-        let text = without_watchdog(|| Backtrace::force_capture().to_string());
+        without_watchdog(|| Self::of(&Backtrace::force_capture()))
+    }
+
+    pub(super) fn of(backtrace: &Backtrace) -> Self {
+        let text = backtrace.to_string();
         let frames = callers::in_backtrace(&text).into_iter().take(SHOWN_FRAMES);
         Self {
             frames: Vec::from_iter(frames.map(|frame| frame.to_string())),
@@ -245,15 +249,16 @@ fn send(process: c_int, thread: c_int, question: Question) -> bool {
 }
 
 /// From the file `status` of a thread.
-struct Status {
-    process: c_int,
+pub(super) struct Status {
+    pub(super) process: c_int,
+    pub(super) parent: c_int,
     name: String,
     has_ended: bool,
     has_our_handler: bool,
 }
 
 impl Status {
-    fn of(thread: c_int) -> Option<Self> {
+    pub(super) fn of(thread: c_int) -> Option<Self> {
         let text = String::from_utf8_lossy_owned(fs::read(format!("/proc/{thread}/status")).ok()?);
         let field = |name| text.lines().find_map(|line| Some(line.strip_prefix(name)?.trim()));
         let has_signal = |name| Some(u64::from_str_radix(field(name)?, 16).ok()? & 1 << (SIGNAL - 1) != 0);
@@ -265,6 +270,7 @@ impl Status {
 
         Some(Self {
             process: field("Tgid:")?.parse().ok()?,
+            parent: field("PPid:")?.parse().ok()?,
             name: field("Name:")?.to_owned(),
             has_ended: field("State:")?.starts_with(['Z', 'X']),
             has_our_handler: has_pipe && has_signal("SigCgt:")? && !has_signal("SigBlk:")?,

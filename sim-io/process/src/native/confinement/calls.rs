@@ -22,6 +22,7 @@ const WRITING: c_int = libc::O_WRONLY | libc::O_RDWR | libc::O_CREAT | libc::O_T
 /// What a call does to a file.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Change {
+    Contents,
     Removal,
     Rename,
     NewFolder,
@@ -99,11 +100,11 @@ const ROWS: &[Row] = {
     use Follows::*;
     use Operand::*;
     &[
-        Row { when: When::Writing(1), ..row("open", &[Name(0, Always)]) },
-        Row { when: When::Writing(2), ..row("openat", &[At(0, Always)]) },
-        Row { when: When::WritingAt(2), ..row("openat2", &[At(0, Always)]) },
-        row("creat", &[Name(0, Always)]),
-        row("truncate", &[Name(0, Always)]),
+        Row { when: When::Writing(1), change: Change::Contents, ..row("open", &[Name(0, Always)]) },
+        Row { when: When::Writing(2), change: Change::Contents, ..row("openat", &[At(0, Always)]) },
+        Row { when: When::WritingAt(2), change: Change::Contents, ..row("openat2", &[At(0, Always)]) },
+        Row { change: Change::Contents, ..row("creat", &[Name(0, Always)]) },
+        Row { change: Change::Contents, ..row("truncate", &[Name(0, Always)]) },
         // Names.
         Row { change: Change::Removal, ..row("unlink", &[Name(0, Never)]) },
         Row { change: Change::Removal, ..row("unlinkat", &[At(0, Never)]) },
@@ -244,7 +245,7 @@ impl Operand {
         let memory = Memory(call.thread);
         let file = |folder: c_int, address: u64, follows: Follows| {
             let path = if address == 0 { PathBuf::new() } else { memory.path(address)? };
-            let real = paths::resolve(call.thread, folder, &path, follows.last_link(arguments));
+            let real = paths::resolve(call.thread, folder, &path, follows.last_link(arguments))?;
             Ok(Vec::from_iter(real.map(|real| Target::File(real, change))))
         };
         let socket = |index: usize, role| {
@@ -300,11 +301,26 @@ fn socket_at(call: &SystemCall, address: u64, len: u32, end: End) -> Result<Opti
     }
     let bytes =
         Memory(call.thread).bytes(address, (len as usize).min(size_of::<libc::sockaddr_storage>()))?;
-    Ok(socket_of(&bytes, call.thread, end))
+    if let Some(path) = unix_path(&bytes) {
+        let last_link = if end == End::Local { LastLink::Kept } else { LastLink::Followed };
+        let real = paths::resolve(call.thread, libc::AT_FDCWD, path, last_link)?;
+        return Ok(real.map(|real| match end {
+            End::Local => Target::File(real, Change::Other),
+            End::Remote => Target::UnixServer(real),
+        }));
+    }
+    Ok(socket_of(&bytes, end))
 }
 
-/// Reads a `sockaddr`. Linux rejects one that is too short.
-fn socket_of(bytes: &[u8], thread: c_int, end: End) -> Option<Target> {
+/// The path in a `sockaddr`.
+fn unix_path(bytes: &[u8]) -> Option<&Path> {
+    let rest = bytes.strip_prefix(&(libc::AF_UNIX as u16).to_ne_bytes())?;
+    let path = rest.split(|byte| *byte == 0).next().filter(|path| !path.is_empty())?;
+    Some(Path::new(OsStr::from_bytes(path)))
+}
+
+/// Reads any other `sockaddr`. Linux rejects one that is too short.
+fn socket_of(bytes: &[u8], end: End) -> Option<Target> {
     let (family, rest) = bytes.split_first_chunk()?;
     let internet = |ip: IpAddr| {
         let address = SocketAddr::new(ip.to_canonical(), u16::from_be_bytes(*rest.first_chunk()?));
@@ -316,14 +332,6 @@ fn socket_of(bytes: &[u8], thread: c_int, end: End) -> Option<Target> {
         libc::AF_INET6 => internet(IpAddr::from(*rest.get(6..)?.first_chunk::<16>()?)),
         // One ends the association of a datagram socket. With the other, glibc lists the interfaces.
         libc::AF_UNSPEC | libc::AF_NETLINK => None,
-        libc::AF_UNIX if *rest.first()? != 0 => {
-            let path = Path::new(OsStr::from_bytes(rest.split(|byte| *byte == 0).next()?));
-            let resolve = |last_link| paths::resolve(thread, libc::AT_FDCWD, path, last_link);
-            match end {
-                End::Local => Some(Target::File(resolve(LastLink::Kept)?, Change::Other)),
-                End::Remote => resolve(LastLink::Followed).map(Target::UnixServer),
-            }
-        }
         _ => Some(Target::OtherSocket),
     }
 }
@@ -376,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_of_the_internet_is_never_taken_for_harmless() {
+    fn a_whole_address_is_never_taken_for_harmless() {
         let mut random = Xoshiro256PlusPlus::seed_from_u64(1);
         for len in (2..=128).cycle().take(2_000) {
             let mut bytes = vec![0; len];
@@ -384,8 +392,8 @@ mod tests {
             let family = [libc::AF_INET, libc::AF_INET6, libc::AF_UNIX][random.next_u32() as usize % 3];
             bytes[..2].copy_from_slice(&(family as u16).to_ne_bytes());
 
-            let target = socket_of(&bytes, std::process::id() as c_int, End::Remote);
-            assert!(target.is_some() || len < 24, "{bytes:?}");
+            let is_read = unix_path(&bytes).is_some() || socket_of(&bytes, End::Remote).is_some();
+            assert!(is_read || len < 24, "{bytes:?}");
         }
     }
 }

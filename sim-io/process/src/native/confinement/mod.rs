@@ -11,6 +11,7 @@
 //! | `access` | who may reach a target |
 //! | `node_paths` | the paths that task nodes have written on their own disks |
 //! | `caller` | asks a stopped thread whose code it runs |
+//! | `programs` | the lines that have started programs |
 //! | `supervisor` | decides each call |
 //! | `report` | the text of a denial |
 //!
@@ -26,6 +27,7 @@ mod paths;
 mod access;
 pub(crate) mod node_paths;
 mod caller;
+mod programs;
 mod supervisor;
 mod report;
 
@@ -40,6 +42,7 @@ use sim_runtime::export::is_exporting;
 
 use self::access::Places;
 pub use self::node_paths::answer_guard;
+pub use self::programs::start_program;
 use super::fiber::is_fiber;
 use super::seccomp::{self, Listener};
 
@@ -57,6 +60,10 @@ pub fn install() -> Result<(), String> {
         // A confined test has started this program, and its supervisor decides here too.
         if supervisor::is_present() {
             return Ok(());
+        }
+
+        if Path::new("/proc/self").read_link().ok() != Some(std::process::id().to_string().into()) {
+            return Err(io::Error::other("/proc does not show this process"));
         }
 
         unconfined::start_thread();
@@ -77,7 +84,7 @@ fn explain(error: io::Error) -> String {
             "another program intercepts system calls with a seccomp listener, and Linux allows only one"
                 .to_owned()
         }
-        _ => format!("a seccomp filter with a listener cannot be installed: {error}"),
+        _ => format!("it cannot supervise system calls with seccomp: {error}"),
     }
 }
 
@@ -133,14 +140,4 @@ fn assert_outside_nodes(function: &str) {
         "`{function}` is called in a node, whose files and sockets are always simulated\n  \
          help: call it before the test makes its `Simulation`. For an `async fn` that needs the real machine, use `#[tokio::test]` or `#[sim_io::test]`"
     );
-}
-
-/// The caller is about to start the program with the name at `name` by `posix_spawn`. Its child takes no signal, so it could not say who has
-/// started it. This makes the same call in the caller's thread first.
-pub fn announce_program(name: u64) {
-    const INVALID_ADDRESS: usize = 1;
-    if is_confined() {
-        // SAFETY: the call fails, since its arguments cannot be read.
-        unsafe { libc::syscall(libc::SYS_execve, name, INVALID_ADDRESS, 0_usize) };
-    }
 }

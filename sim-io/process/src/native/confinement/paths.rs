@@ -3,6 +3,7 @@
 //! `canonicalize` cannot do that: the file need not exist, a link may lead to one that is about to be created, and `/proc/self` is the caller's.
 
 use std::ffi::c_int;
+use std::io;
 use std::path::{Component, Path, PathBuf};
 
 /// Linux gives up after so many links.
@@ -25,12 +26,20 @@ pub(super) struct RealPath {
 }
 
 /// `folder` is a descriptor of `thread`, or `AT_FDCWD`. `None` if it is not open, so that the call fails.
-pub(super) fn resolve(thread: c_int, folder: c_int, path: &Path, last_link: LastLink) -> Option<RealPath> {
+pub(super) fn resolve(
+    thread: c_int,
+    folder: c_int,
+    path: &Path,
+    last_link: LastLink,
+) -> io::Result<Option<RealPath>> {
     let entry_of_thread = PathBuf::from(format!("/proc/{thread}"));
     let start = match folder {
         _ if path.is_absolute() => PathBuf::new(),
-        libc::AT_FDCWD => entry_of_thread.join("cwd").read_link().ok()?,
-        _ => entry_of_thread.join(format!("fd/{folder}")).read_link().ok()?,
+        libc::AT_FDCWD => entry_of_thread.join("cwd").read_link()?,
+        _ => match entry_of_thread.join(format!("fd/{folder}")).read_link() {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            file => file?,
+        },
     };
     // The link of a pipe or a socket is no path.
     let named = PathBuf::from_iter(entry_of_thread.join(start).join(path).components());
@@ -39,12 +48,12 @@ pub(super) fn resolve(thread: c_int, folder: c_int, path: &Path, last_link: Last
         if path.as_os_str().as_encoded_bytes().ends_with(b"/") { LastLink::Followed } else { last_link };
     let mut walk = Walk { entry_of_thread, reached: PathBuf::new(), links: 0 };
     walk.follow(&named, last_link);
-    Some(RealPath { named, resolved: walk.reached })
+    Ok(Some(RealPath { named, resolved: walk.reached }))
 }
 
 /// The same for a path of the calling process.
 pub(super) fn resolve_own(path: &Path) -> Option<PathBuf> {
-    Some(resolve(std::process::id() as c_int, libc::AT_FDCWD, path, LastLink::Followed)?.resolved)
+    Some(resolve(std::process::id() as c_int, libc::AT_FDCWD, path, LastLink::Followed).ok()??.resolved)
 }
 
 struct Walk {
@@ -107,7 +116,7 @@ mod tests {
             ("circle", LastLink::Followed, "circle"),
         ] {
             let real = resolve(std::process::id() as c_int, libc::AT_FDCWD, &root.join(path), last_link);
-            assert_eq!(real.unwrap().resolved, root.join(expected), "{path}");
+            assert_eq!(real.unwrap().unwrap().resolved, root.join(expected), "{path}");
         }
     }
 }

@@ -45,7 +45,9 @@ fn effect(target: &Target) -> String {
     match target {
         Target::File(path, Change::Removal) => format!("remove {}", shown(&path.resolved)),
         Target::File(path, Change::NewFolder) => format!("create the folder {}", shown(&path.resolved)),
-        Target::File(path, Change::Rename | Change::Other) => format!("change {}", shown(&path.resolved)),
+        Target::File(path, Change::Contents | Change::Rename | Change::Other) => {
+            format!("change {}", shown(&path.resolved))
+        }
         Target::Server(address) => format!("reach the server {address}"),
         Target::Port(address) => format!("bind a socket to {address}"),
         Target::UnixServer(path) => format!("reach the server at {}", shown(&path.resolved)),
@@ -59,7 +61,7 @@ fn name_of(role: &Role) -> String {
     match role {
         Role::Simulator => "the simulator".to_owned(),
         Role::Test => "the test".to_owned(),
-        Role::Program(name) => format!("the program `{}`, which the test has started", escaped(name)),
+        Role::Program(name) => format!("the program `{}`, started by the test", escaped(name)),
         Role::Thread(name) if name.is_empty() => "a real thread".to_owned(),
         Role::Thread(name) => format!("the real thread `{}`", escaped(name)),
         Role::Node { node, seed } => format!("{node} in seed {seed}, outside its simulated program"),

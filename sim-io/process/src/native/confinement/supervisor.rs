@@ -11,7 +11,7 @@ use sim_runner::alone;
 use super::access::{self, Access};
 use super::caller::{Answers, Asked, Caller, Question};
 use super::calls::{self, Change, Target};
-use super::{node_paths, report};
+use super::{node_paths, programs, report};
 use crate::native::seccomp::{Answer, Listener, SystemCall};
 
 /// The mode of a `mkdir` without a path, and the answer of a supervisor to it. Linux itself would fail that call.
@@ -67,25 +67,29 @@ impl Supervisor {
             return Some(Answer::Native);
         }
 
-        let Ok(targets) = calls::targets(call) else {
-            self.listener.send(call, Answer::Error(libc::EFAULT)).ok()?;
-            end_test(&report::of_unreadable_call(call));
-        };
+        let Ok(targets) = calls::targets(call) else { return self.deny_unreadable(call) };
         match most_restricted(targets) {
             None => Some(Answer::Native),
             Some(restricted) => self.decide_by_caller(call, &restricted),
         }
     }
 
+    /// Usually its caller has been killed meanwhile, and then no answer reaches it.
+    fn deny_unreadable(&self, call: &SystemCall) -> Option<Answer> {
+        self.listener.send(call, Answer::Error(libc::EFAULT)).ok()?;
+        end_test(&report::of_unreadable_call(call));
+    }
+
     fn decide_by_caller(&mut self, call: &SystemCall, restricted: &Restricted) -> Option<Answer> {
         let question = Question { access: restricted.access, wants_stack: restricted.is_path_of_node };
-        let (caller, still_waits) = match self.answers.ask(call.thread, question) {
+        let (mut caller, still_waits) = match self.answers.ask(call.thread, question) {
             Asked::Answered(caller) => (caller, false),
             Asked::Silent(caller) => (caller, true),
-            Asked::Gone => return None,
+            Asked::Gone => return self.deny_unreadable(call),
         };
 
         let Some(answer) = restricted.answer_to(&caller) else {
+            caller.stack = caller.stack.or_else(|| programs::start_of(call.thread));
             end_test(&report::of_denial(call, &restricted.target, &caller));
         };
         if still_waits {

@@ -404,7 +404,7 @@ fn thread_without_signals() {
 #[sim_tokio::test]
 #[ignore = "its caller runs it"]
 fn program_of_the_test() {
-    shell("rm keep");
+    shell("rm keep; true"); // starts the program
 }
 
 fn use_own_folders() {

@@ -3,8 +3,9 @@
 //! `initdb` takes longer than several runs. So it runs once, in a simulation of its own, which gives the same files each time.
 
 use std::error::Error;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::mpsc;
 use std::{fs, io};
 
 use sim_tokio::{Process, Scenario, Simulation, exec};
@@ -30,16 +31,25 @@ pub struct Database(TempDir);
 
 impl Database {
     pub fn create() -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().to_owned();
+        let (sender, entries) = mpsc::channel();
         let simulation = Simulation::new("initdb").workloads(1, move |_| {
-            let path = path.clone();
+            let sender = sender.clone();
             async move {
                 shell(CREATE).await?;
-                Ok::<_, Box<dyn Error>>(save(Path::new(DATA), &path).await?)
+                Ok::<_, Box<dyn Error>>(send_folder(Path::new(DATA), &sender).await?)
             }
         });
         assert_eq!(simulation.run_seed(1).findings.first(), None);
+
+        // A node cannot write a real file itself.
+        let folder = tempfile::tempdir().unwrap();
+        for (path, contents) in entries.try_iter() {
+            let copy = folder.path().join(path.strip_prefix(DATA).unwrap());
+            match contents {
+                Some(bytes) => fs::write(copy, bytes).unwrap(),
+                None => fs::create_dir_all(copy).unwrap(),
+            }
+        }
         Self(folder)
     }
 
@@ -55,15 +65,16 @@ fn shell(script: &str) -> Process {
     exec(&mut command).reads("/usr/share/postgresql")
 }
 
-/// Copies a folder of the simulated disk to a real one.
-async fn save(from: &Path, to: &Path) -> io::Result<()> {
-    fs::create_dir_all(to)?;
-    for entry in sim_tokio::fs::read_dir(from).await? {
-        let (from, to) = (from.join(entry.file_name()), to.join(entry.file_name()));
-        if sim_tokio::fs::metadata(&from).await?.is_dir() {
-            Box::pin(save(&from, &to)).await?;
+/// Sends a folder of the simulated disk, and all entries below it. Only a file has contents.
+async fn send_folder(folder: &Path, sender: &mpsc::Sender<(PathBuf, Option<Vec<u8>>)>) -> io::Result<()> {
+    sender.send((folder.to_owned(), None)).unwrap();
+    for entry in sim_tokio::fs::read_dir(folder).await? {
+        let path = folder.join(entry.file_name());
+        if sim_tokio::fs::metadata(&path).await?.is_dir() {
+            Box::pin(send_folder(&path, sender)).await?;
         } else {
-            fs::write(to, sim_tokio::fs::read(from).await?)?;
+            let bytes = sim_tokio::fs::read(&path).await?;
+            sender.send((path, Some(bytes))).unwrap();
         }
     }
     Ok(())

@@ -1,10 +1,12 @@
 //! The end of the report, and the file of known failures.
 
 use serde_json::Value;
+use test_needs::needs;
 
 use super::shell;
 use crate::manual::{assert_prints, blocks};
 use crate::project::{Ended, Project};
+use crate::released::released;
 
 const CI_GUIDE: &str = include_str!("../../../../docs/guides/ci.md");
 const FILE: &str = "faultrun-known.txt";
@@ -185,4 +187,12 @@ fn the_guide_leads_from_a_failed_job_to_one_that_passes() {
 
     // The corpus has the failure too.
     shell(&project.with(FILE, &offered(&found)), &command).expect(0, &["known: gets: "]);
+}
+
+#[needs(python3)]
+#[test]
+fn the_file_of_release_3337ca0a_still_accepts_its_failure() {
+    let stored = |name: &str| std::fs::read_to_string(released("3337ca0a/bank").join(name)).unwrap();
+    let project = Project::empty().with("test_bank.py", &stored("test_bank.py")).with(FILE, &stored(FILE));
+    shell(&project, "faultrun test --seeds 2 -- python3 -m unittest -v").expect(0, &["known: test_transfer"]);
 }

@@ -43,6 +43,7 @@ pub use destination::{Destination, check_folder, create, write_json, write_text}
 pub use {
     files_read::Tracer,
     identity::resolved,
+    input::{decode, read_text},
     inputs::Digests,
     kind::{Kind, is_output},
     outputs::{Outputs, save},

@@ -104,16 +104,9 @@ impl Reading {
             return Err(error(&format_args!("it is larger than {} KiB", max_bytes >> 10)));
         }
         self.inputs.borrow_mut().insert(file.to_owned());
-        let utf_16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
-            let text = char::decode_utf16(bytes.as_chunks().0.iter().copied().map(unit));
-            text.collect::<std::result::Result<_, _>>().ok().map(String::into_bytes)
-        };
-        let bytes = match bytes.as_slice() {
-            [0xff, 0xfe, rest @ ..] => utf_16(rest, u16::from_le_bytes),
-            [0xfe, 0xff, rest @ ..] => utf_16(rest, u16::from_be_bytes),
-            [0xef, 0xbb, 0xbf, rest @ ..] | rest => Some(rest.to_vec()),
-        };
-        bytes.filter(|bytes| !bytes.contains(&0)).ok_or_else(|| error(&NOT_TEXT))
+        // The caller reports other encodings.
+        let bytes = sim_cli::files::decode(&bytes).map_or(bytes, String::into_bytes);
+        if bytes.contains(&0) { Err(error(&NOT_TEXT)) } else { Ok(bytes) }
     }
 
     pub(crate) fn text(&self, file: &Path, named_at: Option<&dyn Display>) -> Result<String> {

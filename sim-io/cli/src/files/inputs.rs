@@ -100,6 +100,11 @@ pub(super) fn checksum(path: &Path, unread: &[PathBuf]) -> String {
     }
 }
 
+/// False for the words that stand for a file which could not be read.
+pub(crate) fn is_checksum(text: &str) -> bool {
+    u32::from_str_radix(text, 16).is_ok()
+}
+
 /// Adds the bytes of a file, or the names and contents of a folder. Links inside a folder count by their text, since they may
 /// form a cycle. Devices and pipes are not read, since they may never end.
 #[expect(clippy::disallowed_methods, reason = "inputs are real files")]

@@ -15,6 +15,7 @@ use sim_io::simulation::struck::Struck;
 use sim_runtime::verdict::{Failure, RunReport};
 
 use super::changes::Changes;
+use crate::files::inputs::is_checksum;
 use crate::files::milestones::{Milestones, Survey};
 use crate::files::timeline::{CoreFile, Expected, Origin, program_version};
 use crate::numbers::counted;
@@ -144,23 +145,32 @@ pub(crate) fn recorded_failure_occurs(saved: &CoreFile, report: &RunReport) -> O
 /// The likely cause of a difference, as the end of a sentence about the recorded run.
 fn by_program(saved: &CoreFile, origin: &Origin, changes: &Changes) -> String {
     let here = program_version();
-    if saved.program == here && saved.inputs.is_empty() && !origin.inputs.is_empty() {
-        ", whose inputs the file does not record".to_owned()
-    } else if saved.program == here && !changes.inputs.is_empty() {
-        ", which had other inputs".to_owned()
-    } else if saved.program == here && changes.flags.is_some() {
-        ", which had other flags".to_owned()
-    } else if saved.program == here && other_processor(saved, origin).is_some() {
-        ", which ran on another processor".to_owned()
-    } else if saved.program == here && saved.has_secrets() {
-        ", although no recorded input has changed: the cause can be a secret, a cache or the path of the project"
-            .to_owned()
-    } else if saved.program == here {
-        ", although the program is the same: the file was edited, or the run depends on something outside the timeline"
-            .to_owned()
-    } else {
-        format!(", which another build of the program has written ({}; this is {here})", saved.program)
+    if saved.program != here {
+        return format!(
+            ", which another build of the program has written ({}; this is {here})",
+            saved.program
+        );
     }
+
+    // Only then is the whole program in the checksum. Programs in nodes also depend on files that no run opens, such as the
+    // sources of what was built before.
+    let is_one_executable = is_checksum(here) && !origin.watch.can_trace() && origin.processor.is_none();
+    let cause = if saved.inputs.is_empty() && !origin.inputs.is_empty() {
+        ", whose inputs the file does not record"
+    } else if !changes.inputs.is_empty() {
+        ", which had other inputs"
+    } else if changes.flags.is_some() {
+        ", which had other flags"
+    } else if other_processor(saved, origin).is_some() {
+        ", which ran on another processor"
+    } else if origin.watch.can_trace() && saved.files_read.is_empty() {
+        "; the file does not record which files that run has read, so the program may have changed"
+    } else if saved.has_secrets() || !is_one_executable {
+        ", although no recorded input has changed: the cause can be another file, a secret, a cache or the path of the project"
+    } else {
+        ", although the program is the same: the file was edited, or the run depends on something outside the timeline"
+    };
+    cause.to_owned()
 }
 
 /// The first difference between the run and the recorded one.

@@ -73,7 +73,7 @@ pub(crate) struct Configured<'a> {
     /// The flags that a timeline file may contain.
     pub(crate) definition: clap::Command,
     pub(crate) recipe: Box<dyn Recipe + 'a>,
-    /// The flags that were given and differ from their defaults.
+    /// The flags that were given and differ from their defaults, without secrets.
     pub(crate) words: Vec<String>,
     pub(crate) defaults: GivenDefaults,
     /// Called before a campaign, once its files are checked. Its error ends the command.
@@ -201,7 +201,7 @@ impl Configured<'_> {
             program: self.program,
             definition: self.definition.clone(),
             recipe: self.program.recipe(&matches)?,
-            words: given(&self.definition, &matches),
+            words: self.conventions.storable(given(&self.definition, &matches)),
             defaults: GivenDefaults::of(&self.definition, &matches),
             preparation: None,
             conventions: self.conventions,

@@ -20,6 +20,8 @@ pub struct Conventions {
     pub combine_flags: Option<CombineFlags>,
     /// Fits the flags of a timeline file to the checkout in which it lies.
     pub relocate: Option<Relocate>,
+    /// Takes the secrets out of the flags. Files and printed commands have only the result.
+    pub remove_secrets: Option<fn(&mut Vec<String>)>,
     /// The commands that reports propose for a failing seed or timeline file, besides `replay`.
     pub inspect_with: &'static [&'static str],
     /// Names the kind of a failure in plain words, if its property does not.
@@ -32,9 +34,16 @@ impl Conventions {
         marking: Some(known::advice_for_rust),
         combine_flags: None,
         relocate: None,
+        remove_secrets: None,
         inspect_with: &[],
         title: None,
     };
+
+    /// The form of the flags that may be stored.
+    pub(crate) fn storable(self, mut words: Vec<String>) -> Vec<String> {
+        self.remove_secrets.inspect(|remove| remove(&mut words));
+        words
+    }
 
     /// Says how to mark `failure` as known, if that is possible.
     pub(crate) fn advice(self, failure: &Failure) -> Option<String> {

@@ -231,13 +231,13 @@ impl Subject {
             let has_end = has_seeds || options.time.is_some() || options.shard.is_some();
             options.stops_by_default = self.stops_at_first_failure && !has_end;
         }
+        let storable = self.conventions.storable(words.clone());
         let prepare = || match &self.preparation {
-            Some(prepare) => prepare(matches, &words)
+            Some(prepare) => prepare(matches, &storable)
                 .inspect(|forecast| sim_runner::overrun::expect(forecast.time_of_seed.unwrap_or_default())),
             None => Ok(Forecast::default()),
         };
-        let program =
-            Configured { preparation: Some(&prepare), ..self.configured(choice, words.clone(), matches)? };
+        let program = Configured { preparation: Some(&prepare), ..self.configured(choice, words, matches)? };
         Ok(finish(&command.results(), |out| command.run(&program, out).map(ExitCode::from)))
     }
 
@@ -254,7 +254,7 @@ impl Subject {
             program: &*self.program,
             definition,
             recipe,
-            words,
+            words: conventions.storable(words),
             defaults,
             preparation: None,
             conventions,

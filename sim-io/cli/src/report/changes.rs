@@ -14,8 +14,14 @@ pub(crate) struct Changes {
 }
 
 impl Changes {
-    /// `files` are those of the replay. A file without checksums says nothing about them.
-    pub(crate) fn new(saved: &CoreFile, origin: &Origin, has_given_flags: bool, files: &Files) -> Self {
+    /// `files` are those of the replay. A file without checksums says nothing about them. `recorded_flags` are those of the
+    /// file without secrets, if the user has given further ones.
+    pub(crate) fn new(
+        saved: &CoreFile,
+        origin: &Origin,
+        recorded_flags: Option<&[String]>,
+        files: &Files,
+    ) -> Self {
         let mut inputs =
             if saved.inputs.is_empty() { Vec::new() } else { origin.inputs.changes_since(&saved.inputs) };
         if !saved.files_read.is_empty() {
@@ -24,12 +30,8 @@ impl Changes {
         let shown = |words: &[String]| {
             if words.is_empty() { "none".to_owned() } else { format!("`{}`", words.join(" ")) }
         };
-        let flags = (has_given_flags && saved.arguments != origin.arguments).then(|| {
-            format!(
-                "the flags have changed (was {}, is {})",
-                shown(&saved.arguments),
-                shown(&origin.arguments)
-            )
+        let flags = recorded_flags.filter(|recorded| *recorded != origin.arguments).map(|recorded| {
+            format!("the flags have changed (was {}, is {})", shown(recorded), shown(&origin.arguments))
         });
         Self { flags, inputs }
     }

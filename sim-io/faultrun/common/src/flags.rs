@@ -2,6 +2,9 @@
 
 use sim_runtime::marks::HELP;
 
+use crate::command::{Environment, Words};
+use crate::secrets::has_secret;
+
 /// The flags for a timeline file that has `recorded` ones: a `given` `--path` replaces all of them, and `--set` or `--upgrade` that of its name.
 /// Other flags may only be repeated.
 pub fn combine(recorded: &[String], given: &[String]) -> Result<Vec<String>, String> {
@@ -46,4 +49,39 @@ fn values<'a>(pairs: &[(&str, &'a str)], flag: &str) -> Vec<&'a str> {
 pub fn assignment(text: &str) -> Result<(String, String), &'static str> {
     let pair = text.split_once('=').filter(|(name, _)| !name.is_empty());
     pair.map(|(name, value)| (name.to_owned(), value.to_owned())).ok_or("expected NAME=VALUE")
+}
+
+/// Applies `change` to each value of `flag` in `words`.
+pub fn change_values(words: &mut Words, flag: &str, change: impl Fn(&str) -> String) {
+    let mut is_value = false;
+    for word in words {
+        if is_value {
+            *word = change(word);
+        } else if let Some(value) = word.strip_prefix(flag).and_then(|rest| rest.strip_prefix('=')) {
+            *word = format!("{flag}={}", change(value));
+        }
+        is_value = word == flag;
+    }
+}
+
+/// Puts `--set NAME=${NAME}` in place of each `--set` with a secret.
+pub fn without_secret_values(words: &mut Words) {
+    change_values(words, "--set", |text| match text.split_once('=') {
+        Some((name, value)) if has_secret(name, value) => format!("{name}=${{{name}}}"),
+        _ => text.to_owned(),
+    });
+}
+
+/// The variables of `--set`. The values that [`without_secret_values`] has left out come from the environment.
+#[expect(clippy::disallowed_methods, reason = "the environment is the real one")]
+pub fn resolve_set(set: &[(String, String)]) -> Result<Environment, String> {
+    let resolve = |(name, value): &(String, String)| {
+        if *value != format!("${{{name}}}") {
+            return Ok((name.clone(), value.clone()));
+        }
+        std::env::var(name).map(|value| (name.clone(), value)).map_err(|_| {
+            format!("`--set {name}` needs a secret, which timelines do not store{HELP}give it with `export {name}=VALUE`")
+        })
+    };
+    set.iter().map(resolve).collect()
 }

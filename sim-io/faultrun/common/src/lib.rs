@@ -7,8 +7,8 @@
 //! | module | contents |
 //! |---|---|
 //! | `command` | the words and the environment of a command |
+//! | `secrets` | which values are masked, and never stored |
 //! | `flags` | `NAME=VALUE`, and the flags of a timeline file |
-//! | `secrets` | which values are masked |
 //! | `programs` | finds programs on this machine |
 //! | `opened` | the real files that runs open |
 //! | `devices` | the usual links and disks |
@@ -17,8 +17,8 @@
 //! | `test_output` | the results in the output of a test runner |
 
 mod command;
-mod flags;
 mod secrets;
+mod flags;
 mod programs;
 mod opened;
 pub mod devices;
@@ -27,7 +27,7 @@ pub mod status;
 pub mod test_output;
 
 pub use command::{Environment, Words};
-pub use flags::{assignment, combine as combine_flags};
+pub use flags::{assignment, change_values, combine as combine_flags, resolve_set, without_secret_values};
 pub use opened::opened_by;
 pub use programs::{PATH, Programs, is_program};
-pub use secrets::{Candidates, secrets_of};
+pub use secrets::{Candidates, SEPARATOR, has_secret, secret_places, secrets_of, secrets_of_command};

@@ -196,6 +196,7 @@ fn cluster() -> app::Subject {
             marking: Some(file::known_advice),
             combine_flags: Some(combine_flags),
             relocate: None,
+            remove_secrets: Some(faultrun_common::without_secret_values),
             inspect_with: &["logs", "debug"],
             title: Some(titles::of),
         })

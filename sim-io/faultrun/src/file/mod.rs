@@ -22,7 +22,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use faultrun_common::Programs;
+use faultrun_common::{Programs, has_secret};
 use sim_images::Image;
 
 pub(crate) use compose::images::{Build, NeededImage, PullPolicy};
@@ -47,12 +47,13 @@ const PLACEHOLDERS: [&str; 6] = ["host", "hosts", "index", "ip", "server", "serv
 
 /// Reads the files of `flags`. The error can have further lines that begin with `help: `.
 pub(crate) fn load(flags: &ClusterFlags) -> std::result::Result<Cluster, String> {
-    read(flags, reading(flags))
+    read(flags, reading(flags).map_err(|problem| problem.to_string())?)
 }
 
 /// The images that the files of `flags` need. Neither they nor the programs have to exist.
 pub(crate) fn images(flags: &ClusterFlags) -> std::result::Result<Vec<NeededImage>, String> {
-    let needed = project::load(&flags.file, reading(flags).into()).and_then(|project| {
+    let project = reading(flags).and_then(|reading| project::load(&flags.file, reading.into()));
+    let needed = project.and_then(|project| {
         images::needed(&project, &Value::root(&project.root).fields(&project::KEYS)?, flags)
     });
     needed.map_err(|problem| problem.to_string())
@@ -63,10 +64,14 @@ pub(crate) fn yaml_text(text: &str) -> String {
     serde_json::Value::from(text.replace('$', "$$")).to_string()
 }
 
-fn reading(flags: &ClusterFlags) -> Reading {
+fn reading(flags: &ClusterFlags) -> Result<Reading> {
+    let set = faultrun_common::resolve_set(&flags.set).map_err(|error| {
+        let (cause, help) = sim_runtime::marks::cause_and_help(&error);
+        Problem::without_place(cause, help.concat())
+    })?;
     let process = std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-    Reading::new(flags.set.iter().cloned().collect(), process.collect(), None)
+    Ok(Reading::new(set.into_iter().collect(), process.collect(), None))
 }
 
 fn read(flags: &ClusterFlags, reading: Reading) -> std::result::Result<Cluster, String> {
@@ -140,6 +145,12 @@ impl Reader<'_> {
         let masked =
             candidates::with_cluster(self.reading.candidates.take(), &services, &test, self.images.keys())
                 .into_secrets();
+        check_set(self.flags, &masked)?;
+        let is_secret = |name: &str, value: &str| masked.masked(value) != value || has_secret(name, value);
+        let is_used =
+            |name: &String| self.reading.secrets.borrow().contains(std::path::Path::new(&format!("${name}")));
+        let of_shell = self.reading.process.iter().filter(|(name, _)| is_used(name));
+        let has_outer_secret = of_shell.chain(&self.reading.set).any(|(name, value)| is_secret(name, value));
         test.known = test.known.iter().map(|pattern| extension::known::masked(pattern, &masked)).collect();
         let Programs { readable, mut inputs, .. } = self.programs;
         inputs.extend(self.reading.inputs.take());
@@ -162,6 +173,7 @@ impl Reader<'_> {
             inputs,
             secrets,
             masked,
+            has_outer_secret,
             notes,
         })
     }
@@ -270,6 +282,18 @@ fn all_services<'a>(project: &Project, root: &Fields<'a>) -> Result<Vec<Value<'a
 
 fn path_length(environment: &Environment) -> usize {
     environment.get("PATH").map_or(0, |path| path.split(':').count())
+}
+
+/// Refuses a `--set` that only the files show to be a secret, since the flags alone decide what is stored.
+fn check_set(flags: &ClusterFlags, secrets: &sim_runtime::secrets::Secrets) -> Result<()> {
+    let is_of_timeline = flags.recorded_images.is_some();
+    let would_be_stored = |(name, value): &&(String, String)| {
+        !is_of_timeline && secrets.masked(value) != **value && !has_secret(name, value)
+    };
+    let Some((name, _)) = flags.set.iter().find(would_be_stored) else { return Ok(()) };
+
+    let cause = format!("timelines would record a secret, since `--set {name}` gives it");
+    Err(Problem::without_place(cause, format!("set `{name}` in your environment, or in `.env`")))
 }
 
 /// Refuses a `--set` without an effect, and notes the variables that are inherited or missing.

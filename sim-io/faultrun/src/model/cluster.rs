@@ -52,6 +52,8 @@ pub(crate) struct Cluster {
     pub(crate) secrets: BTreeSet<PathBuf>,
     /// The values that reports must not show.
     pub(crate) masked: Secrets,
+    /// Whether the shell or `--set` has given it a secret. No file of the project has that, so the cache must not either.
+    pub(crate) has_outer_secret: bool,
     /// Remarks on keys and variables, for the user.
     pub(crate) notes: Vec<String>,
 }

@@ -10,17 +10,18 @@ use std::{fs, io};
 use serde::{Deserialize, Serialize};
 use sim_cli::app::Repetition;
 use sim_cli::files::is_output;
-use sim_cli::native::TrustedFolder;
+use sim_cli::native::{self, TrustedFolder};
 use sim_cli::out::print_error;
 use sim_runtime::rng::hash_bytes;
 
 use super::checkout::root_of;
 use super::file_times::FileTimes;
 use super::go::{self, GoBuild};
+use super::placeholders;
 use super::suite::Suite;
 use super::variables::{self, Variables};
 use faultrun_common::{Environment, Words};
-use faultrun_common::{Programs, is_program, secrets_of};
+use faultrun_common::{Programs, is_program, secrets_of_command};
 
 /// The folder for timelines and their programs.
 pub(super) const SAVED: &str = ".faultrun";
@@ -89,17 +90,20 @@ impl Recording {
         }
         let entries = fs::read_dir(&folder).map_err(unreadable)?.flatten();
         let names = entries.filter(|entry| !is_own(&entry.path()));
-        let program = find_program(&words[0], &folder, &shell)?;
+        let masked = |error: String| secrets_of_command(words, &shell, &[]).masked(&error).into_owned();
+        let program = find_program(&words[0], &folder, &shell).map_err(masked)?;
         let go_build = program.parent().filter(|_| is_of_go_test(&program)).map(Path::to_owned);
         if let Some(real) = &go_build {
             replace(words, &real.to_string_lossy(), GO_BUILD);
         }
+        let quoted = placeholders::take_variables(words, &shell);
+        placeholders::take_others(words, &shell);
         Ok(Self {
             names: names.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect(),
             date: Some(*STARTED),
             file_times: FileTimes::default(),
             variables: Variables::record(&shell),
-            quoted: quote_secrets(words, &shell),
+            quoted,
             first_on_path: None,
             go_test: go_build.as_ref().and_then(|_| GoBuild::of_parent()),
             go_build,
@@ -157,8 +161,15 @@ impl Recording {
     }
 
     /// Gives `words` their secrets back, and returns the environment.
-    pub(super) fn restore(&self, words: &mut Words, set: &Environment) -> Environment {
+    pub(super) fn restore(&self, words: &mut Words, set: &Environment) -> Result<Environment, String> {
         let shell = variables::of_shell();
+        let given = shell.clone().into_iter().chain(set.clone()).collect();
+        let restored = placeholders::put_back(words, &self.quoted, &given);
+        // `replay --plan` runs nothing.
+        if !native::is_only_reading() {
+            restored?;
+        }
+
         let mut environment = self.variables.restore(&shell);
 
         let is_missing =
@@ -171,13 +182,10 @@ impl Recording {
         }
         environment.extend(set.clone());
         environment.entry("HOME".to_owned()).or_insert(sim_process::HOME.to_owned());
-        for (name, value) in environment.iter().filter(|(name, _)| self.quoted.contains(name)) {
-            replace(words, &format!("${{{name}}}"), value);
-        }
         if let Some(old) = &self.moved_from {
             replace(words, &old.to_string_lossy(), &self.folder.to_string_lossy());
         }
-        environment
+        Ok(environment)
     }
 
     /// Returns the real path of the program that the command has as `name`. That of a saved Go test is built again.
@@ -273,27 +281,6 @@ fn is_own(path: &Path) -> bool {
     path.ends_with(SAVED)
         || path.ends_with(Repetition::KNOWN_FILE)
         || (may_be_output || path.is_dir()) && is_output(path)
-}
-
-/// Puts the names of secret variables in place of their values, and returns those names.
-fn quote_secrets(words: &mut Words, shell: &Environment) -> Vec<String> {
-    let (secrets, mut quoted) = (secrets_of(shell), Vec::new());
-    for (name, value) in shell {
-        if secrets.masked(value) != **value && words.iter().any(|word| word.contains(value)) {
-            replace(words, value, &format!("${{{name}}}"));
-            quoted.push(name.clone());
-        }
-    }
-    // As a path, a word is searched only for passwords in URLs and options.
-    let has_secret = |word: &String| {
-        !word.contains("${") && secrets_of(&[("PATH".to_owned(), word.clone())].into()).masked(word) != **word
-    };
-    if words.iter().any(has_secret) {
-        print_error(
-            "warning: the command seems to contain a secret, and timelines store it; pass it in an exported variable",
-        );
-    }
-    quoted
 }
 
 fn replace(words: &mut Words, old: &str, new: &str) {

@@ -21,10 +21,10 @@ use super::file_times::FileTimes;
 use super::recording::{Recording, SAVED, is_of_go_test};
 use super::tokio_tasks::TaskOrder;
 use super::verdict::{ENDLESS_TEST, TEST};
-use super::{checkout, command, harness, roster, variables};
+use super::{checkout, command, harness, placeholders, roster, variables};
 use faultrun_common::Words;
 use faultrun_common::opened_by;
-use faultrun_common::{assignment, combine_flags, secrets_of};
+use faultrun_common::{assignment, change_values, combine_flags, resolve_set, without_secret_values};
 
 const ABOUT: &str = "Repeat a test command with other orders of tasks, timing, times of day and random bytes, and save a timeline of each test that fails";
 
@@ -83,8 +83,13 @@ pub fn subject() -> Subject {
         Some(Tracer { project, earlier: Default::default(), trace: opened_by })
     };
     let secrets = |flags: &TestFlags| {
-        let Ok((_, recording)) = flags.recorded() else { return Vec::new() };
-        recording.variables.withheld().map(|name| format!("${name}").into()).collect()
+        let Ok((words, recording)) = flags.recorded() else { return Vec::new() };
+        recording
+            .variables
+            .withheld()
+            .chain(&placeholders::numbered(&words))
+            .map(|name| format!("${name}").into())
+            .collect()
     };
     let program = Program::try_new(TestFlags::simulation).with_secrets(secrets);
     let program = program.running_executables(|_| Vec::new(), |_, _| (), tracer);
@@ -99,6 +104,7 @@ pub fn subject() -> Subject {
             marking: None,
             combine_flags: Some(combine),
             relocate: Some(relocate),
+            remove_secrets: Some(remove_secrets),
             inspect_with: &["logs", "debug"],
         })
         .repeating_command(
@@ -133,7 +139,7 @@ impl TestFlags {
             recording.select_version(&words[0]);
         }
 
-        let set = self.set.iter().cloned().collect();
+        let set = resolve_set(&self.set)?;
         let folder = recording.folder.clone();
         if let Some(old) = &recording.moved_from {
             print_error(&escaped(&format!(
@@ -146,7 +152,7 @@ impl TestFlags {
         for message in recording.variables.differences(&variables::of_shell(), &set, recording.is_lean) {
             print_error(&escaped(&message));
         }
-        let environment = recording.restore(&mut words, &set);
+        let environment = recording.restore(&mut words, &set)?;
         let typed = Step { runner: Words::new(), words, folder, environment, is_doc_tests: false };
         let Settings { faults, max_delay, keep_task_order, reads } = &self.settings;
         let order = if !recording.sees_tokio {
@@ -158,7 +164,10 @@ impl TestFlags {
         };
 
         NAME_OF_CODE.get_or_init(|| sim_debug::future_polled_by);
-        Ok(command::prepare(&typed, &recording, reads, faults == HOLDS, *max_delay, order)?.simulation())
+        let secrets = placeholders::secrets_of_step(&typed.words, &typed.environment);
+        let command = command::prepare(&typed, &recording, reads, faults == HOLDS, *max_delay, order);
+        // The error of a build can quote its options, and reports store it.
+        Ok(command.map_err(|error| secrets.masked(&error).into_owned())?.simulation())
     }
 }
 
@@ -176,6 +185,23 @@ fn flags(words: &[String], settings: &Settings, recording: &Recording) -> Result
         .map(|(flag, value)| format!("--{flag}={value}"))
         .chain(settings.keep_task_order.then(|| KEEP_TASK_ORDER.to_owned()))
         .collect())
+}
+
+/// For the flags that [`record`] has not made: those that the user types, and those in the timelines of earlier releases.
+fn remove_secrets(flags: &mut Words) {
+    without_secret_values(flags);
+    change_values(flags, "--command", |command| {
+        let given = shlex::split(command).unwrap_or_default();
+        let mut words = given.clone();
+        placeholders::take_others(&mut words, &variables::of_shell());
+        let changed = shlex::try_join(words.iter().map(String::as_str)).ok().filter(|_| words != given);
+        changed.unwrap_or_else(|| command.to_owned())
+    });
+    change_values(flags, "--recording", |text| {
+        let mut recording: Recording = serde_json::from_str(text).expect("the flags were parsed");
+        let has_changed = recording.variables.withhold_secrets();
+        if has_changed { serde_json::to_string(&recording).expect("it was JSON") } else { text.to_owned() }
+    });
 }
 
 /// The flags of the timeline in `file`, for the checkout in which that lies.
@@ -222,7 +248,7 @@ fn record(matches: &ArgMatches) -> Result<Words, String> {
 }
 
 fn shown_arguments(matches: &ArgMatches) -> Words {
-    let TestArgs { settings, words } = TestArgs::from_arg_matches(matches).expect("they were parsed");
+    let TestArgs { settings, mut words } = TestArgs::from_arg_matches(matches).expect("they were parsed");
     // `go test -exec` removes its program afterwards.
     if is_of_go_test(Path::new(&words[0])) {
         return Vec::new();
@@ -235,13 +261,14 @@ fn shown_arguments(matches: &ArgMatches) -> Words {
     shown.extend(settings.keep_task_order.then(|| KEEP_TASK_ORDER.to_owned()));
     shown.push("--".to_owned());
 
-    let secrets = secrets_of(&variables::of_shell());
-    shown.extend(words.iter().map(|word| secrets.masked(word).into_owned()));
+    placeholders::take_others(&mut words, &variables::of_shell());
+    shown.extend(words);
     shown
 }
 
 fn finish_roster(matches: &ArgMatches, seeds: &[u64], coverage: &Coverage) -> Roster {
-    let TestArgs { words, .. } = TestArgs::from_arg_matches(matches).expect("they were parsed");
+    let TestArgs { mut words, .. } = TestArgs::from_arg_matches(matches).expect("they were parsed");
+    placeholders::take_others(&mut words, &variables::of_shell());
     roster::finish(&words, &command::searched_suite().unwrap_or_default(), seeds, coverage)
 }
 

@@ -3,8 +3,8 @@
 //! | variable | in the timeline | at a replay |
 //! |---|---|---|
 //! | of the shell or the terminal | nothing | the command never has it |
-//! | a setting of a tool, a path, a switch | its value | that value |
-//! | any other, which may be a secret | an [`Outline`] | the shell's value, or else a stand-in of the same length |
+//! | one of [`HARMLESS`] | its value | that value |
+//! | any other, which may be a secret | an [`Outline`] | the shell's value, or else a stand-in of the same length; a tool gets no stand-in |
 //!
 //! Programs copy their environment, so even a variable that they ignore can move their holds. If the failure does not depend on that, a
 //! timeline has only the [lean](Variables::lean) form: `HOME`, and the settings of tools.
@@ -15,16 +15,32 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use sim_runtime::rng::hash_bytes;
 
-use faultrun_common::Environment;
-use faultrun_common::secrets_of;
+use faultrun_common::{Environment, has_secret, secrets_of};
 
 /// They differ between shells, or lead to processes and descriptors that a node lacks. `*` stands for any ending.
 const VOLATILE: &str = "_ PWD OLDPWD SHLVL PS1 PROMPT_COMMAND COLUMNS LINES TERM TERM_* TERMINAL_* COLORTERM LS_COLORS \
     WINDOW WINDOWID DISPLAY WAYLAND_DISPLAY XAUTHORITY STY TMUX* ZELLIJ* SSH_AUTH_SOCK SSH_AGENT_PID SSH_CLIENT \
     SSH_CONNECTION SSH_TTY GPG_TTY XDG_SESSION_* XDG_RUNTIME_DIR XDG_VTNR DBUS_* GNOME_* KONSOLE_* KITTY_* ALACRITTY_* \
     WEZTERM_* ITERM_* VTE_* WT_* WSL_INTEROP VSCODE_* INVOCATION_ID JOURNAL_STREAM SYSTEMD_EXEC_PID MAKEFLAGS \
-    CARGO_MAKEFLAGS SIM_RUNTIME_ONE_RUN";
+    CARGO_MAKEFLAGS SIM_RUNTIME_ONE_RUN FAULTRUN_SECRET_*";
 
+/// Their values are paths of this machine, numbers, or words that a tool defines. Each name is exact, since a family such as `UV_*`
+/// also has options and URLs.
+const HARMLESS: &str = "PATH HOME TMPDIR SHELL LD_LIBRARY_PATH USER LOGNAME TZ CI NO_COLOR SSL_CERT_DIR SSL_CERT_FILE \
+    LANG LANGUAGE LC_ALL LC_COLLATE LC_CTYPE LC_MESSAGES LC_MONETARY LC_NUMERIC LC_TIME \
+    XDG_CACHE_HOME XDG_CONFIG_HOME XDG_DATA_HOME \
+    PYTHONPATH PYTHONHOME PYTHONHASHSEED PYTHONUNBUFFERED PYTHONDONTWRITEBYTECODE PYTHONOPTIMIZE PYTHONUTF8 PYTHONIOENCODING \
+    PYTHONDEVMODE PYTHONFAULTHANDLER PYTHONASYNCIODEBUG PYTHONNOUSERSITE PYTEST_DISABLE_PLUGIN_AUTOLOAD PYENV_ROOT PYENV_VERSION \
+    VIRTUAL_ENV VIRTUAL_ENV_PROMPT CONDA_PREFIX UV_CACHE_DIR UV_PROJECT_ENVIRONMENT NODE_ENV NODE_PATH JAVA_HOME CLASSPATH \
+    GOROOT GOPATH GOCACHE GOMODCACHE GOTOOLCHAIN GODEBUG GOGC GOMAXPROCS GOTRACEBACK \
+    RUST_BACKTRACE RUST_LIB_BACKTRACE RUST_LOG RUST_MIN_STACK RUST_TEST_THREADS RUST_TEST_NOCAPTURE RUST_RECURSION_COUNT \
+    RUSTUP_HOME RUSTUP_TOOLCHAIN RUSTUP_TOOLCHAIN_SOURCE CARGO CARGO_HOME CARGO_MANIFEST_DIR CARGO_MANIFEST_PATH OUT_DIR \
+    CARGO_TARGET_DIR CARGO_TARGET_TMPDIR CARGO_CRATE_NAME CARGO_BIN_NAME CARGO_PKG_NAME CARGO_PKG_VERSION CARGO_PKG_VERSION_MAJOR \
+    CARGO_PKG_VERSION_MINOR CARGO_PKG_VERSION_PATCH CARGO_PKG_VERSION_PRE CARGO_PKG_RUST_VERSION CARGO_PKG_LICENSE CARGO_PKG_README";
+/// cargo sets these for the executables of a package, so no shell has them at a replay.
+const EXECUTABLES: &str = "CARGO_BIN_EXE_*";
+
+/// Tools read these, so a lean timeline names them.
 const SETTINGS: &str = "PATH LD_LIBRARY_PATH LANG LANGUAGE LC_* TZ USER LOGNAME PYTHON* PYTEST_* PYENV_* VIRTUAL_ENV* \
     NODE_ENV NODE_OPTIONS NODE_PATH CLASSPATH GOFLAGS GOPROXY GOTOOLCHAIN GODEBUG GOGC GOMAXPROCS GOTRACEBACK RUST_* RUSTUP_TOOLCHAIN* \
     CARGO_PKG_* CARGO_CRATE_NAME CARGO_BIN_* CARGO_TARGET_* UV_*";
@@ -34,8 +50,6 @@ const PERSONAL: &str = "USER LOGNAME CARGO_PKG_AUTHORS";
 /// A lean timeline has these besides the settings.
 const ESSENTIAL: &str = "HOME CARGO_MANIFEST_DIR JAVA_HOME GOROOT GOCACHE CARGO_HOME RUSTUP_HOME";
 
-/// As in `false` and `debug`.
-const SWITCH_BYTES: usize = 5;
 /// A byte of its checksum would help to guess a shorter secret.
 const LONG_SECRET_BYTES: usize = 16;
 
@@ -55,14 +69,14 @@ struct Outline {
 }
 
 impl Outline {
-    fn of(value: &str, has_checksum: bool) -> Self {
-        let checksum = has_checksum.then(|| hash_bytes(0, value.as_bytes()) as u8);
+    fn of(value: &str) -> Self {
+        let checksum = (value.len() >= LONG_SECRET_BYTES).then(|| hash_bytes(0, value.as_bytes()) as u8);
         Self { bytes: value.len().try_into().unwrap_or(u16::MAX), checksum }
     }
 
     fn fits(&self, value: &str) -> bool {
-        let other = Self::of(value, self.checksum.is_some());
-        (self.bytes, self.checksum) == (other.bytes, other.checksum)
+        let other = Self::of(value);
+        self.bytes == other.bytes && self.checksum.zip(other.checksum).is_none_or(|(was, is)| was == is)
     }
 }
 
@@ -98,21 +112,55 @@ fn is_in(list: &str, name: &str) -> bool {
     list.split(' ').any(|it| it.strip_suffix('*').map_or(it == name, |start| name.starts_with(start)))
 }
 
+/// Whether the value may stand in a timeline.
+fn is_harmless(name: &str, value: &str) -> bool {
+    let is_listed = is_in(HARMLESS, name) || is_in(EXECUTABLES, name) && Path::new(value).is_file();
+    value.is_empty() || is_listed && !has_secret(name, value)
+}
+
+/// The values that are not known to be harmless, and have the form of a password whatever their names are.
+pub(super) fn possible_passwords(environment: &Environment) -> impl Iterator<Item = &String> {
+    const LEAST_BYTES: usize = 8;
+
+    let has_form = |value: &str| {
+        let classes = [char::is_ascii_lowercase, char::is_ascii_uppercase, char::is_ascii_digit];
+        let is_mixed = classes.iter().all(|is_of_class| value.contains(|letter| is_of_class(&letter)));
+        is_mixed
+            && value.len() >= LEAST_BYTES
+            && !value.contains(' ')
+            && !value.starts_with(['/', '.'])
+            && !value.contains("://")
+    };
+    let others =
+        environment.iter().filter(|(name, _)| !is_in(HARMLESS, name) && !is_in("LC_* CARGO_PKG_*", name));
+    others.map(|(_, value)| value).filter(move |value| has_form(value))
+}
+
 impl Variables {
     pub(super) fn record(shell: &Environment) -> Self {
         let secrets = secrets_of(shell);
         let store = |name: &str, value: &str| {
-            // Output keeps a password such as `admin`, which is also a common word.
-            let has_secret_name = secrets_of(&[(name.to_owned(), "word".to_owned())].into()).has_word("word");
-            let is_secret = has_secret_name || secrets.masked(value) != value;
-            let is_path = value.split(':').all(|path| Path::new(path).exists());
-            if !is_secret && (is_path || value.len() <= SWITCH_BYTES || is_in(SETTINGS, name)) {
+            if is_harmless(name, value) && secrets.masked(value) == value {
                 Stored::Value(value.to_owned())
             } else {
-                Stored::Withheld(Outline::of(value, !is_secret || value.len() >= LONG_SECRET_BYTES))
+                Stored::Withheld(Outline::of(value))
             }
         };
         Self(shell.iter().map(|(name, value)| (name.clone(), store(name, value))).collect())
+    }
+
+    /// Removes the secrets that an earlier release has stored. Returns whether there were any.
+    pub(super) fn withhold_secrets(&mut self) -> bool {
+        let mut has_changed = false;
+        for (name, stored) in &mut self.0 {
+            if let Stored::Value(value) = stored
+                && has_secret(name, value)
+            {
+                *stored = Stored::Withheld(Outline::of(value));
+                has_changed = true;
+            }
+        }
+        has_changed
     }
 
     /// Only the settings of tools, and those that are `quoted` in the command.
@@ -161,10 +209,12 @@ impl Variables {
 
     pub(super) fn restore(&self, shell: &Environment) -> Environment {
         let value = |name: &str, stored: &Stored| match (stored, shell.get(name)) {
-            (Stored::Value(value), _) | (Stored::Withheld(_), Some(value)) => value.clone(),
-            (Stored::Withheld(outline), None) => "?".repeat(outline.bytes.into()),
+            (Stored::Value(value), _) | (Stored::Withheld(_), Some(value)) => Some(value.clone()),
+            // A tool would refuse a stand-in for its options. Only tests read what cargo says about their package.
+            (Stored::Withheld(_), None) if is_in(SETTINGS, name) && !name.starts_with("CARGO_PKG_") => None,
+            (Stored::Withheld(outline), None) => Some("?".repeat(outline.bytes.into())),
         };
-        self.0.iter().map(|(name, stored)| (name.clone(), value(name, stored))).collect()
+        self.0.iter().filter_map(|(name, stored)| Some((name.clone(), value(name, stored)?))).collect()
     }
 
     /// Messages that name the variables in which `shell` differs, apart from those that are `set`. A lean timeline was seen not to need

@@ -191,3 +191,23 @@ while True:
         assert!(!format!("{ended:?}").replace(pattern, "").contains("Zq9"), "{ended:?}");
     }
 }
+
+#[test]
+fn a_secret_of_the_command_line_or_the_shell_is_in_no_file() {
+    let cluster = r#"
+services:
+  app:
+    command: sh -c '[ -e saved ] && cat saved && exit 1; echo $$DB_PASSWORD > saved; exec sleep 99999'
+    environment: {DB_PASSWORD: '${DB_PASSWORD:-}${OTHER:-}'}
+x-faultrun: {faults: [kill]}"#;
+    let project = Project::new(cluster);
+    std::fs::create_dir(project.path("out")).unwrap();
+    let ended =
+        project.run(&format!("campaign --jobs 1 --set DB_PASSWORD=Swordfish {REPORTS}")).expect(1, &[]);
+    assert_masked(&project, &ended);
+    let in_cache = Command::new("grep").args(["-r", "Swordfish"]).arg(project.cache()).output().unwrap();
+    assert_eq!(in_cache.status.code(), Some(1), "{in_cache:?}");
+
+    project.run("replay 1 --set DB_PASSWORD=${DB_PASSWORD}").expect(2, &["export DB_PASSWORD=VALUE"]);
+    project.run("replay 1 --set OTHER=Swordfish").expect(2, &["timelines would record a secret"]);
+}

@@ -3,6 +3,6 @@
 #[test]
 fn the_sources_keep_their_layers() {
     let layers =
-        ["command", "flags", "secrets", "programs", "opened", "devices", "signals", "status", "test_output"];
+        ["command", "secrets", "flags", "programs", "opened", "devices", "signals", "status", "test_output"];
     test_support::layers::assert_kept(env!("CARGO_MANIFEST_DIR"), &layers);
 }

@@ -41,7 +41,7 @@ impl Outline {
     }
 
     fn read(flags: &ClusterFlags) -> Result<Self> {
-        let project = project::load(&flags.file, reading(flags).into())?;
+        let project = project::load(&flags.file, reading(flags)?.into())?;
         let root = Value::root(&project.root).fields(&project::KEYS)?;
         let (all, mut services) = (all_services(&project, &root)?, Vec::new());
         for (entry, role) in all.iter().zip(topology::roles(&root, &all, &[], &project.variables)?) {

@@ -11,7 +11,7 @@
 //!
 //! Invariants: a result from the cache equals the one that its runs would give, unless an unrelated file matters (`inputs`);
 //! a cache that cannot be read or written only costs
-//! time; a failure is never kept.
+//! time; a failure is never kept, nor anything of a cluster that has a secret from the shell.
 
 mod inputs;
 mod disks;
@@ -67,7 +67,9 @@ pub(crate) struct Steps {
 impl Steps {
     pub(crate) fn new(cluster: &Cluster) -> Self {
         let program = inputs::state_of_file(Path::new("/proc/self/exe"));
-        let cache = program.as_ref().and_then(|_| Cache::of_user().ok());
+        // A program can write a secret to its disk in any form, so no search of the disks would be enough.
+        let cache =
+            program.as_ref().filter(|_| !cluster.has_outer_secret).and_then(|_| Cache::of_user().ok());
         // `Debug` covers every field, also one that is added later. It shows an image as its digest.
         let description = format!("{program:?} {} {cluster:?}", machine());
         let description =

@@ -25,9 +25,9 @@ fn the_command_changes_copies_of_the_real_folders() {
 #[test]
 fn a_timeline_stores_no_secret_and_repeats_in_another_shell() {
     let project =
-        Project::empty().with("script", "ls -a; env | wc -c; echo $MODE $API_TOKEN $OLDPWD $1; false");
-    let secrets = "export API_TOKEN=swordfish DB_PASSWORD=admin OTHER=unrecognised;";
-    let test = format!("{secrets} MODE=bug faultrun test --seeds 1 --json all.json sh script $API_TOKEN");
+        Project::empty().with("script", "ls -a; env | wc -c; echo $RUST_LOG $API_TOKEN $OLDPWD $1; false");
+    let secrets = "export API_TOKEN=swordfish DB_PASSWORD=admin OTHER=unrecognised-and-long;";
+    let test = format!("{secrets} RUST_LOG=bug faultrun test --seeds 1 --json all.json sh script $API_TOKEN");
     let found = shell(&project, &test).expect(1, &["bug *** ***"]);
     let file = timeline(&found);
     let stored = project.read(file);
@@ -41,11 +41,10 @@ fn a_timeline_stores_no_secret_and_repeats_in_another_shell() {
 
     let replay = |before: &str| assert_repeats(&project, &format!("{secrets} {before}"), file);
     assert_eq!(replay("touch new.log; OLDPWD=/usr SHLVL=7 TMUX_PANE=%3").stderr, "");
-    replay("unset OTHER; MODE=ok API_TOKEN=swordfish").expect(1, &["changes them: MODE", "needs: OTHER"]);
-    replay("OTHER=Unrecognised").expect(1, &["old values: OTHER"]);
-    shell(&project, &format!("{secrets} faultrun replay {file} --set MODE=new")).expect(1, &["new ***"]);
-    shell(&project, "faultrun test --seeds 1 true --password=swordfish")
-        .expect(0, &["seems to contain a secret"]);
+    replay("unset OTHER; RUST_LOG=ok API_TOKEN=swordfish")
+        .expect(1, &["changes them: RUST_LOG", "needs: OTHER"]);
+    replay("OTHER=Unrecognised-and-long").expect(1, &["old values: OTHER"]);
+    shell(&project, &format!("{secrets} faultrun replay {file} --set RUST_LOG=new")).expect(1, &["new ***"]);
 }
 
 #[test]
@@ -79,4 +78,16 @@ fn a_virtual_environment_with_an_editable_install_applies() {
     let line = "mkdir work source; mv own.py source; python3 -m venv --without-pip venv; . venv/bin/activate
         echo $PWD/source > $(echo venv/lib/*/site-packages)/own.pth; cd work; faultrun test --seeds 1 python -m own";
     shell(&Project::empty().with("own.py", module), line).expect(0, &[]);
+}
+
+/// An interrupted `shrink` saves such a timeline.
+#[test]
+fn a_timeline_without_checksums_calls_no_program_the_same() {
+    let project = Project::empty().with("script", "false");
+    let found = shell(&project, "env -i \"$(command -v faultrun)\" test --seeds 1 sh script").expect(1, &[]);
+    let mut saved: Value = serde_json::from_str(&project.read(timeline(&found))).unwrap();
+    saved.as_object_mut().unwrap().remove("files_read").unwrap();
+
+    let project = project.with("bug.json", &saved.to_string()).with("script", "true");
+    shell(&project, "faultrun replay bug.json").expect(3, &["the program may have changed"]);
 }

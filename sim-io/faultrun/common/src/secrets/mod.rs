@@ -4,6 +4,9 @@
 //! a secret by its name or its form. Its source does not count: a run is the same with `--set` and with `.env`.
 #![expect(clippy::disallowed_methods, reason = "the files of secrets are real")]
 
+mod rules;
+mod commands;
+
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::Read;
@@ -15,17 +18,13 @@ use percent_encoding::percent_decode_str;
 use serde_json::Value;
 use sim_runtime::secrets::Secrets;
 
+pub use self::commands::{SEPARATOR, secret_places};
+use self::rules::{
+    is_hinted_key, is_identifier, is_in, is_secret_name, is_setting, looks_random, normalised,
+    password_of_address,
+};
 use crate::command::Environment;
 
-/// Endings of the name of a secret, as in `PGPASSWORD`.
-const ENDINGS: &str =
-    "password passwd pass passphrase _pwd _pw secret token apikey api_key access_key private_key secret_key";
-/// With one of these words anywhere in its name, a variable may also be a setting, as in `TOKEN_TTL`.
-const HINTS: &str =
-    "password pass pwd secret secrets token tokens key keys auth credential credentials salt cookie";
-/// Last words of the names of variables that identify something, and of other settings.
-const NAMES: &str = "user username name db database host hostname";
-const SETTINGS: &str = "file path dir method mode type algorithm prefix header version tag image";
 /// Switches, and passwords of examples that messages also have as words.
 const COMMON_WORDS: &str =
     "true false none null password pass secret token admin root user guest test example default";
@@ -53,6 +52,24 @@ impl Candidates {
     pub fn add_variable(&mut self, name: &str, value: &str) {
         self.add_pair(name, value);
         self.add_embedded(value);
+        // It can hold the options of a program.
+        self.add_places(value);
+    }
+
+    /// Adds the secrets in the words of a command.
+    pub fn add_command(&mut self, words: &[String]) {
+        self.add_places(&words.join(&SEPARATOR.to_string()));
+    }
+
+    fn add_places(&mut self, command: &str) {
+        let values = secret_places(command).into_iter().map(|place| &command[place]);
+        for value in values.filter(|value| !value.starts_with("/run/secrets/")) {
+            self.add_lines(value);
+            self.add_lines(&percent_decode_str(value).decode_utf8_lossy());
+            // A shell removes these, and a program may read only a part of the word as the secret.
+            self.add_lines(&value.replace(['\\', '"', '\''], ""));
+            self.add_lines(value.split([';', '&']).next().unwrap_or_default());
+        }
     }
 
     /// The contents of one of Compose's `secrets`.
@@ -103,16 +120,13 @@ impl Candidates {
     }
 
     fn add_pair(&mut self, name: &str, value: &str) {
-        let name = name.to_lowercase().replace(['-', '.'], "_");
-        let last_word = name.rsplit('_').next().unwrap_or_default();
-        let is_hinted = name.split('_').any(|word| is_in(HINTS, word));
-        let has_secret_name = ENDINGS.split(' ').any(|ending| name.ends_with(ending));
-        if is_in(NAMES, last_word) {
+        let name = normalised(name);
+        if is_identifier(&name) {
             self.public.insert(value.to_owned());
-        } else if has_secret_name && !value.starts_with("/run/secrets/") {
+        } else if is_secret_name(&name) && !value.starts_with("/run/secrets/") {
             self.add_lines(value);
-        } else if !is_in(SETTINGS, last_word) {
-            if is_hinted && may_be_key(value) {
+        } else if !is_setting(&name) {
+            if is_hinted_key(&name, value) {
                 self.add_lines(value);
             }
             let parts = value.split(|c: char| !c.is_ascii_alphanumeric() && !"-_+".contains(c));
@@ -142,36 +156,22 @@ impl Candidates {
 
 /// The secrets among the variables of a shell.
 pub fn secrets_of(environment: &Environment) -> Secrets {
+    secrets_of_command(&[], environment, &[])
+}
+
+/// The secrets in the `words` and the `environment` of a command, and `others`.
+pub fn secrets_of_command(words: &[String], environment: &Environment, others: &[String]) -> Secrets {
     let mut candidates = Candidates::default();
+    candidates.add_command(words);
     environment.iter().for_each(|(name, value)| candidates.add_variable(name, value));
+    others.iter().for_each(|secret| candidates.add_lines(secret));
     candidates.into_secrets()
 }
 
-/// Of `user:password@host`. An image with a digest and Kafka's `1@a:9093,2@b:9093` have that form, too.
-fn password_of_address(text: &str) -> Option<&str> {
-    let (login, host) = text.rsplit_once('@')?;
-    let (user, password) = login.split_once(':')?;
-    let is_list = user.contains('@') && password.contains(',');
-    (!is_list && !host.starts_with("sha256:")).then_some(password)
-}
-
-fn is_in(list: &str, word: &str) -> bool {
-    list.split(' ').any(|known| known == word)
-}
-
-/// False for a number, a word, a path and a URL.
-fn may_be_key(value: &str) -> bool {
-    let is_word = value.len() < 12 && value.chars().all(char::is_alphabetic);
-    let is_place = value.starts_with(['/', '.']) && !looks_random(value) || value.contains("://");
-    value.len() >= 8 && value.parse::<u64>().is_err() && !is_word && !is_place
-}
-
-/// Names such as `e2e-tests-database` and `release-2024-01` have fewer digits, or have them apart from their letters.
-fn looks_random(text: &str) -> bool {
-    let is_mixed =
-        |pair: &&[u8]| pair.iter().any(u8::is_ascii_digit) && pair.iter().any(u8::is_ascii_alphabetic);
-    let changes = text.as_bytes().windows(2).filter(is_mixed).count();
-    text.len() >= 12 && text.bytes().filter(u8::is_ascii_digit).count() >= 3 && changes >= 2
+/// Whether a variable is or contains a secret. That may be one which output keeps, such as `admin`.
+pub fn has_secret(name: &str, value: &str) -> bool {
+    let secrets = secrets_of(&[(name.to_owned(), value.to_owned())].into());
+    secrets.masked(value) != value || !secret_places(&format!("{name}={value}")).is_empty()
 }
 
 /// The secret itself, and those of its encoded forms that [`Secrets`] does not find by undoing escapes.

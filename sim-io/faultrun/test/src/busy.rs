@@ -22,11 +22,12 @@ use sim_runtime::work::{WORK_LIMIT, WorkLimit};
 
 use super::builds::Step;
 use super::harness::{self, Harness, target_of};
+use super::rust_tests;
 use super::seeds::UNDISTURBED;
+use super::signature::sign_if_endless;
 use super::simulation::TestCommand;
 use super::suite::Survey;
 use super::verdict::Verdict;
-use super::{known, rust_tests};
 
 /// What is known of such tests.
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
@@ -91,7 +92,7 @@ impl BusyTests {
         self.left_out.values().flatten().map(move |name| {
             let mut verdict =
                 if self.endless.contains(name) { of_endless_test(name) } else { of_busy_test(name, limit) };
-            known::sign(&mut verdict, Path::new(""), secrets);
+            sign_if_endless(&mut verdict, secrets);
             let view = self.views.get(name).map(|view| view.replace('\n', "\n  "));
             let note = "the seeds have run without this test".to_owned();
             verdict.details = verdict.details.notes(view.into_iter().chain([note]));

@@ -5,6 +5,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `variables` | the environment of the command, and how a timeline stores it |
+//! | `placeholders` | keeps the secrets of the command out of a timeline |
 //! | `file_times` | the times of the files in the checkout, and how a timeline stores them |
 //! | `recording` | all that a timeline needs from the shell that started the command |
 //! | `go` | builds the present code of a test from `go test -exec` again |
@@ -22,6 +23,8 @@
 //! | `nextest` | starts its tests without it |
 //! | `roster` | the tests that the runs of a search have named, and the programs that they have started |
 //! | `verdict` | the failures that an exit and its output show |
+//! | `statement` | the text at a line of the user's code |
+//! | `signature` | how a file of known failures names the failure of a test |
 //! | `known` | the failures that a project has accepted |
 //! | `rust_tests` | tests of Rust that hang, and panics of their tasks |
 //! | `nodes` | the tests that try to start nodes of their own |
@@ -37,6 +40,7 @@
 #![expect(clippy::disallowed_methods, reason = "the folder and the environment are real")]
 
 mod variables;
+mod placeholders;
 mod file_times;
 mod recording;
 mod go;
@@ -54,6 +58,8 @@ mod tokio_tasks;
 mod nextest;
 mod roster;
 mod verdict;
+mod statement;
+mod signature;
 mod known;
 mod rust_tests;
 mod nodes;

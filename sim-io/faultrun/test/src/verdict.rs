@@ -3,10 +3,11 @@
 use sim_cli::app::Repetition;
 use sim_io::Category;
 use sim_process::ProcessError;
-use sim_runtime::details::Details;
+use sim_runtime::details::{Details, UNKNOWN_CAUSE};
 use sim_runtime::rng::hash_name;
 
 use faultrun_common::status::explained;
+use faultrun_common::test_output::has_unread_failures;
 use faultrun_common::test_output::runners::{FailedTest, go_dump};
 
 /// The property of a failed test, whose shape is its name.
@@ -67,8 +68,30 @@ pub(super) fn of_error(
     whole.into_iter().chain(tests.into_iter().map(with_note)).collect()
 }
 
-pub(super) fn of_test(FailedTest { name, reason }: FailedTest<'_>, note: Option<String>) -> Verdict {
+pub(super) fn of_test(FailedTest { name, reason, .. }: FailedTest<'_>, note: Option<String>) -> Verdict {
+    let verdict = with_reason(name, &reason);
+    Verdict { details: verdict.details.notes(note), ..verdict }
+}
+
+/// The test `name` has failed for this `reason`.
+pub(super) fn with_reason(name: String, reason: &[&str]) -> Verdict {
     let quoted: String = reason.iter().flat_map(|line| ["\n  ", line]).collect();
-    let details = Details::new(format!("the test `{name}` fails{quoted}")).notes(note);
+    let details = Details::new(format!("the test `{name}` fails{quoted}"));
     Verdict { category: Category::Invariant, property: TEST, shape: name, details }
+}
+
+/// For the failures that the runner counts in `lines`, and that the `verdicts` lack. Known tests would otherwise explain the exit status.
+///
+/// It quotes no output, so that no pattern of a test matches it, and no pattern is offered for it.
+pub(super) fn of_unread_failures(verdicts: &[Verdict], lines: &[&str]) -> Option<Verdict> {
+    let are_all_of_tests = verdicts.iter().all(|verdict| verdict.property == TEST);
+    (are_all_of_tests && has_unread_failures(lines)).then(|| Verdict {
+        category: Category::Invariant,
+        property: "exit",
+        shape: format!("further failures{UNKNOWN_CAUSE}"),
+        details: Details::new(
+            "the runner counts more failures than faultrun can read in its output".to_owned(),
+        )
+        .advice(["`faultrun logs` shows them; let the runner print the name of each".to_owned()]),
+    })
 }

@@ -511,10 +511,8 @@ impl Tallied {
         let to_mark_as_known = match known::pattern_of(&self.failure) {
             Some(_) if self.known.is_some() => Vec::new(),
             Some(_) if !self.signatures.is_empty() => closing::patterns_for(&self.signatures),
-            // The kind of a test would also match the tests whose names begin with its own.
-            Some(_) if self.failure.property == FAILED_TEST => {
-                Vec::from_iter(self.failure.evidence.lines().next().map(str::to_owned))
-            }
+            // Its run has not ended. The name alone would accept every failure of the test.
+            Some(_) if self.failure.property == FAILED_TEST => Vec::new(),
             of_kind => Vec::from_iter(of_kind),
         };
         let Failure { shape: name, evidence, category, .. } = self.failure;

@@ -1,7 +1,14 @@
 //! Tells from its output that a test runner has ended before its last test. A pipe can hide the exit status of its crash.
 
+use super::{runners, totals};
+
+/// Whether the runner that has printed `lines` has not come to its end.
+pub fn has_stopped_early(lines: &[&str]) -> bool {
+    has_ended_early(&Vec::from_iter(runners::own_lines(lines)), totals::of_output(lines).is_some())
+}
+
 /// `has_totals` says whether the `lines` have the totals of a runner.
-pub(super) fn has_ended_early(lines: &[&str], has_totals: bool) -> bool {
+fn has_ended_early(lines: &[&str], has_totals: bool) -> bool {
     lacks_planned_tests(lines) || (!has_totals && lines.iter().any(|line| is_beginning(line)))
 }
 

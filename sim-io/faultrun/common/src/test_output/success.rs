@@ -5,7 +5,7 @@ use sim_runtime::counter::Counter;
 use sim_runtime::words::counted;
 use sim_runtime::{Handle, secrets};
 
-use super::early_end::has_ended_early;
+use super::early_end::has_stopped_early;
 use super::failed_totals::counts_failure;
 use super::pipelines::Pipelines;
 use super::totals::TestTotals;
@@ -34,7 +34,7 @@ impl Success {
         let failed_totals = failed_totals.map(|line| line.trim_matches(['=', ' ']).to_owned());
         let has_cached_package = lines.iter().any(|line| totals::is_cached_package(line));
         let totals = totals::of_output(&lines);
-        let has_ended_early = has_ended_early(&Vec::from_iter(runners::own_lines(&lines)), totals.is_some());
+        let has_ended_early = has_stopped_early(&lines);
         Self { totals, failed_test, failed_totals, has_ended_early, hidden_failure: None, has_cached_package }
     }
 

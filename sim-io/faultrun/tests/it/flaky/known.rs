@@ -196,3 +196,82 @@ fn the_file_of_release_3337ca0a_still_accepts_its_failure() {
     let project = Project::empty().with("test_bank.py", &stored("test_bank.py")).with(FILE, &stored(FILE));
     shell(&project, "faultrun test --seeds 2 -- python3 -m unittest -v").expect(0, &["known: test_transfer"]);
 }
+
+#[needs(python3)]
+#[test]
+fn a_known_check_hides_no_other_call_of_its_helper_and_no_other_subtest() {
+    let source = "import os, unittest
+class Bank(unittest.TestCase):
+    def check(self, got, want):
+        self.assertEqual(got, want, os.path.abspath('data'))
+    def test_transfer(self):
+        self.check(os.path.exists('broken'), False)
+        self.check(1, 2)
+    def test_sizes(self):
+        for size in 'ab':
+            with self.subTest(size=size):
+                self.assertTrue(size == 'b' and not os.path.exists('broken'))
+";
+    let search = |project: &Project| shell(project, "faultrun test --seeds 1 -- python3 -m unittest");
+    let project = Project::empty().with("test_bank.py", source);
+    let lines = offered(&search(&project).expect(1, &["at `self.check(1, 2)`, in `self.assertEqual("]));
+    assert!(lines.contains(": AssertionError data\n") && lines.contains("for `(size='a')`"), "{lines}");
+
+    let project = project.with(FILE, &lines);
+    search(&project).expect(0, &[]);
+    let project = project.with("broken", "");
+    search(&project).expect(1, &["\nfailed: test_transfer", "\nfailed: test_sizes", "\nknown: test_sizes"]);
+
+    // Earlier releases have offered the statement in the helper.
+    let former = "fails at `self.assertEqual(got, want, os.path.abspath('data'))`: AssertionError";
+    let former = format!("the test `test_transfer (test_bank.Bank.test_transfer)` {former}");
+    search(&project.with(FILE, &former)).expect(1, &["\nknown: test_transfer"]);
+}
+
+#[test]
+fn a_known_check_hides_no_other_without_a_stack() {
+    let go = "func TestA(t *testing.T) {\nt.Log(\"begins\")\nt.Error(\"old\")\nt.Error(\"new\")\n}";
+    let rust = "fn check(got: u8) {\nassert_eq!(got, 0);\n}\n#[test]\nfn gets() {}";
+    let of_go = "--- FAIL: TestA (0s)\n    a_test.go:2: begins\n    a_test.go:3: old\n";
+    let of_rust =
+        "running 1 test\nthread 'gets' panicked at unit.rs:2:1:\nfailed\n left: 1\ntest gets ... FAILED\n";
+
+    for (old, new) in
+        [(of_go, format!("{of_go}    a_test.go:4: new\n")), (of_rust, of_rust.replace("left: 1", "left: 10"))]
+    {
+        let search = |project: &Project| shell(project, "faultrun test --seeds 1 sh check");
+        let project = failing(old).with("a_test.go", go).with("unit.rs", rust);
+        let lines = offered(&search(&project).expect(1, &[]));
+        assert_eq!(lines.lines().count(), 1, "{lines}");
+
+        let project = project.with(FILE, &lines);
+        search(&project).expect(0, &[]);
+        search(&project.with("tap", &new)).expect(1, &["\nfailed: "]);
+    }
+}
+
+#[test]
+fn a_known_failure_explains_only_itself() {
+    let search = |output: &str| {
+        shell(&failing(output).with(FILE, "the test `t.py::old` fails"), "faultrun test --seeds 1 sh check")
+    };
+    let old = "FAILED t.py::old - assert 0\n";
+    search(&format!("{old}1 failed, 1 passed in 0.1s\n")).expect(0, &[]);
+
+    let subtest = "SUBFAILED(size=2) t.py::sizes - assert 0\n";
+    search(&format!("{old}{subtest}2 failed, 1 passed in 0.1s\n")).expect(1, &["\nfailed: t.py::sizes"]);
+    let unread = search(&format!("{old}2 failed, 1 passed in 0.1s\n")).expect(1, &["counts more failures"]);
+    assert!(!unread.stdout.contains("to accept"), "{unread:?}");
+    search(&format!("== test session starts ==\n{old}")).expect(3, &["cut 1 of 1"]);
+}
+
+#[test]
+fn the_file_may_have_a_byte_order_mark() {
+    let project = failing("1..2\nok 1 - steady\nnot ok 2 - café\n");
+    let text = "\u{feff}the test `café` fails\r\n";
+    let utf_16 = |bytes: fn(u16) -> [u8; 2]| Vec::from_iter(text.encode_utf16().flat_map(bytes));
+    for bytes in [text.into(), utf_16(u16::to_le_bytes), utf_16(u16::to_be_bytes)] {
+        std::fs::write(project.path(FILE), bytes).unwrap();
+        shell(&project, "faultrun test --seeds 1 sh check").expect(0, &["known: café"]);
+    }
+}

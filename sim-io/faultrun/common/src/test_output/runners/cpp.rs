@@ -40,12 +40,15 @@ pub(super) fn ctest<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
             || is_verbose_start(line)
     };
     let output = until(at.rest(), is_end);
-    let message = match super::failures(output).into_iter().find(|inner| !inner.reason.is_empty()) {
-        Some(inner) => inner.reason,
+    let inner = super::failed_tests(output);
+    let message = match inner.iter().find(|inner| !inner.reason.is_empty()) {
+        Some(inner) => inner.reason.clone(),
         None => from_first_error(output).to_vec(),
     };
 
-    let failure = Failure::new(name).message(message);
+    // An executable with many tests is one test of ctest.
+    let checks = inner.into_iter().flat_map(|test| test.reports).map(|report| report.reason).collect();
+    let failure = Failure { checks, ..Failure::new(name).message(message) };
     let is_explained = outcome == "Failed" && !failure.reason.is_empty();
     Some(if is_explained { failure } else { failure.place(Some(outcome)) })
 }
@@ -97,9 +100,10 @@ pub(super) fn google_test<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let output = &at.above()[start..];
 
     let is_place = |line: &str| line.ends_with(": Failure");
-    let [place, message @ ..] = &output[until(output, is_place).len()..] else {
-        return Some(Failure::new(name));
+    let check = |start: usize| {
+        let place = output[start].strip_suffix(": Failure").filter(|place| *place != "unknown file");
+        Failure::new(name).message(until(&output[start + 1..], is_place).iter().copied()).place(place).reason
     };
-    let place = place.strip_suffix(": Failure").filter(|place| *place != "unknown file");
-    Some(Failure::new(name).message(until(message, is_place).iter().copied()).place(place))
+    let checks = Vec::from_iter((0..output.len()).filter(|index| is_place(output[*index])).map(check));
+    Some(Failure { reason: checks.first().cloned().unwrap_or_default(), checks, ..Failure::new(name) })
 }

@@ -28,16 +28,48 @@ pub(super) fn result<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     }
 
     let failure = Failure::new(name).label(name.split('/').next()?);
-    let nested = at.nested();
-    let following = &at.below()[nested.len()..];
+    let messages = messages_of(at, name);
+    // A parent is no failed test, but it can have a failed check of its own.
+    let previous = at.earlier(&FAILURE).and_then(|previous| Some((previous, failed_name(previous.line())?)));
+    let parent =
+        previous.filter(|(_, parent)| name.strip_prefix(parent).is_some_and(|rest| rest.starts_with('/')));
+    let of_parent = parent.map(|(parent, name)| messages_of(parent, name)).unwrap_or_default();
+    let mut checks = Vec::from_iter(each_message(&messages).chain(each_message(&of_parent)));
+
+    let following = &at.below()[at.nested().len()..];
     if let Some(panic) = own_panic(following) {
-        return Some(failure.message([panic]).place(own_frame(following)));
+        let failure = failure.message([panic]).stack(own_frames(following));
+        checks.insert(0, failure.reason.clone());
+        return Some(Failure { checks, ..failure });
     }
 
+    // The first check is that with which the reason begins.
+    let failure = failure.message(last_messages(messages));
+    let first = checks.iter().position(|check| check.first() == failure.reason.first());
+    checks.rotate_left(first.unwrap_or(0));
+    Some(Failure { checks, ..failure })
+}
+
+/// The lines that the test with its result `at` has logged.
+fn messages_of<'a>(at: Position<'a, '_>, name: &str) -> Vec<&'a str> {
     let verbose =
         until(at.since(at.earlier_with(&TITLE, name)), |line| line.starts_with("=== ") || is_result(line));
-    let messages = verbose.iter().chain(until(nested, is_result)).filter(|line| line.starts_with(' '));
-    Some(failure.message(last_messages(messages.copied().collect())))
+    verbose
+        .iter()
+        .chain(until(at.nested(), is_result))
+        .filter(|line| line.starts_with(' '))
+        .copied()
+        .collect()
+}
+
+fn each_message<'a>(lines: &[&'a str]) -> impl Iterator<Item = Vec<&'a str>> {
+    let messages = lines.chunk_by(|_, next| !begins_message(next)).filter(|lines| begins_message(lines[0]));
+    messages.map(|lines| Failure::default().message(lines.iter().copied()).reason)
+}
+
+/// `pool_test.go:20: both got port 1`
+fn begins_message(line: &str) -> bool {
+    line.split_whitespace().next().is_some_and(|word| word.contains(".go:") && word.ends_with(':'))
 }
 
 /// Go recovers from the panic of a test to print its result. Any other panic in these lines only follows by chance.
@@ -59,23 +91,21 @@ fn is_result(line: &str) -> bool {
 
 /// Logs and errors look alike, but a fatal error is last. No message loses its beginning.
 fn last_messages(mut lines: Vec<&str>) -> Vec<&str> {
-    let is_start = |line: &str| {
-        line.split_whitespace().next().is_some_and(|word| word.contains(".go:") && word.ends_with(':'))
-    };
-    let starts: Vec<usize> = (0..lines.len()).filter(|&index| is_start(lines[index])).collect();
+    let starts: Vec<usize> = (0..lines.len()).filter(|&index| begins_message(lines[index])).collect();
     let first = starts.iter().find(|&start| lines.len() - start <= QUOTED_LINES).or(starts.last());
     lines.split_off(first.copied().unwrap_or(0))
 }
 
-/// The innermost frame outside the standard library and other modules.
-fn own_frame<'a>(stack: &[&'a str]) -> Option<&'a str> {
+/// The frames outside the standard library and other modules, the innermost first.
+fn own_frames<'a>(stack: &'a [&'a str]) -> impl Iterator<Item = &'a str> {
     let frames = stack.iter().filter(|line| line.starts_with('\t') && line.contains(".go:"));
     let root = frames.clone().find_map(|frame| frame.split_once("/src/testing/")).map(|(root, _)| root);
     let library = root.map(|root| format!("{root}/src/"));
 
-    let is_library =
-        |frame: &str| frame.contains("/pkg/mod/") || library.as_ref().is_some_and(|it| frame.starts_with(it));
-    frames.copied().find(|frame| !is_library(frame))?.split(" +0x").next()
+    let is_library = move |frame: &str| {
+        frame.contains("/pkg/mod/") || library.as_ref().is_some_and(|it| frame.starts_with(it))
+    };
+    frames.copied().filter(move |frame| !is_library(frame)).filter_map(|frame| frame.split(" +0x").next())
 }
 
 /// `panic: test timed out after 10m0s`. The failed test is the first one that still runs.
@@ -95,7 +125,7 @@ pub(super) fn timeout<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
 
     stacks.filter(is_running).find_map(|stack| {
         let name = stack.iter().rev().find_map(|call| test_function(call))?;
-        Some(Failure::new(name).message([at.line()]).place(own_frame(stack)))
+        Some(Failure::new(name).message([at.line()]).place(own_frames(stack).next()))
     })
 }
 

@@ -74,12 +74,14 @@ fn with_trace<'a>(failure: Failure<'a>, trace: &'a [&'a str]) -> Failure<'a> {
     let message = message.iter().map(|line| line.trim_start().trim_start_matches("=> "));
 
     let class = failure.name.rsplit_once('.').map_or(&*failure.name, |(class, _)| class);
-    let first_frame = |is_wanted: &dyn Fn(&str) -> bool| {
-        trace.iter().copied().find(|line| function(line).is_some_and(is_wanted))
+    let frames = |is_wanted: &dyn Fn(&str) -> bool| {
+        Vec::from_iter(trace.iter().copied().filter(|line| function(line).is_some_and(is_wanted)))
     };
-    let place = first_frame(&|function| function.starts_with(class))
-        .or_else(|| first_frame(&|function| !starts_with_any(function, &LIBRARIES)));
-    failure.message(message).place(place)
+    let mut own = frames(&|function| function.starts_with(class));
+    if own.is_empty() {
+        own = frames(&|function| !starts_with_any(function, &LIBRARIES));
+    }
+    failure.message(message).stack(own.into_iter())
 }
 
 /// The function in `at com.example.Pool.get(Pool.java:7)`. JUnit 5 omits `at`.

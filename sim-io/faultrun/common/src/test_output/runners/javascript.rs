@@ -64,7 +64,7 @@ pub(super) fn vitest_progress<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let timed = test.strip_suffix("ms").and_then(|rest| rest.rsplit_once(' '));
     let test = timed.filter(|(_, time)| is_number(time)).map_or(test, |(test, _)| test);
     let message = at.nested().iter().filter_map(|line| line.trim_start().strip_prefix("→ "));
-    Some(Failure::new(format!("{file} > {test}")).message(message))
+    Some(Failure::new(format!("{file} > {test}")).message(message).of_progress())
 }
 
 /// `  1) pool`, with a line for each inner suite and for the test. The last title ends with a colon.
@@ -115,7 +115,7 @@ pub(super) fn mocha_progress<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
         suite = suite.earlier_with(&INDENTATION, &" ".repeat(depth))?;
         titles.insert(0, suite.line().trim_start());
     }
-    Some(Failure::new(titles.join(" ")).label(test))
+    Some(Failure::new(titles.join(" ")).label(test).of_progress())
 }
 
 /// `  1) pool.spec.js:2:1 › gets ────`

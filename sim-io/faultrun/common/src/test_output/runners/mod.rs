@@ -24,8 +24,11 @@ mod tap;
 mod namesakes;
 mod summary;
 mod named;
+mod reports;
 #[cfg(test)]
 mod tests;
+
+use std::collections::BTreeSet;
 
 pub use self::failure::Failure;
 pub use self::go::go_dump;
@@ -33,10 +36,11 @@ use self::landmarks::Landmarks;
 pub use self::named::named_results;
 pub(super) use self::namesakes::shared_names;
 use self::position::Position;
+pub use self::reports::Report;
 use self::summary::Summary;
 pub(super) use self::summary::pytest_counts;
 
-/// Each failure is compared with those before it.
+/// Each failure is compared with those before it. Further ones count as unread.
 const MOST_FAILURES: usize = 2_000;
 
 /// A test that a runner reports as failed.
@@ -46,6 +50,8 @@ pub struct FailedTest<'a> {
     pub name: String,
     /// The message, and then the place in the user's code. Empty if the runner has printed neither.
     pub reason: Vec<&'a str>,
+    /// Each way in which it has failed, as in several subtests. The first one has the beginning of `reason`.
+    pub reports: Vec<Report<'a>>,
 }
 
 type FailureReader = for<'a> fn(Position<'a, '_>) -> Option<Failure<'a>>;
@@ -84,36 +90,90 @@ const RETRY_READERS: &[RetryReader] =
 
 /// Each failed test once. The tests of a runner keep their order.
 pub fn failed_tests<'a>(lines: &'a [&'a str]) -> Vec<FailedTest<'a>> {
-    failures(lines).into_iter().map(|Failure { name, reason, .. }| FailedTest { name, reason }).collect()
+    let test = |entries: Vec<Failure<'a>>| {
+        let fullest = &entries[fullest(&entries)];
+        FailedTest {
+            name: fullest.name.clone(),
+            reason: fullest.reason.clone(),
+            reports: reports::of(fullest, &entries),
+        }
+    };
+    read(lines).tests.into_iter().map(test).collect()
 }
 
 /// The same tests as [`failed_tests`], with what the shape of a failure needs.
 pub fn failures<'a>(lines: &'a [&'a str]) -> Vec<Failure<'a>> {
+    let failure = |mut entries: Vec<Failure<'a>>| {
+        let reason = entries[fullest(&entries)].reason.clone();
+        Failure { reason, ..entries.swap_remove(0) }
+    };
+    read(lines).tests.into_iter().map(failure).collect()
+}
+
+/// The number of failures that were read, as the totals of a runner count them. `None` if there are too many to read.
+pub(super) fn count_failures(lines: &[&str]) -> Option<u64> {
+    let Entries { tests, parents, is_cut } = read(lines);
+    let is_listed = |entry: &&Failure<'_>| !entry.is_progress && !entry.reason.is_empty();
+    let count = |entries: &Vec<Failure<'_>>| {
+        let parts = BTreeSet::from_iter(entries.iter().map(|entry| (entry.subtest, entry.is_error)));
+        entries.iter().filter(is_listed).count().max(parts.len()) as u64
+    };
+    (!is_cut).then(|| tests.iter().map(count).sum::<u64>() + parents)
+}
+
+/// What the readers have found.
+#[derive(Default)]
+struct Entries<'a> {
+    /// For each name. A runner names a failed test in its progress, its report and its summary, and for each subtest.
+    tests: Vec<Vec<Failure<'a>>>,
+    /// The number of tests that have failed only by their subtests.
+    parents: u64,
+    is_cut: bool,
+}
+
+impl<'a> Entries<'a> {
+    fn add(&mut self, failure: Failure<'a>) {
+        match self.tests.iter_mut().find(|entries| entries[0].name == failure.name) {
+            Some(entries) => entries.push(failure),
+            None if !failure.name.is_empty() => self.tests.push(vec![failure]),
+            None => {}
+        }
+    }
+}
+
+fn read<'a>(lines: &'a [&'a str]) -> Entries<'a> {
     let first_suspect = first_suspect_line(lines);
     let landmarks = Landmarks::default();
     let suspects = quotes::unquoted(lines).filter(|index| *index >= first_suspect);
     let positions = Vec::from_iter(suspects.map(|index| Position::new(lines, index, &landmarks)));
 
-    let mut failures: Vec<Failure<'a>> = Vec::new();
-    for failure in python::pytest(&positions, MOST_FAILURES) {
-        add(&mut failures, failure);
-    }
+    let of_pytest = python::pytest(&positions, MOST_FAILURES);
+    let mut entries = Entries { is_cut: of_pytest.len() >= MOST_FAILURES, ..Entries::default() };
+    of_pytest.into_iter().for_each(|failure| entries.add(failure));
 
     let mut distinct_names = namesakes::distinct_names(lines);
     let mut count = 0;
     for at in positions {
         if let Some(name) = RETRY_READERS.iter().find_map(|read| read(at)) {
-            failures.retain(|failure| failure.name != name);
+            entries.tests.retain(|entries| entries[0].name != name);
         } else if let Some(failure) = FAILURE_READERS.iter().find_map(|read| read(at)) {
             let name = distinct_names.remove(&at.index).unwrap_or(failure.name);
-            add(&mut failures, Failure { name, ..failure });
+            entries.add(Failure { name, ..failure });
             count += 1;
+        } else if tap::is_failed(at.line()) || node::may_be_failed_parent(at) {
+            entries.parents += 1;
         }
         if count == MOST_FAILURES {
+            entries.is_cut = true;
             break;
         }
     }
-    failures
+    entries
+}
+
+/// The index of the first entry with the longest reason.
+fn fullest(entries: &[Failure<'_>]) -> usize {
+    (0..entries.len()).rev().max_by_key(|index| entries[*index].reason.len()).expect("a test has an entry")
 }
 
 /// If all summaries report success, a failure above the last one is only text that a test has printed.
@@ -121,15 +181,6 @@ fn first_suspect_line(lines: &[&str]) -> usize {
     let summaries = summary::all(lines);
     let have_all_passed = summaries.iter().all(|(_, summary)| !summary.has_failed());
     summaries.iter().map(|(index, _)| *index).max().filter(|_| have_all_passed).unwrap_or(0)
-}
-
-/// A runner names a failed test in its progress, its report and its summary. The fullest reason is kept.
-fn add<'a>(failures: &mut Vec<Failure<'a>>, failure: Failure<'a>) {
-    match failures.iter_mut().find(|known| known.name == failure.name) {
-        Some(known) if failure.reason.len() > known.reason.len() => known.reason = failure.reason,
-        None if !failure.name.is_empty() => failures.push(failure),
-        _ => {}
-    }
 }
 
 /// The lines without the output of tests that a runner quotes.

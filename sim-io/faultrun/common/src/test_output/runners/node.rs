@@ -21,7 +21,7 @@ pub(super) fn result<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
 
     let is_excused = timed.is_none() && test.contains(" # ");
     let is_parent = match error.first() {
-        Some(line) => line.ends_with(" subtest failed'") || line.ends_with(" subtests failed'"),
+        Some(line) => blames_subtests(line),
         None => timed.is_some_and(|name| at.earlier_with(&SUITE, name).is_some()),
     };
     if is_excused || is_parent || place.is_none() && timed.is_none() {
@@ -36,7 +36,7 @@ pub(super) fn result<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
         }
     }
     let failure = with_error(failure, error);
-    Some(if own_frame(error).is_none() { failure.place(place) } else { failure })
+    Some(if own_frames(error).next().is_none() { failure.place(place) } else { failure })
 }
 
 /// Node reports a whole file whose process has crashed, below the output of that process.
@@ -75,13 +75,13 @@ fn without_time(test: &str) -> Option<&str> {
 /// `error` has a message, perhaps an excerpt of the source, and a stack.
 pub(super) fn with_error<'a>(failure: Failure<'a>, error: &'a [&'a str]) -> Failure<'a> {
     let message = until(error, |line| is_frame(line) || is_source(line));
-    failure.message(message.iter().copied()).place(own_frame(error))
+    failure.message(message.iter().copied()).stack(own_frames(error))
 }
 
-fn own_frame<'a>(error: &[&'a str]) -> Option<&'a str> {
-    let frame = error.iter().find(|line| is_frame(line) && is_own_frame(line))?;
+fn own_frames<'a>(error: &'a [&'a str]) -> impl Iterator<Item = &'a str> {
+    let frames = error.iter().filter(|line| is_frame(line) && is_own_frame(line));
     // The properties of the error follow its last frame.
-    Some(frame.trim_end_matches(" {"))
+    frames.map(|frame| frame.trim_end_matches(" {"))
 }
 
 fn is_frame(line: &str) -> bool {
@@ -96,4 +96,16 @@ pub(super) fn is_own_frame(frame: &str) -> bool {
 /// `> 3 | expect(a).toBe(b)`
 fn is_source(line: &str) -> bool {
     line.split_once('|').is_some_and(|(number, _)| is_number(number.trim_matches([' ', '>'])))
+}
+
+/// Whether `line` may be the result of a test that has failed only by its subtests. The totals count those, too.
+pub(super) fn may_be_failed_parent(at: Position<'_, '_>) -> bool {
+    let line = at.line().trim_start();
+    // Older releases end a parent with its heading.
+    let name = line.strip_prefix(FAILED).or(line.strip_prefix(HEADING)).and_then(without_time);
+    name.is_some_and(|name| at.earlier_with(&SUITE, name).is_some() || blames_subtests(at.next()))
+}
+
+fn blames_subtests(error: &str) -> bool {
+    error.ends_with(" subtest failed'") || error.ends_with(" subtests failed'")
 }

@@ -17,10 +17,10 @@ pub(super) fn phpunit<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let report =
         until(at.below(), |line| entry(line).is_some() || ["--", "FAILURES!", "ERRORS!"].contains(&line));
     let is_frame = |line: &str| line.rsplit_once(".php:").is_some_and(|(_, number)| is_number(number));
-    let place = report.iter().copied().find(|line| is_frame(line) && !line.contains("/vendor/"));
+    let frames = report.iter().copied().filter(|line| is_frame(line) && !line.contains("/vendor/"));
     // The values of a data set follow the name.
     let name = test.split(" (").next()?;
-    Some(Failure::new(name).message(until(report, is_frame).iter().copied()).place(place))
+    Some(Failure::new(name).message(until(report, is_frame).iter().copied()).stack(frames))
 }
 
 fn entry(line: &str) -> Option<&str> {

@@ -16,15 +16,15 @@ pub(super) fn rspec<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let report = at.since(at.earlier_with(&ENTRY, name));
     let report = until(report, |line| indentation(line) <= 2);
     let is_frame = |line: &str| line.trim_start().starts_with("# ");
-    let place = report.iter().copied().find(|line| is_frame(line) && !is_library(line));
+    let frames = report.iter().copied().filter(|line| is_frame(line) && !is_library(line));
 
     // The report begins with the source of the expectation.
     let message = match until(report, is_frame) {
         [source, rest @ ..] if source.contains("Failure/Error: ") && !rest.is_empty() => rest,
         all => all,
     };
-    let place = place.map(|frame| frame.trim_start_matches([' ', '#']));
-    Some(Failure::new(name).label(location).message(message.iter().copied()).place(place))
+    let frames = frames.map(|frame| frame.trim_start_matches([' ', '#']));
+    Some(Failure::new(name).label(location).message(message.iter().copied()).stack(frames))
 }
 
 /// `PoolTest#test_gets [pool_test.rb:4]:`, below `1) Failure:`. Rails omits the number.
@@ -45,15 +45,19 @@ pub(super) fn minitest<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     };
     let report = until(at.below(), is_end);
     let is_frame = |line: &str| line.starts_with("    ") && line.contains(":in ");
-    let frame = report.iter().copied().find(|line| is_frame(line) && !is_library(line));
-    Some(Failure::new(name).message(until(report, is_frame).iter().copied()).place(place.or(frame)))
+    let frames = report.iter().copied().filter(|line| is_frame(line) && !is_library(line));
+    Some(
+        Failure::new(name)
+            .message(until(report, is_frame).iter().copied())
+            .stack(place.into_iter().chain(frames)),
+    )
 }
 
 /// `PoolTest#test_gets = 0.01 s = F`
 pub(super) fn minitest_progress<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let timed = at.line().strip_suffix(" s = F").or(at.line().strip_suffix(" s = E"))?;
     let (name, _) = timed.rsplit_once(" = ").filter(|(name, _)| name.contains("#test_"))?;
-    Some(Failure::new(name))
+    Some(Failure::new(name).of_progress())
 }
 
 fn without_number(line: &str) -> &str {

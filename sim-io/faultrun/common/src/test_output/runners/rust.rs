@@ -36,7 +36,7 @@ pub(super) fn libtest_progress<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> 
         start.strip_prefix("test ")?.strip_suffix(" ... ")?
     };
 
-    Some(of_uncaptured(without_mode(test), at))
+    Some(of_uncaptured(without_mode(test), at).of_progress())
 }
 
 fn started_test(line: &str) -> Option<&str> {

@@ -80,8 +80,18 @@ pub(super) fn result<'a>(at: Position<'a, '_>) -> Option<Failure<'a>> {
     let (fields, stack) = report.split_at(until(report, |line| plain(line).starts_with("stack:")).len());
     let fields = fields.iter().map(|line| plain(line)).filter(|line| !starts_with_any(line, &ROUTINE));
     let (places, message): (Vec<_>, Vec<_>) = fields.partition(|line| starts_with_any(line, &PLACES));
-    let frame = stack.iter().map(|line| plain(line)).find(|line| is_own_frame(line));
-    Some(failure.message(message).place(frame.or(places.first().copied())))
+    let frames = Vec::from_iter(stack.iter().map(|line| plain(line)).filter(|line| is_own_frame(line)));
+    let failure = failure.message(message);
+    Some(if frames.is_empty() {
+        failure.place(places.first().copied())
+    } else {
+        failure.stack(frames.into_iter())
+    })
+}
+
+/// Whether it is the result of a failed test. If [`result`] passes over it, that has failed only by its subtests.
+pub(super) fn is_failed(line: &str) -> bool {
+    failed_name(plain(line)).is_some()
 }
 
 /// Subtests are indented. They precede their parent, or follow it between braces.

@@ -7,6 +7,7 @@ use sim_runtime::rng::Stream;
 
 use super::failure::QUOTED_LINES;
 use super::*;
+use crate::test_output::has_unread_failures;
 
 const FILES: [&str; 9] = [
     include_str!("samples/cpp.txt"),
@@ -65,6 +66,67 @@ fn totals_count_no_failure_that_was_repeated_or_quoted() {
 }
 
 #[test]
+fn each_failure_that_a_runner_counts_is_read() {
+    for Sample { command, output, .. } in samples().into_iter().filter(|it| !it.command.contains("crash")) {
+        assert!(!has_unread_failures(&output) || failed_tests(&output).is_empty(), "{command}");
+    }
+}
+
+#[test]
+fn a_counted_failure_without_a_name_is_unread() {
+    for totals in [
+        "== @ failed, 1 passed in 0.1s ==",
+        "FAILED (errors=@, expected failures=7)",
+        "test result: FAILED. 1 passed; @ failed; 0 ignored",
+        "     Summary [ 0.1s] 3 tests run: 1 passed, @ timed out",
+        "# fail @",
+        "Tests:       @ failed, 1 passed, 3 total",
+        "     Errors  @ errors",
+        "  @ failing",
+        "  @ failed",
+        "[ERROR] Tests run: 3, Failures: 0, Errors: @, Skipped: 0",
+        "[         @ containers failed     ]",
+        "33% tests passed, @ tests failed out of 3",
+        " @ FAILED TESTS",
+        "3 examples, 0 failures, @ errors occurred outside of examples",
+        "Tests: 3, Assertions: 3, Failures: @.",
+    ] {
+        let is_unread = |count| has_unread_failures(&["not ok 1 - a", &totals.replace('@', count)]);
+        assert!(!is_unread("1") && is_unread("2"), "{totals}");
+    }
+
+    let package = ["--- FAIL: TestA (0s)", "--- FAIL: TestB (0s)", "FAIL\tpool\t0.1s"];
+    assert!(!has_unread_failures(&package));
+    assert!(has_unread_failures(&[&package[..], &["FAIL\tshop [build failed]"]].concat()));
+    assert!(has_unread_failures(&["not ok 1 - a"; MOST_FAILURES + 1]));
+}
+
+#[test]
+fn each_failed_check_of_a_test_has_a_report() {
+    for (output, expected) in [
+        ("--- FAIL: TestA (0s)|    a_test.go:3: one|        more|    a_test.go:4: two", 2),
+        ("--- FAIL: TestA (0s)|    a_test.go:3: own|    --- FAIL: TestA/b (0s)|        a_test.go:4: two", 2),
+        (
+            "[ RUN      ] A.B|a.cc:3: Failure|one|a.cc:4: Failure|two|[  FAILED  ] A.B (0 ms)|[  FAILED  ] A.B",
+            2,
+        ),
+        ("FAILED t.py::a - assert 0|ERROR t.py::a - OSError|SUBFAILED[x - y] (i=1) t.py::a - assert 0", 3),
+        (
+            "= FAILURES =|_ a (<subtest>) _|E x|t.py:1: A|_ a (<subtest>) _|E x|t.py:2: A|SUBFAILED(<subtest>) t.py::a|SUBFAILED(<subtest>) t.py::a",
+            2,
+        ),
+        ("t.py::a FAILED [100%]|FAILED t.py::a - assert 0", 1),
+    ] {
+        let lines = Vec::from_iter(output.split('|'));
+        assert_eq!(
+            Vec::from_iter(failed_tests(&lines).iter().map(|test| test.reports.len())),
+            [expected],
+            "{output}"
+        );
+    }
+}
+
+#[test]
 fn a_runner_that_passes_hides_no_failure_of_another() {
     let names = |output: &[&str]| Vec::from_iter(failed_tests(output).into_iter().map(|test| test.name));
     let success = ["test result: ok. 1 passed; 0 failed"];
@@ -112,6 +174,8 @@ fn any_output_gives_names_and_short_reasons() {
         let longer_names = Vec::from_iter(namesakes::distinct_names(&output).into_values());
         let is_known = |name: &String| text.contains(name) || longer_names.contains(name);
         assert!(named_results(&output).iter().all(|result| is_known(&result.name)), "{text}");
+        assert!(tests.iter().all(|test| !test.reports.is_empty()), "{text}");
+        has_unread_failures(&output);
         assert!(go_dump(&output).is_none_or(|dump| !dump.is_empty()), "{text}");
     }
 }

@@ -38,7 +38,8 @@ fn a_full_disk_behind_standard_output_is_an_error() {
         let full = File::options().write(true).open("/dev/full").expect("Linux has it");
         let output = command(args).stdout(full).output().expect("it starts");
         let error = stderr(&output);
-        assert_eq!(output.status.code(), Some(2), "{args:?}: {error}");
+        let status = if args.contains(&"canary") { 1 } else { 2 };
+        assert_eq!(output.status.code(), Some(status), "{args:?}: {error}");
         let told = error.lines().filter(|line| line.starts_with("error: cannot write ")).count();
         assert_eq!(told, 1, "{args:?}: {error}");
     }
@@ -78,7 +79,8 @@ fn a_full_disk_leaves_the_old_file_and_nothing_else() {
             fs::write(&old, earlier).expect("written");
             let output = on_a_full_disk(args);
             let error = stderr(&output);
-            assert_eq!(output.status.code(), Some(2), "{args:?}: {error}");
+            let status = if args.contains(&"canary") { 1 } else { 2 };
+            assert_eq!(output.status.code(), Some(status), "{args:?}: {error}");
             assert!(
                 error.contains("error: cannot write ") && error.contains("File too large"),
                 "{args:?}: {error}"
@@ -94,7 +96,7 @@ fn a_full_disk_does_not_spoil_a_corpus() {
     let folder = folder("full-corpus");
     let campaign = ["campaign", "--seeds", "2", "--quiet", "--corpus", text(&folder)];
     let output = on_a_full_disk(&[&campaign[..], &["--mutant", "canary"]].concat());
-    assert_eq!(output.status.code(), Some(2), "{}", stderr(&output));
+    assert_eq!(output.status.code(), Some(1), "{}", stderr(&output));
     assert_eq!(names(&folder), [""; 0]);
     assert_eq!(bin(&campaign).status.code(), Some(0));
 }

@@ -3,6 +3,7 @@
 use std::io;
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use sim_runner::conclusion::Ending;
 use sim_runtime::marks;
@@ -10,6 +11,22 @@ use sim_runtime::marks;
 use crate::out::{escaped, print_error, print_help};
 use crate::seed_or_file::SeedOrFile;
 use crate::shard::Shard;
+
+static HAS_FIND: AtomicBool = AtomicBool::new(false);
+
+/// The command has found a failure, so its status is 1 even if its time runs out or its results cannot be written.
+pub(crate) fn note_find() {
+    HAS_FIND.store(true, Ordering::Relaxed);
+}
+
+pub(crate) fn has_find() -> bool {
+    HAS_FIND.load(Ordering::Relaxed)
+}
+
+/// A process can run several commands, one after the other.
+pub(crate) fn forget_find() {
+    HAS_FIND.store(false, Ordering::Relaxed);
+}
 
 /// The exit status of a command.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -38,6 +55,13 @@ impl Status {
             Ending::Passed => Self::Clean,
             Ending::Failed => Self::Failed,
             Ending::NotAPass => Self::NotAPass,
+        }
+    }
+
+    /// Calls [`note_find`] for a failure. A command does that before it writes its results.
+    pub(crate) fn note(self) {
+        if self == Self::Failed {
+            note_find();
         }
     }
 }

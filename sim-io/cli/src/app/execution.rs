@@ -12,7 +12,7 @@ use crate::command::report_files;
 use crate::files::{Outputs, is_stdout};
 use crate::native::only_reading;
 use crate::out::Out;
-use crate::status::{Diagnostic, Error};
+use crate::status::{Diagnostic, Error, Status, forget_find, has_find, note_find};
 
 pub(crate) const EXIT_STATUS: &str = "\
 Exit status:
@@ -40,16 +40,25 @@ pub(crate) fn parse(
 /// Runs a command and reports its error. Messages go to standard error where one of its `results` goes to standard output.
 pub(crate) fn finish(results: &[&Path], run: impl FnOnce(&mut Out) -> Result<ExitCode, Error>) -> ExitCode {
     sim_runtime::status::announce_with(crate::watch::announce);
+    forget_find();
     let ended = messages(results).and_then(|mut out| {
         variables::check_for_runs().map_err(Error::Other)?;
         // Also for a program's own commands, of which nothing else is known.
         let mut outputs = Outputs::default();
         results.iter().try_for_each(|result| outputs.reserve(result))?;
         let status = run(&mut out)?;
+        if status == Status::Failed.into() {
+            note_find();
+        }
         out.finish().map_err(Error::Output)?;
         Ok(status)
     });
-    ended.unwrap_or_else(|error| fail(&error.into()))
+    ended.unwrap_or_else(|error| {
+        // A job that repeats a command after status 2, or ignores it, would lose the failure.
+        let keeps_failure = has_find() && matches!(error, Error::Write(..) | Error::Output(_));
+        let status = fail(&error.into());
+        if keeps_failure { Status::Failed.into() } else { status }
+    })
 }
 
 /// Ends a command with an error.

@@ -63,6 +63,7 @@ pub fn run(args: &CheckHistoryArgs, out: &mut Out) -> Result<Status, Error> {
         return Err(Error::Other(format!("`--html` draws only models of linearizability, not {model}")));
     }
     for (path, judgement, wall_ms) in &files {
+        judgement.status.note();
         print(path, judgement, *wall_ms, out);
     }
     if let Some((_, text)) = drawn {

@@ -129,12 +129,14 @@ impl BenchOptions {
             "steps_a_seed": steps,
             "rounds": rounds,
         });
-        write_json(file, &result)?;
-        Ok(match summary.failed() {
+        let status = match summary.failed() {
             1.. => Status::Failed,
             0 if is_interrupted => Status::NotAPass,
             0 => Status::Clean,
-        })
+        };
+        status.note();
+        write_json(file, &result)?;
+        Ok(status)
     }
 }
 

@@ -79,6 +79,7 @@ impl CheckDeterminismOptions {
         signals::install(&settings.stop)?;
         let (status, value) =
             check(program.build_for_seeds(&mut outputs)?, self, &program.words, settings, out)?;
+        status.note();
         write_json(file, &value)?;
         Ok(status)
     }

@@ -16,16 +16,15 @@ use sim_io::simulation::{Core, CoreTimeline};
 use sim_runner::campaign::Found;
 use sim_runtime::verdict::Failure;
 
-use super::time_limit;
 use crate::files::timeline::{CoreFile, Origin, free_path};
 use crate::files::{Kind, save};
 use crate::out::{escaped, print_news};
-use crate::status::Error;
+use crate::status::{Error, note_find};
 use crate::{progress, watch};
 
 /// Says that the run with the name `run` has failed, and which file has its timeline. The report has the evidence.
 pub(super) fn announce(run: &str, failure: &Failure, file: Option<&Path>) {
-    time_limit::note_find();
+    note_find();
     print_news(&headline(run, failure, file));
 }
 

@@ -151,6 +151,7 @@ impl MergeArgs {
         parts.check_none_is_missing()?;
         parts.print_unfinished();
         let whole = parts.sum().whole();
+        whole.status().0.note();
         write(output, &serde_json::to_value(&whole).expect("it was read from JSON"), out)?;
         if self.json.is_some() {
             whole.print_findings(out);

@@ -236,6 +236,7 @@ impl Stored<'_> {
         path: &Path,
     ) -> Result<Option<PathBuf>, Error> {
         let Some(run) = result.failed.first() else { return Ok(None) };
+        crate::status::note_find();
         let timeline = result.search.timeline(self.simulation, run.seed);
         let is_same = |old: &CoreFile| old.timeline() == timeline && old.arguments == origin.arguments;
         let path = free_path(self.simulation, path, &is_same);

@@ -40,7 +40,7 @@ use crate::progress::Progress;
 use crate::report::evidence::folded;
 use crate::report::failures::print_further;
 use crate::say;
-use crate::status::Error;
+use crate::status::{Error, note_find};
 
 /// The default of the options that limit the time for shrinking one failure.
 pub(super) const USUAL_TIME: &str = "10m";
@@ -128,6 +128,7 @@ pub(super) fn shrink_to(
         let runs = Arc::<AtomicU64>::default();
         match narrow(simulation.counting_runs(runs.clone()), (origin, start), quiet)? {
             Some(Narrowing::Done(run)) => {
+                note_find();
                 return save_narrowed(simulation, start, *run, runs.load(Ordering::Relaxed), target, out)
                     .map(Ok);
             }
@@ -144,6 +145,7 @@ pub(super) fn shrink_to(
     let save = |saved: &CoreFile| files::save(file, Kind::Timeline, &saved.to_text());
     let save_best = || {
         let Some((best, report)) = watch.best() else { return Ok(None) };
+        note_find();
         save(&origin.file_of_run(simulation, best.timeline.clone(), &report)).map(|()| Some(best))
     };
     let is_signalled = || settings.stop.load(Ordering::Relaxed);

@@ -137,6 +137,8 @@ impl SweepOptions {
                 finds.add("the sweep", timeline, found)
             });
         progress.finish();
+        let conclusion = report.conclusion(true);
+        Status::of(conclusion.ending).note();
 
         if !self.quiet {
             report
@@ -181,7 +183,6 @@ impl SweepOptions {
         if !self.quiet {
             checks::print_table(&report.checks, out);
         }
-        let conclusion = report.conclusion(true);
         conclusion.explanation(program.conventions.marking).iter().for_each(|line| say!(out, "{line}"));
         report.summary().iter().for_each(|line| say!(out, "{line}"));
         if report.pilot_failure.is_some() {

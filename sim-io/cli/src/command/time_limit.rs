@@ -6,7 +6,6 @@
 //! Not here: when each kind of work ends (`sim_runner::overrun`).
 
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
@@ -16,10 +15,8 @@ use sim_runtime::ambient::real_threads::unlisted;
 
 use super::report_files;
 use crate::out::print_news;
-use crate::status::{Diagnostic, Error, Status};
+use crate::status::{Diagnostic, Error, Status, has_find};
 use crate::watch;
-
-static HAS_FIND: AtomicBool = AtomicBool::new(false);
 
 type Remark = Box<dyn Fn() -> Option<String> + Send + Sync>;
 static LAST_REMARK: OnceLock<Remark> = OnceLock::new();
@@ -68,18 +65,13 @@ pub(super) fn time_left() -> Option<Duration> {
     overrun::time_until(Cutoff::Search)
 }
 
-/// The command has found a failure, so its status is 1 however it ends.
-pub(super) fn note_find() {
-    HAS_FIND.store(true, Ordering::Relaxed);
-}
-
 /// If the time runs out before the search, the line of `remark` says what has taken it.
 pub(super) fn explain_late_start(remark: Remark) {
     LAST_REMARK.get_or_init(|| remark);
 }
 
 fn end_process() -> ! {
-    let (cause, status) = if HAS_FIND.load(Ordering::Relaxed) {
+    let (cause, status) = if has_find() {
         let cause = "a run has failed, but `--time` ran out before the report was complete".to_owned();
         print_news(&cause);
         (cause, Status::Failed)

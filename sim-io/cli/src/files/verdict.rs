@@ -55,6 +55,7 @@ impl Outcome {
     /// The verdict. The reasons for the status 3 are also recorded for readers of the JSON.
     pub(crate) fn conclude(&mut self, idle_allowed_per_million: u32) -> Verdict {
         let verdict = self.verdict(idle_allowed_per_million);
+        verdict.status.note();
         self.not_a_pass = match verdict.status {
             Status::NotAPass => verdict.conclusion.gaps.clone(),
             _ => Vec::new(),

@@ -17,9 +17,10 @@ use sim_runner::known::KnownFailures;
 use sim_runtime::verdict::{Failure, Findings};
 use sim_runtime::words::printable;
 
-use crate::command::{finds, time_limit};
+use crate::command::finds;
 use crate::invocation::{command_line, reproduce};
 use crate::out::{Line, escaped};
+use crate::status::note_find;
 
 /// A broken build can fail every test of a suite.
 const MOST_KINDS: usize = 10;
@@ -86,7 +87,7 @@ impl<'a> EarlyFinds<'a> {
 
     /// Returns whether the failure will be shown.
     fn add(&mut self, seed: u64, failure: &Failure, file: Option<&Path>) -> bool {
-        time_limit::note_find();
+        note_find();
         if !self.kinds.insert(failure.fingerprint()) || self.kinds.len() > MOST_KINDS {
             return false;
         }

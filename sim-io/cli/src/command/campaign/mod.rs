@@ -132,6 +132,7 @@ pub(crate) fn run(
     }
     outcome.unfinished = (!outcome.is_finished()).then_some(campaign.direction());
 
+    Status::of(outcome.conclusion(options.idle_allowed).ending).note();
     failures::print(&outcome, out);
     if let Some(finds) = finds {
         campaign.keep_failures(&summary, &outcome, finds, out)?;

@@ -37,7 +37,7 @@ use crate::report;
 use crate::report::changes::Changes;
 use crate::report::comparison::{Comparison, recorded_failure_occurs};
 use crate::seed_or_file::SeedOrFile;
-use crate::status::{Error, Status};
+use crate::status::{Error, Status, note_find};
 use crate::{native, say, watch};
 
 /// Runs the timeline, or prints it.
@@ -118,7 +118,9 @@ pub(crate) fn run(
     } else if let Some(advice) = report.findings.first().and_then(|first| program.conventions.advice(first)) {
         say!(out, "{}", known::advice_line(&advice));
     }
-    let changes = Changes::new(&saved, &origin, !program.words.is_empty(), &files);
+    let recorded_flags =
+        (!program.words.is_empty()).then(|| program.conventions.storable(saved.arguments.clone()));
+    let changes = Changes::new(&saved, &origin, recorded_flags.as_deref(), &files);
     // A file without a result may be one whose run has hung, or that the user has written.
     let may_have_failed =
         matches!(what, SeedOrFile::File(_)) && saved.expected.is_none() && nearby.nearby.is_some();
@@ -141,10 +143,11 @@ pub(crate) fn run(
     value["recorded_failure_occurs"] = json!(recorded_failure_occurs(&saved, &report));
     value["known"] = json!(pattern);
     value["changed_executable"] = json!(saved.program != program_version());
+    let mut status = comparison.status.unwrap_or(Status::of(conclusion.ending));
+    status.note();
     if let Some(exported) = watch::during("export", || export.write(&simulation, &timeline, what, out))? {
         value["export"] = exported;
     }
-    let mut status = comparison.status.unwrap_or(Status::of(conclusion.ending));
     let kind = failure_in_question(&saved, &report);
     let is_in_question = report.findings.failures.iter().any(|failure| Some(failure.fingerprint()) == kind);
     let has_failed = report.findings.has_new_failure() || is_in_question;
@@ -155,6 +158,7 @@ pub(crate) fn run(
         status = if has_failed { Status::Failed } else { of_nearby };
         value["nearby"] = tried;
     }
+    status.note();
     write_json(file, &value)?;
     Ok(status)
 }
@@ -196,6 +200,9 @@ fn tell(
         return Ok(None);
     }
     let (report, story) = simulation.tell(timeline);
+    if report.findings.category().is_failure() {
+        note_find();
+    }
     write_text(page, &story.page(&format!("{}, {}", simulation.name(), options.what)))?;
     write_json(trace_events, &story.trace_events())?;
     if options.trace {

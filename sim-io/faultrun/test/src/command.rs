@@ -20,8 +20,7 @@ use super::simulation::TestCommand;
 use super::suite::{Suite, Survey};
 use super::tokio_tasks::TaskOrder;
 use super::view::View;
-use super::{file_times, known, nextest};
-use faultrun_common::secrets_of;
+use super::{file_times, known, nextest, placeholders};
 use faultrun_common::{Environment, Words};
 
 /// The products of the commands that this process has run. Python's caches do not depend on the variables, and have none here.
@@ -60,7 +59,7 @@ pub(super) fn prepare(
         steps,
         view,
         seeds,
-        secrets: secrets_of(&typed.environment),
+        secrets: placeholders::secrets_of_step(&typed.words, &typed.environment),
         focus: recording.focus,
         is_about_doc_test: recording.is_about_doc_test,
         programs: Arc::default(),

@@ -27,9 +27,10 @@ use super::builds::{Executable, Step};
 use super::harness::{self, Harness};
 use super::nodes::{self, Rest};
 use super::seeds::{Seeds, UNDISTURBED};
+use super::signature::Signer;
 use super::suite::{Suite, Survey, spares_lone_threads};
 use super::tokio_tasks::{TaskOrder, TokioUse};
-use super::verdict::{ENDLESS_TEST, TEST, Verdict, of_error, of_test};
+use super::verdict::{ENDLESS_TEST, TEST, Verdict, of_error, of_test, of_unread_failures};
 use super::waiting::{LONGEST_RUN, NODE, Output, Unfinished, Watched, wait_for};
 use super::{busy, captured, known, roster, rust_tests, unjudged, view};
 use faultrun_common::devices::{usual_disk, usual_network};
@@ -405,11 +406,17 @@ impl TestCommand {
                 1 => rust_tests::with_first_panic(rust_tests::with_returned_error(verdict, &lines), &lines),
                 _ => rust_tests::with_first_panic(verdict, &lines),
             };
-            let mut verdict = if has_ended { verdict } else { captured::with_message(verdict, &lines) };
-            known::sign(&mut verdict, &step.folder, &self.secrets);
-            verdict
+            if has_ended { verdict } else { captured::with_message(verdict, &lines) }
         };
-        let verdicts = Vec::from_iter(verdicts.into_iter().map(with_details));
+        let unread = of_unread_failures(&verdicts, &lines);
+        let signer = Signer {
+            tests: failed_tests(&lines),
+            folder: &step.folder,
+            secrets: &self.secrets,
+            known: &self.known,
+        };
+        let signed = verdicts.into_iter().map(with_details).flat_map(|verdict| signer.sign(verdict));
+        let verdicts = Vec::from_iter(signed.chain(unread));
 
         // A test that has failed beside a hung one has run again.
         let is_repeated = |earlier: &Verdict| {

@@ -305,8 +305,9 @@ impl Answer<'_> {
         if !self.process.runtimes.contains_key(&id) {
             self.add_runtime(id, tests)?;
         }
-        let runtime = self.process.runtime(id);
-        if !runtime.takes_offer() {
+        let Running { stub, runtimes, .. } = &mut *self.process;
+        let runtime = runtimes.get_mut(&id).expect("it was added");
+        if !runtime.takes_offer(&|| stub.has_paused_clock(self.thread.pointer)) {
             return self.pass(id, &task);
         }
         if runtime.has_threads || self.is_paused_local_set(id) {

@@ -77,10 +77,10 @@ impl Runtime {
     }
 
     /// Counts an offer, and returns whether the run decides about it. Otherwise it is one of a gap.
-    pub(super) fn takes_offer(&mut self) -> bool {
+    pub(super) fn takes_offer(&mut self, has_paused_clock: &dyn Fn() -> bool) -> bool {
         if self.queue.is_none() || self.scheduler.is_closed() || self.has_threads && self.draws.is_none() {
             self.gap = u64::MAX;
-        } else if self.gap == 0 && self.offers == self.end_of_window {
+        } else if self.gap == 0 && self.is_gap_due(has_paused_clock) {
             self.gap = self.offers / 2 + self.scheduler.held().count() as u64;
             self.offers += self.gap;
             self.end_of_window = self.offers + LATER_WINDOWS;
@@ -91,6 +91,19 @@ impl Runtime {
         self.offers += u64::from(is_taken);
         self.gap = self.gap.saturating_sub(1);
         is_taken
+    }
+
+    /// With a paused clock, a task that has yielded must stay behind the ready ones. Held tasks would come behind it at the end of a
+    /// window, and at the start of one, it cannot be told from the others in tokio's queue. So a window then ends only while nothing
+    /// is held, and no further one begins.
+    fn is_gap_due(&self, has_paused_clock: &dyn Fn() -> bool) -> bool {
+        if self.offers >= self.end_of_window {
+            let holds_any = self.scheduler.held().next().is_some() || self.scheduler.holds_main();
+            return !holds_any || !has_paused_clock();
+        }
+        let begins_later_window =
+            self.offers > FIRST_WINDOW && self.offers + LATER_WINDOWS == self.end_of_window;
+        begins_later_window && has_paused_clock()
     }
 
     /// The polls of the gap that the stub is to count next. They count as work at once, so their number grows only gradually.

@@ -13,6 +13,10 @@
 //!
 //! tokio looks at its events, and so wakes the tasks that have yielded, when its queue is empty or after 61 polls. The rounds of the
 //! sentinel count as polls, so that look can come *early*. With a paused clock, the steps that it wakes wait for the ready ones.
+//! tokio would have run the ready steps in their order, and so they wait for *generations* of steps, not for a number of turns. A
+//! generation consists of the steps that are ready when the previous one has run. It has at least one step, so 61 generations contain
+//! all that tokio would have run first, whatever the number of tasks and their order here.
+//!
 //! A `LocalSet` also counts to 61, and then polls the future in its `run_until`, which ends a yield. No driver can hold that poll back.
 //! So while the clock is paused, they do not offer the tasks of a `LocalSet` here, but poll them at once.
 //!
@@ -22,7 +26,7 @@
 #[cfg(test)]
 mod tests;
 
-use sim_ordered::OrderedMap;
+use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::tokio_order::{Step, Turn};
 
 use crate::layout::EVENT_INTERVAL;
@@ -114,8 +118,13 @@ impl Choice {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Main {
     Asleep,
-    /// It does not compete while tasks are ready. It has waited so many turns.
-    Yielding(u64),
+    /// It does not compete while tasks are ready.
+    Yielding {
+        /// The last generation for which it waits.
+        until: u64,
+        /// Whether tokio has come to it since the latest turn.
+        is_offered: bool,
+    },
     /// tokio would run all tasks first, also later ones. It has waited so many turns.
     Woken(u64),
     /// It has a place among the ready steps.
@@ -136,10 +145,13 @@ pub struct Scheduler<T> {
     held: OrderedMap<u64, T>,
     /// The steps that the run has not heard of. Invariant: each is of a held task or of a ready main future, unless `is_closed`.
     arrived: Vec<Step>,
-    /// The steps that were woken early, and do not compete yet. Invariant: each is of a held task, unless `is_closed`.
-    early: Vec<Step>,
-    /// The turns that the first of those has waited.
-    turns_of_early: u64,
+    /// The steps that were woken early, and do not compete yet, each with the last generation for which it waits.
+    /// Invariants: each is of a held task, unless `is_closed`; those generations ascend.
+    early: Vec<(Step, u64)>,
+    /// Generations are counted only while a step waits for them.
+    generation: u64,
+    /// The tasks of the current generation that have not run.
+    rest_of_generation: OrderedSet<u64>,
     /// It is in tokio's queue, or its turn is under way.
     has_sentinel: bool,
     /// The latest call was [`Call::Ask`].
@@ -156,7 +168,8 @@ impl<T> Default for Scheduler<T> {
             held: OrderedMap::new(),
             arrived: Vec::new(),
             early: Vec::new(),
-            turns_of_early: 0,
+            generation: 0,
+            rest_of_generation: OrderedSet::new(),
             has_sentinel: false,
             is_asking: false,
             main: Main::Asleep,
@@ -181,11 +194,13 @@ impl<T> Scheduler<T> {
                 self.hold(step, task)
             }
             Event::OfferEarly(step, task) => {
-                self.early.push(step);
+                self.early.push((step, self.generation + EVENT_INTERVAL));
                 self.hold(step, task)
             }
             Event::WakeMain => self.wake_main(Main::Woken(0)),
-            Event::WakeMainEarly => self.wake_main(Main::Yielding(0)),
+            Event::WakeMainEarly => {
+                self.wake_main(Main::Yielding { until: self.generation + EVENT_INTERVAL, is_offered: false })
+            }
             Event::OfferMain { has_rivals } => self.offer_main(has_rivals),
             Event::Turn => self.take_turn(),
             Event::Chosen(number) => self.run(number),
@@ -221,7 +236,7 @@ impl<T> Scheduler<T> {
 
     /// Whether the main future waits for [`Event::OfferMain`], should no turn choose it.
     pub fn holds_main(&self) -> bool {
-        matches!(self.main, Main::Ready | Main::Yielding(_))
+        matches!(self.main, Main::Ready | Main::Yielding { .. })
     }
 
     /// In the order of their spawning.
@@ -251,15 +266,15 @@ impl<T> Scheduler<T> {
     fn offer_main(&mut self, has_rivals: bool) -> Call<T> {
         match self.main {
             Main::Asleep => Call::Return,
-            Main::Woken(_) | Main::Yielding(_) if !has_rivals => self.poll_main(),
-            Main::Yielding(_) if self.has_sentinel => Call::Return,
+            Main::Woken(_) | Main::Yielding { .. } if !has_rivals => self.poll_main(),
+            Main::Yielding { .. } if self.has_sentinel => Call::Return,
             // The tasks that it waits for are still in tokio's queue.
-            Main::Yielding(0) => {
-                self.main = Main::Yielding(1);
+            Main::Yielding { until, is_offered: false } => {
+                self.main = Main::Yielding { until, is_offered: true };
                 Call::RepeatMain
             }
             // Tasks in tokio's queue may not have been offered yet. Until they are, the main future is its own sentinel.
-            Main::Woken(_) | Main::Yielding(_) => {
+            Main::Woken(_) | Main::Yielding { .. } => {
                 self.enqueue_main();
                 Call::RepeatMain
             }
@@ -302,40 +317,64 @@ impl<T> Scheduler<T> {
         self.held.len() == self.early.len()
     }
 
-    /// Counts a turn of the steps that were woken early. They compete from the moment at which tokio would have woken them.
+    /// Lets the steps that were woken early compete, once all steps have run that tokio would have run first.
     fn age_early(&mut self) {
-        if self.early.is_empty() {
+        if self.early.is_empty() && !matches!(self.main, Main::Yielding { .. }) {
             return;
         }
-        self.turns_of_early += 1;
 
         let is_main_first = matches!(self.main, Main::Woken(_) | Main::Ready);
-        let have_others_run = self.has_only_early_tasks() && !is_main_first;
-        if have_others_run || self.turns_of_early > EVENT_INTERVAL {
-            self.admit_early();
+        if !self.early.is_empty() && self.has_only_early_tasks() && !is_main_first {
+            self.admit_early(u64::MAX);
+        } else if self.rest_of_generation.is_empty() {
+            self.admit_early(self.generation);
+            self.begin_generation();
         }
     }
 
-    fn admit_early(&mut self) {
+    /// Ends the waits for the generations up to `ended`.
+    fn admit_early(&mut self, ended: u64) {
         // After its look, tokio polls the main future before its queue.
-        if matches!(self.main, Main::Yielding(_)) {
+        if matches!(self.main, Main::Yielding { until, .. } if until <= ended) {
             self.enqueue_main();
         }
-        self.arrived.append(&mut self.early);
-        self.turns_of_early = 0;
+        let due = self.early.partition_point(|(_, until)| *until <= ended);
+        self.arrived.extend(self.early.drain(..due).map(|(step, _)| step));
+    }
+
+    fn begin_generation(&mut self) {
+        self.generation += 1;
+        self.rest_of_generation = self.held.keys().copied().collect();
+        for (step, _) in &self.early {
+            self.rest_of_generation.remove(&step.task);
+        }
+        if matches!(self.main, Main::Woken(_) | Main::Ready) {
+            self.rest_of_generation.insert(MAIN);
+        }
+    }
+
+    fn note_run(&mut self, number: u64) {
+        // It is nearly always empty, and a search is dear in a build that is not optimised.
+        if !self.rest_of_generation.is_empty() {
+            self.rest_of_generation.remove(&number);
+        }
     }
 
     /// Counts a turn of a woken main future. Returns its step while that comes after all tasks.
     fn age_main(&mut self) -> Option<Step> {
-        let (Main::Woken(turns) | Main::Yielding(turns)) = self.main else { return None };
+        let turns = match self.main {
+            Main::Asleep | Main::Ready => return None,
+            Main::Yielding { until, .. } if !self.held.is_empty() => {
+                self.main = Main::Yielding { until, is_offered: false };
+                return None;
+            }
+            Main::Yielding { .. } => 0,
+            Main::Woken(turns) => turns,
+        };
 
         // tokio lets later tasks overtake the main future, but not for ever.
         if turns + 1 >= EVENT_INTERVAL {
             self.enqueue_main();
-            return None;
-        }
-        if matches!(self.main, Main::Yielding(_)) && !self.held.is_empty() {
-            self.main = Main::Yielding(turns + 1);
             return None;
         }
         self.main = Main::Woken(turns + 1);
@@ -360,6 +399,7 @@ impl<T> Scheduler<T> {
         if number == MAIN {
             return self.poll_main();
         }
+        self.note_run(number);
         match self.held.remove(&number) {
             Some(task) => Call::Poll(task),
             None => panic!("task {number} is chosen, but not held"),
@@ -371,10 +411,11 @@ impl<T> Scheduler<T> {
         let step = self.main_step();
         self.main = Main::Asleep;
         self.main_polls += 1;
+        self.note_run(MAIN);
 
         // In tokio's queue, they are before the tasks that this poll wakes.
         if !self.is_closed && self.has_only_early_tasks() {
-            self.admit_early();
+            self.admit_early(u64::MAX);
         }
         Call::PollMain(step)
     }

@@ -149,6 +149,36 @@ fn a_task_that_is_woken_early_waits_no_longer_than_on_tokio() {
     play([(OfferEarly(B, 'b'), SendSentinel)].into_iter().chain(waiting).chain(competing));
 }
 
+/// Each task is ready again at once, so only the limit of generations ends the wait.
+#[test]
+fn a_step_that_is_woken_early_waits_for_any_number_of_ready_tasks() {
+    const YIELDER: u64 = 1_000;
+    for (yielder, wake) in
+        [(MAIN, WakeMainEarly), (YIELDER, OfferEarly(Step { task: YIELDER, ..A }, YIELDER))]
+    {
+        let mut scheduler = Scheduler::default();
+        (1..=100).for_each(|task| _ = scheduler.on(Offer(Step { task, ..A }, task)));
+        scheduler.on(wake);
+
+        let mut ready = std::collections::VecDeque::new();
+        let mut polls = [0; 101];
+        for turn in 1.. {
+            let Ask(choice) = scheduler.on(Event::Turn) else { panic!("tasks are ready") };
+            ready.extend(choice.arrived.iter().map(|step| step.task));
+            if ready.contains(&yielder) {
+                break;
+            }
+
+            // The oldest step gets every other turn.
+            let task = if turn % 2 == 0 { ready.pop_front() } else { ready.pop_back() }.unwrap();
+            scheduler.on(Chosen(task));
+            polls[task as usize] += 1;
+            scheduler.on(Offer(Step { task, ..A }, task));
+        }
+        assert!(polls[1..].iter().all(|polls| *polls >= EVENT_INTERVAL), "{polls:?}");
+    }
+}
+
 #[test]
 fn a_gather_comes_before_the_next_choice() {
     play([

@@ -36,6 +36,53 @@ async fn a_yield_lets_many_tasks_run() {
     yield_to(50).await;
 }
 
+async fn yield_beside(tasks: u32) {
+    let first = tokio::spawn(async {});
+    (0..tasks).for_each(|_| drop(tokio::spawn(async {})));
+    yield_now().await;
+    assert!(first.is_finished());
+}
+
+#[sim_tokio::test(start_paused = true, seeds = 24)]
+async fn a_yield_keeps_its_rule_beside_hundreds_of_tasks() {
+    yield_beside(100).await;
+    tokio::spawn(yield_beside(100)).await.unwrap();
+    tokio::spawn(yield_to(300)).await.unwrap();
+}
+
+/// Each task of the chain starts the next one. tokio has run them all within 61 polls.
+#[sim_tokio::test(start_paused = true, seeds = 24)]
+async fn a_yield_lets_a_chain_of_tasks_run() {
+    fn spawn_chain(count: Arc<AtomicU32>, length: u32) {
+        tokio::spawn(async move {
+            if count.fetch_add(1, SeqCst) + 1 < length {
+                spawn_chain(count, length);
+            }
+        });
+    }
+    async fn yield_to_chain() {
+        let count = Arc::new(AtomicU32::new(0));
+        spawn_chain(count.clone(), 60);
+        yield_now().await;
+        assert_eq!(count.load(SeqCst), 60);
+    }
+
+    yield_to_chain().await;
+    tokio::spawn(yield_to_chain()).await.unwrap();
+}
+
+#[sim_tokio::test(start_paused = true, seeds = 8)]
+async fn a_yield_ends_beside_tasks_that_are_always_ready() {
+    for _ in 0..3 {
+        tokio::spawn(std::future::poll_fn(|cx| {
+            cx.waker().wake_by_ref();
+            std::task::Poll::<()>::Pending
+        }));
+    }
+    yield_beside(100).await;
+    tokio::spawn(yield_beside(100)).await.unwrap();
+}
+
 /// The task yields while the main future is woken, which in some seeds runs before the ready tasks.
 async fn yield_beside_main() {
     let (wake, woken) = tokio::sync::oneshot::channel();

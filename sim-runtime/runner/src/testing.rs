@@ -604,7 +604,7 @@ fn first_new_failure<'a>(
     let new = failed.filter(|run| !known.contains(&run.first)).min_by_key(|run| run.first.category.rank());
     // A test that has stopped early cannot tell that a failure is gone.
     for (pattern, runs) in known::counts(&summary.coverage).filter(|(_, runs)| *runs > 0 || new.is_none()) {
-        let matched = || summary.failures.iter().filter(|run| known.matches(pattern, &run.first));
+        let matched = || summary.failures.iter().filter(|run| runs > 0 && known.matches(pattern, &run.first));
         let reproduce = matched().next().map(|run| format!(", as in: {}", test.reproduce(run.seed)));
         let (path, line) = (test.path(), known::count_line(pattern, runs));
         refused::print_uncaptured(&format!("{path}: {line}{}\n", reproduce.unwrap_or_default()));

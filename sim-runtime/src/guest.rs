@@ -77,6 +77,9 @@ pub fn read_clock_ns(clock: Clock) -> u64 {
 
 /// The main future of the calling guest or node process has panicked. That ends the run, also if the program survives other panics.
 pub fn end_with_panic(message: &str) {
+    if let Some(world) = Handle::try_current() {
+        world.note_unwinding(crate::unwinding::thread_of_guest());
+    }
     query::ask_anywhere(Topic::FatalPanic(message.to_owned()));
 }
 

@@ -93,6 +93,7 @@
 // | `refused` | system calls that are not simulated, counted by name |
 // | `report` | the report of a run |
 // | `panics` | panics of simulated code as failures |
+// | `unwinding` | the panics that belong to the unwinding of another |
 // | `wait_reasons` | what tasks wait for, for reports of stuck runs |
 // | `waits` | where they wait, in a run that repeats a stuck one |
 // | `status` | the state of the nodes of a slow run, for the person who waits |
@@ -187,6 +188,7 @@ mod tally;
 mod refused;
 mod report;
 mod panics;
+mod unwinding;
 mod wait_reasons;
 #[doc(hidden)]
 pub mod waits;

@@ -16,6 +16,7 @@ use crate::marks::HELP_IN_EVIDENCE;
 use crate::process_exit::{self, CurrentCode};
 use crate::rng::hash_bytes;
 use crate::trace::TaskPanicked;
+use crate::unwinding::thread_of_guest;
 use crate::verdict::{Category, PANIC};
 use crate::words::{panic_message, without_numbers};
 
@@ -102,6 +103,7 @@ fn note_in_guest(world: &Handle, hooks: &guest::GuestHooks, place: &str, message
         needs_process(&format!("takes a lock that a killed node may have poisoned, at {place}"));
     } else {
         world.import_panic(place, message);
+        world.note_thread_of_panic(thread_of_guest(), message);
     }
 }
 
@@ -145,7 +147,9 @@ fn ends_process(info: &PanicHookInfo<'_>) -> bool {
 #[inline]
 pub(crate) fn catch_in_drop(when: &str, drop: impl FnOnce()) {
     if let Err(payload) = catch_unwind(AssertUnwindSafe(drop)) {
-        context::current().note_panic(&format!("{when}: {}", panic_message(&*payload)));
+        let world = context::current();
+        world.note_panic(&format!("{when}: {}", panic_message(&*payload)));
+        world.note_panic_of_drop();
     }
 }
 

@@ -230,6 +230,7 @@ pub struct Findings {
     /// Empty until the report is made.
     pub(crate) embedded_notes: crate::notes::EmbeddedNotes,
     pub(crate) masking: crate::secrets::Masking,
+    pub(crate) unwindings: crate::unwinding::Unwindings,
     /// Fingerprints of the failures that the program has marked as known.
     known: Vec<u64>,
     /// Empty until the report is made.

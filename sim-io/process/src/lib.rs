@@ -129,6 +129,7 @@ pub use {
     inspect::crash::note_all_stacks,
     machine::attempts::AttemptReader,
     native::confinement,
+    native::host_call::UnwindingWatch,
     native::requirements::check_machine,
     objects::fs::{image_entry_of, origin_of},
     program::{Activity, forget_surroundings, guest},

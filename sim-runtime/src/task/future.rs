@@ -57,7 +57,12 @@ impl<F: Future> Future for TaskFuture<F> {
         let result = match catch_unwind(AssertUnwindSafe(|| with_lent_waker(cx, |cx| future.poll(cx)))) {
             Ok(Poll::Pending) => return Poll::Pending,
             Ok(Poll::Ready(value)) => Ok(value),
-            Err(payload) => Err(JoinError::Panicked(context::current().note_panic(panic_message(&*payload)))),
+            Err(payload) => {
+                let world = context::current();
+                let text = world.note_panic(panic_message(&*payload));
+                world.note_panic_of_task();
+                Err(JoinError::Panicked(text))
+            }
         };
         drop_future(this.future);
         if context::current().is_detached(*this.id) {

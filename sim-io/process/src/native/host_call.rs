@@ -31,6 +31,19 @@ pub(crate) enum HostCall {
     NestedTest,
     /// A simulation within this one has tried to start a node.
     NestedNode,
+    /// The thread is about to drop its runtime, because its main future has panicked.
+    Unwinding,
+}
+
+/// In a node process, it is declared after the runtime. It tells the run if a panic drops that.
+pub struct UnwindingWatch;
+
+impl Drop for UnwindingWatch {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            HostCall::Unwinding.send(&[]);
+        }
+    }
 }
 
 impl HostCall {
@@ -46,6 +59,7 @@ impl HostCall {
         Self::Tokio,
         Self::NestedTest,
         Self::NestedNode,
+        Self::Unwinding,
     ];
 
     /// Sends `bytes`.

@@ -45,6 +45,9 @@ impl Supervised {
             Ended::Exited(status) => Some(status as u8),
             Ended::Killed(signal) => Some(128 + signal as u8),
         };
+        if ended == Ended::Killed(libc::SIGABRT) && Handle::current().is_aborting_for_panic() {
+            return Poll::Pending;
+        }
         // The status after SIGTERM varies: 0, 1 and 143 are all common.
         let has_obeyed = self.is_terminating
             && match ended {

@@ -93,7 +93,11 @@ fn is_logging(ctx: &Context) -> bool {
     match HostCall::of(&ctx.call) {
         Some(message) => matches!(
             message,
-            HostCall::Exported | HostCall::Reading | HostCall::SilentQuestion | HostCall::Tokio
+            HostCall::Exported
+                | HostCall::Reading
+                | HostCall::SilentQuestion
+                | HostCall::Tokio
+                | HostCall::Unwinding
         ),
         None => is_tapped_write(ctx, table::row(ctx.call.number)),
     }

@@ -53,6 +53,7 @@ pub(crate) fn receive(ctx: &Context, message: HostCall) -> Result<()> {
         HostCall::NestedNode => {
             ctx.process.launch.tokio.as_ref().ok_or(Errno(libc::EBADF))?.note_node(ctx.thread.id());
         }
+        HostCall::Unwinding => Handle::current().note_unwinding(thread_number(ctx)),
         HostCall::Busy | HostCall::Stack | HostCall::Reading => {}
     }
     Ok(())
@@ -76,5 +77,13 @@ fn import(ctx: &Context, mut exported: Exported, len: usize) {
         Exported::Panic { message, .. } => *message += &diagnosis::notes(&ctx.machine, message),
         Exported::Event(_) | Exported::Hit(_) => {}
     }
-    Handle::current().import(exported);
+
+    let world = Handle::current();
+    let panic = if let Exported::Panic { message, .. } = &exported { Some(message.clone()) } else { None };
+    world.import(exported);
+    panic.inspect(|message| world.note_thread_of_panic(thread_number(ctx), message));
+}
+
+fn thread_number(ctx: &Context) -> u64 {
+    ctx.thread.id().0.unsigned_abs().into()
 }

@@ -206,6 +206,9 @@ impl TaskThread {
 
     /// The same for an attempt to end the process, by a system call or by a `function` of libc.
     pub(super) fn refuse_exit(&self, function: Option<&str>) -> ! {
+        if self.node.world.is_aborting_for_panic() {
+            self.abandon();
+        }
         // No node process is likely to have the same switches.
         if function == Some("abort") && threads::has_switches() {
             self.refuse_with(fail_as_aborted, "the process has aborted");

@@ -150,6 +150,7 @@ pub(crate) fn run_in_process(builder: fn() -> Builder, main: LocalBoxFuture<'_, 
         gather::note_thread();
         THREAD_NAME.to_owned()
     }));
+    let _unwinding = sim_process::UnwindingWatch;
     PREPARED.statics.seed_select_of_futures();
     if runtime.handle().runtime_flavor() == RuntimeFlavor::CurrentThread {
         hooks::let_jobs_begin_late();

@@ -7,6 +7,7 @@ mod calls;
 mod calls_on_threads;
 mod freedoms;
 mod hangs;
+mod known_panics;
 mod late_code;
 mod nestings;
 mod occurrences;

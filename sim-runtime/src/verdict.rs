@@ -164,6 +164,10 @@ pub const NEEDS_PROCESS: &str = "a task node needs a process";
 #[doc(hidden)]
 pub const ENDS_ITS_PROCESS: &str = "ends its process";
 
+/// The property of a run in which a node process holds a copy of a shared value that changes.
+#[doc(hidden)]
+pub const COPIED_VALUE: &str = "a node process cannot share a value";
+
 /// The property of a failure that is a panic.
 #[doc(hidden)]
 pub const PANIC: &str = "panic";
@@ -175,7 +179,8 @@ impl Failure {
     /// Whether the real machine has ended the run, at a moment that does not follow from the seed.
     #[doc(hidden)]
     pub fn is_from_machine(&self) -> bool {
-        [KILLED_FROM_OUTSIDE, MEMORY_LIMIT, UNFIT_MACHINE, NEEDS_PROCESS].contains(&self.property.as_str())
+        [KILLED_FROM_OUTSIDE, MEMORY_LIMIT, UNFIT_MACHINE, NEEDS_PROCESS, COPIED_VALUE]
+            .contains(&self.property.as_str())
     }
 
     /// Whether it is a broken premise, which need not have done harm.

@@ -22,6 +22,7 @@
 //! | `task` | task nodes, which use the same handlers without a process |
 //! | `test_environment` | the folders and the thread of a test whose body runs in a node |
 //! | `fork_hooks` | statics of libraries that a fork must not inherit |
+//! | `copied_values` | refuses a run in which a process has a copy of a shared value that changes |
 //! | `faults` | [`kill_process`] and [`hold_threads`] |
 //! | `run` | the loop that runs one thread at a time |
 //! | `syscalls` | the table of system calls, and their handlers |
@@ -83,6 +84,8 @@ pub mod tokio_tasks;
 mod native;
 #[cfg(supported)]
 mod abi;
+#[cfg(supported)]
+mod copied_values;
 #[cfg(supported)]
 mod input;
 #[cfg(supported)]

@@ -152,6 +152,7 @@ impl Core {
             config.clone(),
             self.node_names.as_ref().map(|names| names(config)).unwrap_or_default(),
         );
+        run.make_current();
         let from_ns = timeline.plan.heal_at_ns.max(config.work_from_ms.saturating_mul(MS));
         let from_ns = from_ns.saturating_add(self.longest_comparison_ns(timeline));
         let deploy = Rc::new(Deploy::new(self.shutdown_grace));
@@ -331,10 +332,12 @@ impl Core {
         has_probes: bool,
     ) -> Rc<Unfinished> {
         let config = run.config();
-        let node = |world: &Handle, id: NodeId, run: &CoreRun| Node {
-            id,
-            incarnation: world.incarnation(id),
-            run: run.clone(),
+        #[cfg(target_os = "linux")]
+        let statics = self.watch_statics(config);
+        let node = move |world: &Handle, id: NodeId, run: &CoreRun| {
+            #[cfg(target_os = "linux")]
+            statics.inspect(|statics| statics.note_start(world, id));
+            Node { id, incarnation: world.incarnation(id), run: run.clone() }
         };
         for id in run.processes() {
             let (process, run, operator) = (self.process.clone(), run.clone(), operator.clone());

@@ -27,6 +27,7 @@
 //! | [`exercised`] | report of what many runs covered |
 //! | `traffic` | runs with a storm of messages |
 //! | `refused` | a test's warning about refused system calls |
+//! | `surviving_statics` | its warning about statics that a restart has not reset |
 //! | [`summary`] | a failure as Markdown |
 //! | `page` | recognizes our HTML pages |
 //! | `printed` | the one run of a test whose output is shown |
@@ -69,6 +70,8 @@ pub mod traffic;
 pub mod exercised;
 #[doc(hidden)]
 pub mod refused;
+#[doc(hidden)]
+pub mod surviving_statics;
 pub mod summary;
 #[doc(hidden)]
 pub mod page;

@@ -12,6 +12,7 @@ use sim_runtime::{switches, tokio_order};
 
 use crate::conclusion::why_open;
 use crate::isolation::is_repeat;
+use crate::surviving_statics;
 use crate::traffic::Traffic;
 
 /// The counters of the runs of a test that starts its simulations itself, in a process of its own.
@@ -37,6 +38,11 @@ impl Drop for Collector {
     }
 }
 
+/// Whether there is a [`Collector`].
+pub fn is_collecting() -> bool {
+    collected().is_some()
+}
+
 /// Adds a run to the [`Collector`], if there is one.
 pub(crate) fn collect(coverage: &Coverage) {
     if let Some(all) = collected().as_mut().filter(|_| !is_repeat()) {
@@ -45,8 +51,12 @@ pub(crate) fn collect(coverage: &Coverage) {
 }
 
 pub(crate) fn warn(test: &str, coverage: &Coverage, traffic: &Traffic) {
-    let warnings =
-        [coverage.refused_calls_warning(), probes_warning(coverage), tokio_order::warning(coverage)];
+    let warnings = [
+        coverage.refused_calls_warning(),
+        probes_warning(coverage),
+        tokio_order::warning(coverage),
+        surviving_statics::warning(coverage),
+    ];
     for warning in warnings.into_iter().flatten().chain(switches::warnings(coverage)).chain(traffic.storms())
     {
         print_uncaptured(&format!("{test}: {warning}\n"));

@@ -635,6 +635,12 @@ impl Handle {
     pub(crate) fn note_host_of_program(&self) {
         add_once(&mut self.core.hosts.borrow_mut().programs, self.owner().node);
     }
+
+    /// Whether `node` has started a process in this run.
+    #[doc(hidden)]
+    pub fn is_host_of_program(&self, node: NodeId) -> bool {
+        self.core.hosts.borrow().programs.contains(&node)
+    }
 }
 
 impl crate::world::Core {

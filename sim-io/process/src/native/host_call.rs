@@ -48,7 +48,7 @@ impl Drop for UnwindingWatch {
 
 impl HostCall {
     /// In the order of their numbers.
-    const ALL: [Self; 10] = [
+    const ALL: [Self; 11] = [
         Self::Exported,
         Self::Returned,
         Self::Busy,

@@ -31,6 +31,7 @@ use sim_runtime::verdict::UNFIT_MACHINE;
 use self::user::UserSettings;
 use crate::abi::Signal;
 use crate::child_end::ChildEnd;
+use crate::copied_values;
 use crate::effect::Effect;
 use crate::engine::KeptNamespaces;
 use crate::explanation::Explanation;
@@ -581,7 +582,9 @@ fn start(main: Main, settings: Settings) -> Result<Running, ProcessError> {
                 .default_variables
                 .replace(home_of_user.map(|home| ("HOME", home)).into_iter().chain(host).collect());
             let start = |main| Running::start(main, launch, settings.input, settings.input_pipe);
-            if settings.files.program.is_some() { start(main) } else { library_statics::start(main, start) }
+            let start_function =
+                |main, start| copied_values::start(main, |main| library_statics::start(main, start));
+            if settings.files.program.is_some() { start(main) } else { start_function(main, start) }
                 .inspect(|running| drop(running.first.folder.replace(home)))
         })
         .inspect(|_| {

@@ -5,6 +5,7 @@ mod attribute;
 mod busy;
 mod calls;
 mod calls_on_threads;
+mod copied_values;
 mod freedoms;
 mod hangs;
 mod known_panics;
@@ -21,6 +22,7 @@ mod real_machine;
 mod real_threads;
 mod spawned_threads;
 mod surroundings;
+mod surviving_statics;
 mod task_nodes;
 #[cfg(target_arch = "x86_64")]
 mod threads;

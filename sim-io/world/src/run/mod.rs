@@ -22,15 +22,17 @@ mod progress;
 mod probes;
 mod prober;
 
-use std::any::{Any, TypeId};
+use std::any::{Any, TypeId, type_name};
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
 use std::ops::Deref;
-use std::rc::Rc;
+use std::panic::Location;
+use std::rc::{Rc, Weak};
 
 use sim_runtime::export::is_exporting;
+use sim_runtime::frames::is_of_simulator;
 use sim_runtime::sync::watch;
 use sim_runtime::{Handle, NodeId};
 
@@ -79,6 +81,57 @@ struct State {
 struct SharedValue {
     is_separate: bool,
     value: Rc<dyn Any>,
+    type_name: &'static str,
+    has_destructor: bool,
+    /// The first call that has asked for it.
+    place: &'static Location<'static>,
+    /// The latest call of each node.
+    places_of_nodes: Vec<(NodeId, &'static Location<'static>)>,
+}
+
+/// A value of [`Run::shared`], for a node process that may get a copy of it.
+#[doc(hidden)]
+pub struct SharedValueInfo {
+    pub value: Weak<dyn Any>,
+    pub type_name: &'static str,
+    /// Without one, it owns no allocation.
+    pub has_destructor: bool,
+    /// Where the program has asked for it.
+    pub place: &'static Location<'static>,
+    /// The allocations of the [`Run`] itself, which are no part of the value.
+    pub of_run: [usize; 3],
+}
+
+/// The values that the program has asked for in the run on this thread. `node` decides which call is given as their place.
+#[doc(hidden)]
+pub fn shared_values_of_run(node: NodeId) -> Vec<SharedValueInfo> {
+    let Some((state, config)) = CURRENT.with_borrow(|(state, config)| Some((state.upgrade()?, *config)))
+    else {
+        return Vec::new();
+    };
+    let typed_config = state.typed_config.get().map_or(0, |config| Rc::as_ptr(config).addr());
+    let of_run = [Rc::as_ptr(&state).addr(), config, typed_config];
+
+    let info = |shared: &SharedValue| {
+        let (own, others): (Vec<_>, Vec<_>) = shared.places_of_nodes.iter().partition(|(id, _)| *id == node);
+        let of_nodes = own.into_iter().chain(others).map(|(_, place): (NodeId, _)| place);
+        let place = of_nodes.chain([shared.place]).find(|place| !is_of_simulator(place))?;
+
+        let SharedValue { type_name, has_destructor, .. } = *shared;
+        Some(SharedValueInfo {
+            value: Rc::downgrade(&shared.value),
+            type_name,
+            has_destructor,
+            place,
+            of_run,
+        })
+    };
+    state.values.borrow().iter().filter_map(info).collect()
+}
+
+thread_local! {
+    /// The run on this thread, and the address of its configuration.
+    static CURRENT: RefCell<(Weak<State>, usize)> = const { RefCell::new((Weak::new(), 0)) };
 }
 
 impl<P> Clone for Run<P> {
@@ -99,6 +152,12 @@ impl CoreRun {
         let (phase, _) = watch::channel(Phase::Faults);
         let state = State { typed_config: OnceCell::new(), names, phase, values: RefCell::default() };
         Self { config: Rc::new(config), state: Rc::new(state), separation: None }
+    }
+
+    /// Makes it the run of [`shared_values_of_run`].
+    #[doc(hidden)]
+    pub fn make_current(&self) {
+        CURRENT.set((Rc::downgrade(&self.state), Rc::as_ptr(&self.config).addr()));
     }
 
     /// The same run, in which [`Run::shared`] gives a second set of values.
@@ -180,9 +239,17 @@ impl<P> Run<P> {
     /// The value of type `T` that everything in this run shares, such as a record of operations that workloads write and an
     /// invariant reads. Made at first use.
     ///
+    /// A node process that captures the value gets a copy. If either changes while that process runs, the run is `undecided`.
+    ///
     /// # Panics
     /// In a node that is a process of its own: it shares no memory with the run.
+    #[track_caller]
     pub fn shared<T: Default + 'static>(&self) -> Rc<T> {
+        self.shared_for(None)
+    }
+
+    #[track_caller]
+    fn shared_for<T: Default + 'static>(&self, node: Option<NodeId>) -> Rc<T> {
         assert!(
             !is_exporting(),
             "`shared` is not available in a node that runs as a process of its own: use `tracing` events"
@@ -191,13 +258,42 @@ impl<P> Run<P> {
         let is_separate = self
             .separation
             .is_some_and(|it| [Separation::All, Separation::Only(TypeId::of::<T>())].contains(&it));
-        let known = values.iter().find(|known| known.is_separate == is_separate && known.value.is::<T>());
-        if let Some(known) = known.and_then(|known| known.value.clone().downcast().ok()) {
-            return known;
+        let place = Location::caller();
+        let known = values.iter().position(|known| known.is_separate == is_separate && known.value.is::<T>());
+        let index = known.unwrap_or_else(|| {
+            clear_stack();
+            values.push(SharedValue {
+                is_separate,
+                value: Rc::<T>::default(),
+                type_name: type_name::<T>(),
+                has_destructor: std::mem::needs_drop::<T>(),
+                place,
+                places_of_nodes: Vec::new(),
+            });
+            values.len() - 1
+        });
+
+        let shared = &mut values[index];
+        if let Some(node) = node {
+            shared.note_call(node, place);
         }
-        let value = Rc::<T>::default();
-        values.push(SharedValue { is_separate, value: value.clone() });
-        value
+        shared.value.clone().downcast().expect("it was found by its type")
+    }
+}
+
+/// Before the program builds a value. The unused bytes of that come from the stack, and old addresses among them would make data of the
+/// simulator look like a part of it: see `value_copy` in crate `sim-io`.
+#[inline(never)]
+fn clear_stack() {
+    std::hint::black_box(&mut [0_u8; 8 << 10]);
+}
+
+impl SharedValue {
+    fn note_call(&mut self, node: NodeId, place: &'static Location<'static>) {
+        match self.places_of_nodes.iter_mut().find(|(id, _)| *id == node) {
+            Some((_, latest)) => *latest = place,
+            None => self.places_of_nodes.push((node, place)),
+        }
     }
 }
 
@@ -235,11 +331,18 @@ impl CoreNode {
     /// The same node, as the program sees it.
     #[doc(hidden)]
     pub fn typed<P: Parameters>(&self) -> Node<P> {
+        clear_stack();
         Node { id: self.id, incarnation: self.incarnation, run: self.run.typed() }
     }
 }
 
 impl<P> Node<P> {
+    /// See [`Run::shared`].
+    #[track_caller]
+    pub fn shared<T: Default + 'static>(&self) -> Rc<T> {
+        self.run.shared_for(Some(self.id))
+    }
+
     /// An address of this node.
     pub fn address(&self, port: u16) -> SocketAddr {
         addr_of(self.id, port)

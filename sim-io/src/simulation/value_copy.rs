@@ -1,0 +1,342 @@
+//! Copies the bytes of a value and of its allocations, to see later whether it has changed in this process or in a fork.
+//!
+//! ```text
+//!   the value ──a word with the address of an allocation──► its bytes ──► and so on
+//! ```
+//!
+//! The type of the value is unknown, and glibc's allocator gives the length of an allocation. But unused memory, such as the spare
+//! capacity of a `Vec`, has old addresses, which lead to all data of the simulator. So the search knows the forms of std's collections
+//! and counted pointers, and follows at most [`MOST_GUESSES`] other words in a row.
+//!
+//! Invariant: the kernel reads all memory, so no address can crash this process.
+#![allow(unsafe_code, reason = "the memory may be another process's, or be freed meanwhile")]
+
+use std::hint::black_box;
+use std::ops::Range;
+use std::sync::LazyLock;
+
+use sim_ordered::OrderedSet;
+
+const WORD: usize = size_of::<usize>();
+/// Of the allocator's addresses and lengths, and of the groups of a hash table.
+const ALIGNMENT: usize = 16;
+/// The two counts with which the allocation of an `Rc` or an `Arc` begins.
+pub const COUNTS_BYTES: usize = 2 * WORD;
+/// A system call takes about as long as a comparison of so many bytes.
+const BYTES_PER_CALL: usize = 4_096;
+/// A hash table repeats so many of its control bytes.
+const GROUP_BYTES: usize = if cfg!(target_arch = "x86_64") { 16 } else { 8 };
+const MOST_WEAK_REFERENCES: usize = 16;
+const LARGEST_TABLE_ENTRY: usize = 256;
+/// Enough for a `BTreeMap` of boxes.
+const MOST_GUESSES: u8 = 2;
+/// A larger block that is found by a guess is left out, and one with more bytes than a node of a `BTreeMap` is not searched.
+const LARGEST_GUESS_BYTES: usize = 1 << 20;
+const LARGEST_SEARCHED_GUESS_BYTES: usize = 4_096;
+
+/// The memory of the process with this id.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub struct Memory(pub i32);
+
+impl Memory {
+    /// That of this process.
+    pub fn own() -> Self {
+        // SAFETY: it has no arguments. In a run, `getpid` gives a simulated id.
+        Self(unsafe { libc::syscall(libc::SYS_getpid) } as i32)
+    }
+
+    fn read(self, range: Range<usize>) -> Option<Vec<u8>> {
+        let mut bytes = vec![0; range.len()];
+        self.fill(range.start, &mut bytes).then_some(bytes)
+    }
+
+    fn fill(self, address: usize, bytes: &mut [u8]) -> bool {
+        let to = libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() };
+        let from = libc::iovec { iov_base: address as *mut _, iov_len: bytes.len() };
+        // SAFETY: `to` may be written with any bytes, and the kernel checks `from`.
+        let count = unsafe { libc::process_vm_readv(self.0, &raw const to, 1, &raw const from, 1, 0) };
+        count == bytes.len() as isize
+    }
+
+    /// The word at `address`. It allocates nothing.
+    pub fn word(self, address: usize) -> Option<usize> {
+        let mut word = [0; WORD];
+        self.fill(address, &mut word).then(|| usize::from_ne_bytes(word))
+    }
+
+    /// The usable length of the allocation at `address`. glibc keeps that with three flags in the word before it.
+    fn allocation_len(self, address: usize) -> Option<usize> {
+        const FLAGS: usize = 0b111;
+        const IS_MAPPED: usize = 0b010;
+        const IS_PREVIOUS_USED: usize = 0b001;
+
+        let header = self.word(address.checked_sub(WORD)?)?;
+        let len = header & !FLAGS;
+        if !(2 * ALIGNMENT..1 << 32).contains(&len) || !len.is_multiple_of(ALIGNMENT) {
+            return None;
+        }
+        if header & IS_MAPPED != 0 {
+            return (address + len - 2 * WORD).is_multiple_of(4_096).then_some(len - 2 * WORD);
+        }
+        (self.word(address + len - WORD)? & IS_PREVIOUS_USED != 0).then_some(len - WORD)
+    }
+}
+
+/// Whether Rust's allocations are glibc's. Otherwise a copy has only the counts of `Rc`s and `Arc`s besides the value itself.
+pub fn knows_allocator() -> bool {
+    static KNOWS: LazyLock<bool> = LazyLock::new(|| {
+        [24, 200, 1_000].into_iter().all(|len| {
+            let sample = black_box(vec![0_u8; len]);
+            let found = Memory::own().allocation_len(sample.as_ptr().addr());
+            found.is_some_and(|found| (len..len + 4 * ALIGNMENT).contains(&found))
+        })
+    });
+    *KNOWS
+}
+
+/// The allocator adds less than this to a length: two of its units, or a page for a mapping.
+fn most_spare(len: usize) -> usize {
+    if len < 1 << 16 { 2 * ALIGNMENT } else { 4_096 + ALIGNMENT }
+}
+
+/// Zero beyond the end.
+fn word_at(bytes: &[u8], index: usize) -> usize {
+    let word = bytes.as_chunks::<WORD>().0.get(index);
+    word.map_or(0, |word| usize::from_ne_bytes(*word))
+}
+
+/// A value or an allocation.
+pub struct Block {
+    /// Where it begins.
+    pub address: usize,
+    bytes: Vec<u8>,
+    form: Form,
+    /// The words on the way to it that may be unused.
+    guesses: u8,
+}
+
+/// What a block is, as far as it and the words around its address show.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Form {
+    Value,
+    /// Of an `Rc` or an `Arc`.
+    Counted,
+    /// Of a `Vec`.
+    Items {
+        used_bytes: usize,
+    },
+    /// The entries descend from the control bytes, which say whether each is used.
+    Table {
+        control_offset: usize,
+        entry_bytes: usize,
+    },
+    Unknown,
+}
+
+impl Block {
+    /// Whether it is certainly a part of the value. Others may change a block that is not.
+    pub fn is_owned(&self) -> bool {
+        self.guesses == 0
+    }
+
+    /// Whether it may begin with the counts of an `Rc` or an `Arc`. The strong references together count as one weak one.
+    pub fn has_counts(&self) -> bool {
+        let is_count = |index| (1..1 << 16).contains(&word_at(&self.bytes, index));
+        self.form != Form::Value && is_count(0) && is_count(1)
+    }
+
+    /// Whether the allocator may have added the word at `offset`.
+    fn may_be_spare(&self, offset: usize) -> bool {
+        !matches!(self.form, Form::Value | Form::Table { .. })
+            && offset + most_spare(self.bytes.len()) > self.bytes.len()
+    }
+
+    fn is_used(&self, offset: usize) -> bool {
+        match self.form {
+            Form::Value | Form::Counted | Form::Unknown => true,
+            Form::Items { used_bytes } => offset < used_bytes,
+            Form::Table { control_offset, entry_bytes } => {
+                let entry = control_offset.checked_sub(offset + 1).map(|distance| distance / entry_bytes);
+                entry.and_then(|entry| self.bytes.get(control_offset + entry)).is_some_and(|it| *it < 0x80)
+            }
+        }
+    }
+
+    /// The first word. For a counted block, that is the number of its references.
+    pub fn count(&self) -> usize {
+        word_at(&self.bytes, 0)
+    }
+
+    /// Whether `memory` has the same bytes there, apart from the number of references.
+    pub fn is_same_in(&self, memory: Memory) -> bool {
+        let skipped = if self.form == Form::Counted { COUNTS_BYTES } else { 0 };
+        let now = memory.read(self.address + skipped..self.address + self.bytes.len());
+        now.is_some_and(|now| now == self.bytes[skipped..])
+    }
+
+    pub(super) fn into_bytes(self) -> Vec<u8> {
+        self.bytes
+    }
+
+    /// That of [`Self::is_same_in`], in bytes.
+    pub fn cost(&self) -> usize {
+        self.bytes.len() + BYTES_PER_CALL
+    }
+}
+
+/// A value and its allocations.
+pub struct ValueCopy {
+    /// The first is the value, unless that cannot be read.
+    pub blocks: Vec<Block>,
+    /// False if the budget has ended the search.
+    pub is_complete: bool,
+}
+
+/// What [`ValueCopy::of`] looks for.
+#[derive(Copy, Clone)]
+pub struct Search<'a> {
+    /// In bytes, as in [`Block::cost`].
+    pub budget: usize,
+    /// The addresses of counted values that are no part of it.
+    pub foreign: &'a [usize],
+    /// Whether it needs only the blocks that are [owned](Block::is_owned).
+    pub only_owned: bool,
+}
+
+impl ValueCopy {
+    /// Copies the value at `range`.
+    pub fn of(memory: Memory, range: Range<usize>, search: Search<'_>) -> Self {
+        Self::of_form(memory, range, Form::Value, search)
+    }
+
+    fn of_form(memory: Memory, range: Range<usize>, form: Form, search: Search<'_>) -> Self {
+        let address = range.start;
+        let value = |bytes| Block { address, bytes, form, guesses: 0 };
+        let mut blocks = Vec::from_iter(memory.read(range).map(value));
+
+        let mut seen = OrderedSet::from_iter(search.foreign.iter().map(|it| it.wrapping_sub(COUNTS_BYTES)));
+        seen.insert(address.wrapping_sub(COUNTS_BYTES));
+        let mut finder = Finder { memory, search, seen };
+        let mut next = 0;
+        while next < blocks.len() && finder.search.budget > 0 {
+            let found = finder.allocations_of(&blocks[next]);
+            blocks.extend(found);
+            next += 1;
+        }
+        Self { blocks, is_complete: finder.search.budget > 0 }
+    }
+
+    /// Copies a counted allocation of another copy, as a value of its own.
+    pub fn of_counted(memory: Memory, block: &Block, search: Search<'_>) -> Self {
+        let contents = block.address + COUNTS_BYTES..block.address + block.bytes.len();
+        Self::of_form(memory, contents, Form::Unknown, search)
+    }
+}
+
+struct Finder<'a> {
+    memory: Memory,
+    /// With the budget that is left.
+    search: Search<'a>,
+    seen: OrderedSet<usize>,
+}
+
+impl Finder<'_> {
+    fn allocations_of(&mut self, owner: &Block) -> Vec<Block> {
+        let most_guesses = if self.search.only_owned { 0 } else { MOST_GUESSES };
+        let word = |index: usize| word_at(&owner.bytes, index);
+        // In place of its capacity, a `Vec` has such a number if it is another variant of an enum, such as `None`.
+        let is_variant =
+            |index: Option<usize>| index.is_some_and(|index| word(index) >> (usize::BITS - 16) == 0x8000);
+
+        let mut found = Vec::new();
+        if !owner.is_owned()
+            && (owner.guesses == MOST_GUESSES || owner.bytes.len() > LARGEST_SEARCHED_GUESS_BYTES)
+        {
+            return found;
+        }
+        for index in 0..owner.bytes.len() / WORD {
+            let address = word(index);
+            let may_be_address =
+                (1 << 16..1 << 48).contains(&(address as u64)) && address.is_multiple_of(WORD);
+            if !may_be_address || self.seen.contains(&address) {
+                continue;
+            }
+            let before = index.checked_sub(1);
+            let is_used =
+                owner.is_used(index * WORD) && !is_variant(before) && !is_variant(index.checked_sub(2));
+            let around = [before.map_or(0, word), word(index + 1)];
+            let Some(block) = self.block_at(address, around, is_used && owner.is_owned()) else { continue };
+
+            // A node of a `BTreeMap` has the address of its parent.
+            let is_child =
+                || (0..block.bytes.len() / WORD).any(|at| word_at(&block.bytes, at) == owner.address);
+            let is_certain = match block.form {
+                Form::Items { .. } | Form::Table { .. } => true,
+                // One word is weaker evidence than the three of a collection.
+                Form::Counted => owner.is_owned() && !owner.may_be_spare(index * WORD),
+                _ => !owner.is_owned() && is_child(),
+            };
+            let guesses = owner.guesses + u8::from(!is_used || !is_certain);
+            if guesses <= most_guesses {
+                self.seen.insert(address);
+                found.push(Block { guesses, ..block });
+            }
+        }
+        found
+    }
+
+    /// `before` and `after` are the words around `address`. A `Vec` has its capacity and its length there.
+    fn block_at(&mut self, address: usize, [before, after]: [usize; 2], may_be_owned: bool) -> Option<Block> {
+        let (range, form) = if !knows_allocator() {
+            (address..address + COUNTS_BYTES, Form::Unknown)
+        } else if let Some(len) = self.allocation_len(address) {
+            let is_vec = (1..=len).contains(&before)
+                && len % before < most_spare(len)
+                && (1..=before).contains(&after);
+            let items = || Form::Items { used_bytes: after * (len / before / WORD * WORD) };
+            (address..address + len, if is_vec { items() } else { Form::Unknown })
+        } else {
+            self.hash_table(address, after)?
+        };
+
+        if range.len() > LARGEST_GUESS_BYTES && (!may_be_owned || form == Form::Unknown) {
+            return None;
+        }
+        self.spend(range.len() + BYTES_PER_CALL)?;
+        let mut block = Block { address: range.start, bytes: self.memory.read(range)?, form, guesses: 0 };
+        if form == Form::Unknown && block.has_counts() && word_at(&block.bytes, 1) < MOST_WEAK_REFERENCES {
+            block.form = Form::Counted;
+        }
+        Some(block)
+    }
+
+    /// A hash table has the address of its control bytes, which follow its entries, and then its number of entries less one.
+    fn hash_table(&mut self, control: usize, mask: usize) -> Option<(Range<usize>, Form)> {
+        let entries = mask.checked_add(1).filter(|it| it.is_power_of_two() && (4..1 << 24).contains(it))?;
+        self.spend(BYTES_PER_CALL)?;
+
+        (1..=LARGEST_TABLE_ENTRY).find_map(|entry_bytes| {
+            let control_offset = Some(entries * entry_bytes).filter(|it| it.is_multiple_of(ALIGNMENT))?;
+            let start = control.checked_sub(control_offset)?;
+            let len = self.memory.allocation_len(start)?;
+
+            // An unused entry can have the header of an earlier allocation, so the spare bytes may be another's.
+            let spare = len.checked_sub(control_offset + entries + GROUP_BYTES)?;
+            let range = (spare < most_spare(len)).then_some(start..start + len - spare)?;
+            Some((range, Form::Table { control_offset, entry_bytes }))
+        })
+    }
+
+    fn allocation_len(&mut self, address: usize) -> Option<usize> {
+        if !address.is_multiple_of(ALIGNMENT) {
+            return None;
+        }
+        self.spend(BYTES_PER_CALL)?;
+        self.memory.allocation_len(address)
+    }
+
+    fn spend(&mut self, cost: usize) -> Option<()> {
+        self.search.budget = self.search.budget.saturating_sub(cost);
+        (self.search.budget > 0).then_some(())
+    }
+}

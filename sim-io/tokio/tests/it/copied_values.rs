@@ -1,0 +1,152 @@
+//! A node process gets only a copy of a value of `me.shared()`.
+
+use std::cell::{Cell, OnceCell, RefCell};
+use std::collections::{BTreeMap, HashMap};
+use std::rc::Rc;
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::SeqCst};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use sim_tokio::{Category, Node, Scenario, Simulation, on_tokio, process};
+use tokio::time::sleep;
+
+use crate::outputs::assert_has;
+
+const MS: Duration = Duration::from_millis(1);
+
+#[track_caller]
+fn assert_refused(simulation: &Simulation, parts: &[&str]) {
+    let report = simulation.run_seed(1);
+    let failure = report.findings.first().expect("it is no pass");
+    assert_eq!(failure.category, Category::Undecided, "{failure:?}");
+    assert_has(&failure.evidence, parts);
+}
+
+/// The closure of the node calls `prepare`, and its process `change`.
+fn in_process<T: Default + 'static>(prepare: fn(&T), change: fn(&T)) -> Simulation {
+    Simulation::new("copy").workloads(1, move |me: Node| {
+        let value = me.shared::<T>();
+        prepare(&value);
+        process(move || change(&value))
+    })
+}
+
+#[sim_tokio::test(seeds = 5)]
+#[should_panic(expected = "a node process cannot share a value")]
+fn a_flag_that_each_process_sets_is_no_pass() -> Simulation {
+    Simulation::new("leaders").workloads(2, |me: Node| {
+        let has_leader = me.shared::<AtomicBool>();
+        on_tokio(async move { assert!(!has_leader.swap(true, SeqCst), "two leaders") })
+    })
+}
+
+#[sim_tokio::test]
+fn a_change_that_is_undone_after_a_wait_is_refused_with_its_type_line_and_remedy() {
+    let line = line!() + 2;
+    let simulation = Simulation::new("lease").workloads(2, |me: Node| {
+        let is_held = me.shared::<Cell<bool>>();
+        on_tokio(async move {
+            assert!(!is_held.replace(true));
+            sleep(MS).await;
+            is_held.set(false);
+        })
+    });
+    assert_refused(&simulation, &["Cell<bool>`", &format!("copied_values.rs:{line},"), "`on_tokio_task`"]);
+}
+
+#[sim_tokio::test]
+fn a_change_on_the_heap_is_refused() {
+    type Table = Mutex<HashMap<u32, [u64; 3]>>;
+    type Tree = RefCell<BTreeMap<u32, Vec<u8>>>;
+
+    for simulation in [
+        in_process::<Mutex<Vec<u8>>>(|_| (), |it| it.lock().unwrap().push(1)),
+        in_process::<RefCell<Vec<u64>>>(|it| it.borrow_mut().extend([1, 1]), |it| it.borrow_mut()[0] = 2),
+        in_process::<Box<AtomicU32>>(|_| (), |it| it.store(1, SeqCst)),
+        in_process::<Table>(
+            |it| it.lock().unwrap().extend((0..5).map(|key| (key, [0; 3]))),
+            |it| it.lock().unwrap().get_mut(&2).unwrap()[1] = 7,
+        ),
+        in_process::<Tree>(
+            |it| it.borrow_mut().extend((0..30).map(|key| (key, vec![0]))),
+            |it| it.borrow_mut().get_mut(&20).unwrap()[0] = 1,
+        ),
+    ] {
+        assert_refused(&simulation, &["changes that copy"]);
+    }
+}
+
+#[sim_tokio::test]
+fn an_arc_within_the_value_is_a_part_of_it() {
+    let simulation = Simulation::new("arc").workloads(2, |me: Node| {
+        let leaders = Arc::clone(&*me.shared::<Arc<AtomicU32>>());
+        on_tokio(async move { _ = tokio::spawn(async move { leaders.fetch_add(1, SeqCst) }).await })
+    });
+    assert_refused(&simulation, &["Arc<", "changes that copy"]);
+}
+
+#[sim_tokio::test]
+fn a_process_that_reads_an_outdated_copy_is_refused() {
+    let simulation = Simulation::new("stale")
+        .workloads(1, |me: Node| {
+            let is_closed = me.shared::<AtomicBool>();
+            on_tokio(async move {
+                sleep(100 * MS).await;
+                assert!(!is_closed.load(SeqCst));
+            })
+        })
+        .script(|run| async move {
+            sim_tokio::time::sleep(50 * MS).await;
+            run.shared::<AtomicBool>().store(true, SeqCst);
+        });
+    assert_refused(&simulation, &["does not see that the value has changed"]);
+}
+
+#[sim_tokio::test(seeds = 16)]
+fn processes_can_read_values_that_do_not_change() -> Simulation {
+    struct Settings {
+        name: String,
+        peers: HashMap<u16, String>,
+        limits: BTreeMap<u8, Vec<u8>>,
+        proxy: Option<String>,
+    }
+    let settings = || Settings {
+        name: "shop".to_owned(),
+        peers: [(1, "n1".to_owned())].into(),
+        limits: [(1, vec![2])].into(),
+        proxy: None,
+    };
+
+    Simulation::new("settings").workloads(3, move |me: Node| {
+        let shared = me.shared::<OnceCell<Settings>>();
+        shared.get_or_init(settings);
+        let log = Arc::clone(&*me.shared::<Arc<Mutex<Vec<u8>>>>());
+        on_tokio(async move {
+            sleep(u32::from(me.id.0) * MS).await;
+            let Settings { name, peers, limits, proxy } = shared.get().unwrap();
+            println!("{name} {peers:?} {limits:?} {proxy:?}");
+            assert!(tokio::spawn(async move { log.lock().unwrap().is_empty() }).await.unwrap());
+        })
+    })
+}
+
+#[sim_tokio::test(seeds = 8)]
+fn a_value_can_change_outside_the_processes() -> Simulation {
+    Simulation::new("lines").workloads(3, |me: Node| {
+        let lines = me.shared::<RefCell<BTreeMap<String, Vec<u16>>>>();
+        let of_listener = Rc::clone(&lines);
+        let id = me.id.0;
+        let starts = me.shared::<AtomicU32>().fetch_add(1, SeqCst);
+
+        let program = on_tokio(async move {
+            sleep(starts * MS).await;
+            println!("{} is ready", me.id);
+        });
+        async move {
+            let note =
+                move |line: &str| of_listener.borrow_mut().entry(line.to_owned()).or_default().push(id);
+            program.on_line(note).await.unwrap();
+            assert_eq!(lines.borrow()[&format!("n{id} is ready")], [id]);
+        }
+    })
+}

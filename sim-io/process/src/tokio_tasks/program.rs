@@ -201,6 +201,8 @@ impl Running {
             return Ok(());
         }
         self.reports_wakes = true;
+        // Only the budget tells an early wake from one in a poll, and with many tasks, tokio looks before the first turn.
+        self.find_budget(thread);
         self.stub.report_wakes_of_tasks()
     }
 

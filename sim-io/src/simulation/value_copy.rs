@@ -169,7 +169,8 @@ impl Block {
 
     /// Whether `memory` has the same bytes there, apart from the number of references.
     pub fn is_same_in(&self, memory: Memory) -> bool {
-        let skipped = if self.form == Form::Counted { COUNTS_BYTES } else { 0 };
+        let is_counted = self.form == Form::Counted || !self.is_owned() && self.has_counts();
+        let skipped = if is_counted { COUNTS_BYTES } else { 0 };
         let now = memory.read(self.address + skipped..self.address + self.bytes.len());
         now.is_some_and(|now| now == self.bytes[skipped..])
     }
@@ -245,8 +246,9 @@ impl Finder<'_> {
         let most_guesses = if self.search.only_owned { 0 } else { MOST_GUESSES };
         let word = |index: usize| word_at(&owner.bytes, index);
         // In place of its capacity, a `Vec` has such a number if it is another variant of an enum, such as `None`.
-        let is_variant =
-            |index: Option<usize>| index.is_some_and(|index| word(index) >> (usize::BITS - 16) == 0x8000);
+        let is_variant = |index: Option<usize>| {
+            index.is_some_and(|index| matches!(word(index) >> (usize::BITS - 16), 0x8000 | 0xffff))
+        };
 
         let mut found = Vec::new();
         if !owner.is_owned()

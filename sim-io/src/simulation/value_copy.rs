@@ -28,7 +28,7 @@ const BYTES_PER_CALL: usize = 4_096;
 const GROUP_BYTES: usize = if cfg!(target_arch = "x86_64") { 16 } else { 8 };
 const MOST_WEAK_REFERENCES: usize = 16;
 const LARGEST_TABLE_ENTRY: usize = 256;
-/// Enough for a `BTreeMap` of boxes.
+/// Enough for a `BTreeMap` of `Arc`s.
 const MOST_GUESSES: u8 = 2;
 /// A larger block that is found by a guess is left out, and one with more bytes than a node of a `BTreeMap` is not searched.
 const LARGEST_GUESS_BYTES: usize = 1 << 20;
@@ -279,7 +279,9 @@ impl Finder<'_> {
                 _ => !owner.is_owned() && is_child(),
             };
             let guesses = owner.guesses + u8::from(!is_used || !is_certain);
-            if guesses <= most_guesses {
+            // A second guess needs more than an address, since the unused entries of a `BTreeMap` have many.
+            let is_plausible = owner.is_owned() || is_certain || block.form == Form::Counted;
+            if guesses <= most_guesses && is_plausible {
                 self.seen.insert(address);
                 found.push(Block { guesses, ..block });
             }

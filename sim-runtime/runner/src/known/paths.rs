@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 use sim_runtime::frames::with_slashes;
 
 /// The folders of the package and of the user, each with a slash at its end.
+#[expect(clippy::disallowed_methods, reason = "they change a pattern, and no run")]
 static FOLDERS: LazyLock<Vec<String>> = LazyLock::new(|| {
     let working = env::current_dir().ok().map(|folder| folder.to_string_lossy().into_owned());
     let all = [env::var("CARGO_MANIFEST_DIR").ok().or(working), env::var("HOME").ok()].into_iter().flatten();

@@ -35,7 +35,6 @@ pub(super) struct UserCrates {
 }
 
 impl UserCrates {
-    #[expect(clippy::disallowed_methods, reason = "the project is real")]
     pub(super) fn find(symbols: &SymbolTable) -> Self {
         let package = env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from);
         let executable = env::current_exe().ok();

@@ -1,4 +1,5 @@
 //! A node process gets only a copy of a value of `me.shared()`.
+#![allow(clippy::disallowed_types, reason = "programs keep their state in hash maps")]
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, HashMap};

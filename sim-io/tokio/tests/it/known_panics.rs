@@ -30,7 +30,8 @@ impl Future for Store {
     type Output = ();
 
     fn poll(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<()> {
-        Poll::Ready(self.fail())
+        self.fail();
+        Poll::Ready(())
     }
 }
 

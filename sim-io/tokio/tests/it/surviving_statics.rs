@@ -1,4 +1,5 @@
 //! A pass names the statics that a restart has not reset.
+#![allow(clippy::disallowed_types, reason = "programs keep their state in hash maps")]
 
 use std::collections::HashMap;
 use std::path::Path;

@@ -61,7 +61,17 @@ pub(super) fn note_fcntl(descriptor: c_int, command: c_int) {
     if command == libc::F_DUPFD_CLOEXEC
         && SEARCH.get() == Search::UnderWay
         && let Some(peer @ 1..) = peer_of(descriptor).map(|peer| peer.load(Ordering::Relaxed))
+        // The runtime also copies its epoll, which may have the number of a pair that is closed by now.
+        && is_socket(descriptor)
     {
         SEARCH.set(Search::Found([descriptor, peer]));
+    }
+}
+
+fn is_socket(descriptor: c_int) -> bool {
+    // SAFETY: the structure consists of integers, and the call only fills it.
+    unsafe {
+        let mut status: libc::stat = std::mem::zeroed();
+        libc::fstat(descriptor, &raw mut status) == 0 && status.st_mode & libc::S_IFMT == libc::S_IFSOCK
     }
 }

@@ -46,6 +46,13 @@ fn a_crash_shows_its_stack() {
     assert!(evidence.contains("at SIGABRT\n") && evidence.contains("it::give_up_the_log"), "{evidence}");
 }
 
+#[sim_tokio::test]
+fn a_runtime_starts_after_the_test_has_closed_a_pair_of_sockets() {
+    drop(std::os::unix::net::UnixStream::pair().unwrap());
+    let report = Simulation::new("late").workloads(1, |_| on_tokio(async {})).run_seed(1);
+    assert_eq!(report.findings.first(), None);
+}
+
 /// It loses its permit if it is dropped in its second wait.
 #[inline(never)]
 async fn use_a_permit(permits: &AtomicU32) {

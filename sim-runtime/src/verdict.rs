@@ -164,7 +164,7 @@ pub const NEEDS_PROCESS: &str = "a task node needs a process";
 #[doc(hidden)]
 pub const ENDS_ITS_PROCESS: &str = "ends its process";
 
-/// The property of a run in which a node process holds a copy of a shared value that changes.
+/// The property of a run in which a node process holds a copy of a shared value.
 #[doc(hidden)]
 pub const COPIED_VALUE: &str = "a node process cannot share a value";
 

@@ -22,7 +22,7 @@
 //! | `task` | task nodes, which use the same handlers without a process |
 //! | `test_environment` | the folders and the thread of a test whose body runs in a node |
 //! | `fork_hooks` | statics of libraries that a fork must not inherit |
-//! | `copied_values` | refuses a run in which a process has a copy of a shared value that changes |
+//! | `copied_values` | refuses a run in which a process has a copy of a shared value |
 //! | `faults` | [`kill_process`] and [`hold_threads`] |
 //! | `run` | the loop that runs one thread at a time |
 //! | `syscalls` | the table of system calls, and their handlers |

@@ -22,13 +22,13 @@ use sim_runner::{refused, surviving_statics};
 use sim_runtime::{Handle, NodeId};
 
 use self::crates::UserCrates;
-use super::value_copy::{Block, Memory, Search, ValueCopy};
+use super::value_copy::{Block, Memory, Search, blocks_of};
 use super::{Core, CoreConfig};
 
 /// A restart compares about so many bytes on average, which takes some microseconds. With more, only some restarts compare.
 const BYTES_PER_RESTART: usize = 32 << 10;
 
-const SEARCH: Search<'static> = Search { budget: 1 << 20, foreign: &[], only_owned: true };
+const SEARCH: Search<'static> = Search { budget: 1 << 20, foreign: &[] };
 
 pub(super) struct Statics {
     all: Vec<Static>,
@@ -120,7 +120,7 @@ impl Statics {
 
 impl Static {
     fn copy(name: String, range: Range<usize>) -> Option<Self> {
-        let mut blocks = ValueCopy::of(Memory::own(), range.clone(), SEARCH).blocks.into_iter();
+        let mut blocks = blocks_of(Memory::own(), range.clone(), SEARCH).into_iter();
         let bytes = blocks.next()?.into_bytes();
         Some(Self {
             name,

@@ -1,15 +1,15 @@
-//! Copies the bytes of a value and of its allocations, to see later whether it has changed in this process or in a fork.
+//! Copies the bytes of a value and of its allocations, to see later whether it has changed.
 //!
 //! ```text
 //!   the value ──a word with the address of an allocation──► its bytes ──► and so on
 //! ```
 //!
 //! The type of the value is unknown, and glibc's allocator gives the length of an allocation. But unused memory, such as the spare
-//! capacity of a `Vec`, has old addresses, which lead to all data of the simulator. So the search knows the forms of std's collections
-//! and counted pointers, and follows at most [`MOST_GUESSES`] other words in a row.
+//! capacity of a `Vec`, has old addresses, which lead to all data of the simulator. So the search follows only
+//! the forms of `Vec`, `String`, `HashMap`, `Rc` and `Arc`, which it can recognise.
 //!
 //! Invariant: the kernel reads all memory, so no address can crash this process.
-#![allow(unsafe_code, reason = "the memory may be another process's, or be freed meanwhile")]
+#![allow(unsafe_code, reason = "the memory may be freed meanwhile")]
 
 use std::hint::black_box;
 use std::ops::Range;
@@ -21,22 +21,19 @@ const WORD: usize = size_of::<usize>();
 /// Of the allocator's addresses and lengths, and of the groups of a hash table.
 const ALIGNMENT: usize = 16;
 /// The two counts with which the allocation of an `Rc` or an `Arc` begins.
-pub const COUNTS_BYTES: usize = 2 * WORD;
+const COUNTS_BYTES: usize = 2 * WORD;
 /// A system call takes about as long as a comparison of so many bytes.
 const BYTES_PER_CALL: usize = 4_096;
 /// A hash table repeats so many of its control bytes.
 const GROUP_BYTES: usize = if cfg!(target_arch = "x86_64") { 16 } else { 8 };
 const MOST_WEAK_REFERENCES: usize = 16;
 const LARGEST_TABLE_ENTRY: usize = 256;
-/// Enough for a `BTreeMap` of `Arc`s.
-const MOST_GUESSES: u8 = 2;
-/// A larger block that is found by a guess is left out, and one with more bytes than a node of a `BTreeMap` is not searched.
-const LARGEST_GUESS_BYTES: usize = 1 << 20;
-const LARGEST_SEARCHED_GUESS_BYTES: usize = 4_096;
+/// A larger block that is no collection is not read.
+const LARGEST_UNKNOWN_BYTES: usize = 1 << 20;
 
 /// The memory of the process with this id.
 #[derive(Copy, Clone, PartialEq, Eq)]
-pub struct Memory(pub i32);
+pub struct Memory(i32);
 
 impl Memory {
     /// That of this process.
@@ -83,7 +80,7 @@ impl Memory {
 }
 
 /// Whether Rust's allocations are glibc's. Otherwise a copy has only the counts of `Rc`s and `Arc`s besides the value itself.
-pub fn knows_allocator() -> bool {
+fn knows_allocator() -> bool {
     static KNOWS: LazyLock<bool> = LazyLock::new(|| {
         [24, 200, 1_000].into_iter().all(|len| {
             let sample = black_box(vec![0_u8; len]);
@@ -111,8 +108,6 @@ pub struct Block {
     pub address: usize,
     bytes: Vec<u8>,
     form: Form,
-    /// The words on the way to it that may be unused.
-    guesses: u8,
 }
 
 /// What a block is, as far as it and the words around its address show.
@@ -134,15 +129,15 @@ enum Form {
 }
 
 impl Block {
-    /// Whether it is certainly a part of the value. Others may change a block that is not.
-    pub fn is_owned(&self) -> bool {
-        self.guesses == 0
+    /// Whether it is the allocation of an `Rc` or an `Arc`. Its first word is then the number of references.
+    pub fn is_counted(&self) -> bool {
+        self.form == Form::Counted
     }
 
     /// Whether it may begin with the counts of an `Rc` or an `Arc`. The strong references together count as one weak one.
-    pub fn has_counts(&self) -> bool {
+    fn has_counts(&self) -> bool {
         let is_count = |index| (1..1 << 16).contains(&word_at(&self.bytes, index));
-        self.form != Form::Value && is_count(0) && is_count(1)
+        is_count(0) && is_count(1)
     }
 
     /// Whether the allocator may have added the word at `offset`.
@@ -162,15 +157,9 @@ impl Block {
         }
     }
 
-    /// The first word. For a counted block, that is the number of its references.
-    pub fn count(&self) -> usize {
-        word_at(&self.bytes, 0)
-    }
-
     /// Whether `memory` has the same bytes there, apart from the number of references.
-    pub fn is_same_in(&self, memory: Memory) -> bool {
-        let is_counted = self.form == Form::Counted || !self.is_owned() && self.has_counts();
-        let skipped = if is_counted { COUNTS_BYTES } else { 0 };
+    pub(super) fn is_same_in(&self, memory: Memory) -> bool {
+        let skipped = if self.is_counted() { COUNTS_BYTES } else { 0 };
         let now = memory.read(self.address + skipped..self.address + self.bytes.len());
         now.is_some_and(|now| now == self.bytes[skipped..])
     }
@@ -180,58 +169,36 @@ impl Block {
     }
 
     /// That of [`Self::is_same_in`], in bytes.
-    pub fn cost(&self) -> usize {
+    pub(super) fn cost(&self) -> usize {
         self.bytes.len() + BYTES_PER_CALL
     }
 }
 
-/// A value and its allocations.
-pub struct ValueCopy {
-    /// The first is the value, unless that cannot be read.
-    pub blocks: Vec<Block>,
-    /// False if the budget has ended the search.
-    pub is_complete: bool,
-}
-
-/// What [`ValueCopy::of`] looks for.
+/// The limits of [`blocks_of`].
 #[derive(Copy, Clone)]
 pub struct Search<'a> {
     /// In bytes, as in [`Block::cost`].
     pub budget: usize,
     /// The addresses of counted values that are no part of it.
     pub foreign: &'a [usize],
-    /// Whether it needs only the blocks that are [owned](Block::is_owned).
-    pub only_owned: bool,
 }
 
-impl ValueCopy {
-    /// Copies the value at `range`.
-    pub fn of(memory: Memory, range: Range<usize>, search: Search<'_>) -> Self {
-        Self::of_form(memory, range, Form::Value, search)
-    }
+/// Copies the value at `range`, and then its allocations. There are none if the value cannot be read.
+pub fn blocks_of(memory: Memory, range: Range<usize>, search: Search<'_>) -> Vec<Block> {
+    let address = range.start;
+    let value = |bytes| Block { address, bytes, form: Form::Value };
+    let mut blocks = Vec::from_iter(memory.read(range).map(value));
 
-    fn of_form(memory: Memory, range: Range<usize>, form: Form, search: Search<'_>) -> Self {
-        let address = range.start;
-        let value = |bytes| Block { address, bytes, form, guesses: 0 };
-        let mut blocks = Vec::from_iter(memory.read(range).map(value));
-
-        let mut seen = OrderedSet::from_iter(search.foreign.iter().map(|it| it.wrapping_sub(COUNTS_BYTES)));
-        seen.insert(address.wrapping_sub(COUNTS_BYTES));
-        let mut finder = Finder { memory, search, seen };
-        let mut next = 0;
-        while next < blocks.len() && finder.search.budget > 0 {
-            let found = finder.allocations_of(&blocks[next]);
-            blocks.extend(found);
-            next += 1;
-        }
-        Self { blocks, is_complete: finder.search.budget > 0 }
+    let mut seen = OrderedSet::from_iter(search.foreign.iter().map(|it| it.wrapping_sub(COUNTS_BYTES)));
+    seen.insert(address.wrapping_sub(COUNTS_BYTES));
+    let mut finder = Finder { memory, search, seen };
+    let mut next = 0;
+    while next < blocks.len() && finder.search.budget > 0 {
+        let found = finder.allocations_of(&blocks[next]);
+        blocks.extend(found);
+        next += 1;
     }
-
-    /// Copies a counted allocation of another copy, as a value of its own.
-    pub fn of_counted(memory: Memory, block: &Block, search: Search<'_>) -> Self {
-        let contents = block.address + COUNTS_BYTES..block.address + block.bytes.len();
-        Self::of_form(memory, contents, Form::Unknown, search)
-    }
+    blocks
 }
 
 struct Finder<'a> {
@@ -243,7 +210,6 @@ struct Finder<'a> {
 
 impl Finder<'_> {
     fn allocations_of(&mut self, owner: &Block) -> Vec<Block> {
-        let most_guesses = if self.search.only_owned { 0 } else { MOST_GUESSES };
         let word = |index: usize| word_at(&owner.bytes, index);
         // In place of its capacity, a `Vec` has such a number if it is another variant of an enum, such as `None`.
         let is_variant = |index: Option<usize>| {
@@ -251,11 +217,6 @@ impl Finder<'_> {
         };
 
         let mut found = Vec::new();
-        if !owner.is_owned()
-            && (owner.guesses == MOST_GUESSES || owner.bytes.len() > LARGEST_SEARCHED_GUESS_BYTES)
-        {
-            return found;
-        }
         for index in 0..owner.bytes.len() / WORD {
             let address = word(index);
             let may_be_address =
@@ -267,30 +228,24 @@ impl Finder<'_> {
             let is_used =
                 owner.is_used(index * WORD) && !is_variant(before) && !is_variant(index.checked_sub(2));
             let around = [before.map_or(0, word), word(index + 1)];
-            let Some(block) = self.block_at(address, around, is_used && owner.is_owned()) else { continue };
+            let Some(block) = is_used.then(|| self.block_at(address, around)).flatten() else { continue };
 
-            // A node of a `BTreeMap` has the address of its parent.
-            let is_child =
-                || (0..block.bytes.len() / WORD).any(|at| word_at(&block.bytes, at) == owner.address);
             let is_certain = match block.form {
                 Form::Items { .. } | Form::Table { .. } => true,
                 // One word is weaker evidence than the three of a collection.
-                Form::Counted => owner.is_owned() && !owner.may_be_spare(index * WORD),
-                _ => !owner.is_owned() && is_child(),
+                Form::Counted => !owner.may_be_spare(index * WORD),
+                Form::Value | Form::Unknown => false,
             };
-            let guesses = owner.guesses + u8::from(!is_used || !is_certain);
-            // A second guess needs more than an address, since the unused entries of a `BTreeMap` have many.
-            let is_plausible = owner.is_owned() || is_certain || block.form == Form::Counted;
-            if guesses <= most_guesses && is_plausible {
+            if is_certain {
                 self.seen.insert(address);
-                found.push(Block { guesses, ..block });
+                found.push(block);
             }
         }
         found
     }
 
     /// `before` and `after` are the words around `address`. A `Vec` has its capacity and its length there.
-    fn block_at(&mut self, address: usize, [before, after]: [usize; 2], may_be_owned: bool) -> Option<Block> {
+    fn block_at(&mut self, address: usize, [before, after]: [usize; 2]) -> Option<Block> {
         let (range, form) = if !knows_allocator() {
             (address..address + COUNTS_BYTES, Form::Unknown)
         } else if let Some(len) = self.allocation_len(address) {
@@ -303,11 +258,11 @@ impl Finder<'_> {
             self.hash_table(address, after)?
         };
 
-        if range.len() > LARGEST_GUESS_BYTES && (!may_be_owned || form == Form::Unknown) {
+        if range.len() > LARGEST_UNKNOWN_BYTES && form == Form::Unknown {
             return None;
         }
         self.spend(range.len() + BYTES_PER_CALL)?;
-        let mut block = Block { address: range.start, bytes: self.memory.read(range)?, form, guesses: 0 };
+        let mut block = Block { address: range.start, bytes: self.memory.read(range)?, form };
         if form == Form::Unknown && block.has_counts() && word_at(&block.bytes, 1) < MOST_WEAK_REFERENCES {
             block.form = Form::Counted;
         }

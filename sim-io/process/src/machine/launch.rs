@@ -12,7 +12,6 @@ use super::run_queue::RunQueue;
 use super::timing::Timing;
 use crate::abi::{Credentials, Signal};
 use crate::child_end::ChildEnd;
-use crate::copied_values::CopiedValues;
 use crate::objects::clock::TimerQueues;
 use crate::output::Output;
 use crate::tap::Tap;
@@ -46,8 +45,6 @@ pub(crate) struct Launch {
     pub(crate) contended_for: Cell<Duration>,
     /// One of its processes may have failed because of `ulimit`.
     pub(crate) shell_limit_note: RefCell<Option<String>>,
-    /// The shared values of which its first process has a copy.
-    pub(crate) copied_values: RefCell<CopiedValues>,
     /// It hangs, uses too much memory, or was killed from outside.
     pub(crate) has_ended_run: Cell<bool>,
     pub(crate) output: Rc<RefCell<Output>>,

@@ -56,10 +56,6 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
                 let (machine, thread) = (machine.clone(), thread.clone());
                 let (credentials, memory) = (thread.credentials(), process.memory);
                 let ctx = Context { machine, process: process.clone(), thread, credentials, memory, call };
-                if !process.launch.copied_values.borrow_mut().permit(ctx.memory, ctx.call.number) {
-                    process.launch.has_ended_run.set(true);
-                    std::future::pending().await
-                }
                 guest::note_call(&ctx);
                 tokio::note_call(&ctx);
                 if recurrence::is_due(&ctx) && Box::pin(recurrence::look(&ctx)).await {

@@ -23,15 +23,6 @@ fn assert_refused(simulation: &Simulation, parts: &[&str]) {
     assert_has(&failure.evidence, parts);
 }
 
-/// The closure of the node calls `prepare`, and its process `change`.
-fn in_process<T: Default + 'static>(prepare: fn(&T), change: fn(&T)) -> Simulation {
-    Simulation::new("copy").workloads(1, move |me: Node| {
-        let value = me.shared::<T>();
-        prepare(&value);
-        process(move || change(&value))
-    })
-}
-
 #[sim_tokio::test(seeds = 5)]
 #[should_panic(expected = "a node process cannot share a value")]
 fn a_flag_that_each_process_sets_is_no_pass() -> Simulation {
@@ -42,7 +33,7 @@ fn a_flag_that_each_process_sets_is_no_pass() -> Simulation {
 }
 
 #[sim_tokio::test]
-fn a_change_that_is_undone_after_a_wait_is_refused_with_its_type_line_and_remedy() {
+fn a_copy_is_refused_with_its_type_line_and_remedy() {
     let line = line!() + 2;
     let simulation = Simulation::new("lease").workloads(2, |me: Node| {
         let is_held = me.shared::<Cell<bool>>();
@@ -56,25 +47,14 @@ fn a_change_that_is_undone_after_a_wait_is_refused_with_its_type_line_and_remedy
 }
 
 #[sim_tokio::test]
-fn a_change_on_the_heap_is_refused() {
-    type Table = Mutex<HashMap<u32, [u64; 3]>>;
-    type Tree = RefCell<BTreeMap<u32, Vec<u8>>>;
-
-    for simulation in [
-        in_process::<Mutex<Vec<u8>>>(|_| (), |it| it.lock().unwrap().push(1)),
-        in_process::<RefCell<Vec<u64>>>(|it| it.borrow_mut().extend([1, 1]), |it| it.borrow_mut()[0] = 2),
-        in_process::<Box<AtomicU32>>(|_| (), |it| it.store(1, SeqCst)),
-        in_process::<Table>(
-            |it| it.lock().unwrap().extend((0..5).map(|key| (key, [0; 3]))),
-            |it| it.lock().unwrap().get_mut(&2).unwrap()[1] = 7,
-        ),
-        in_process::<Tree>(
-            |it| it.borrow_mut().extend((0..30).map(|key| (key, vec![0]))),
-            |it| it.borrow_mut().get_mut(&20).unwrap()[0] = 1,
-        ),
-    ] {
-        assert_refused(&simulation, &["changes that copy"]);
-    }
+fn an_arc_in_a_collection_is_a_part_of_the_value() {
+    let simulation = Simulation::new("table").workloads(1, |me: Node| {
+        let of_nodes = me.shared::<RefCell<HashMap<u16, Vec<Arc<Mutex<u32>>>>>>();
+        let count = Arc::new(Mutex::new(0));
+        of_nodes.borrow_mut().entry(me.id.0).or_default().push(count.clone());
+        process(move || *count.lock().unwrap() += 1)
+    });
+    assert_refused(&simulation, &["has only a copy of", "HashMap<u16"]);
 }
 
 #[sim_tokio::test]
@@ -83,7 +63,7 @@ fn an_arc_within_the_value_is_a_part_of_it() {
         let leaders = Arc::clone(&*me.shared::<Arc<AtomicU32>>());
         on_tokio(async move { _ = tokio::spawn(async move { leaders.fetch_add(1, SeqCst) }).await })
     });
-    assert_refused(&simulation, &["Arc<", "changes that copy"]);
+    assert_refused(&simulation, &["has only a copy of", "Arc<"]);
 }
 
 #[sim_tokio::test]
@@ -100,11 +80,12 @@ fn a_process_that_reads_an_outdated_copy_is_refused() {
             sim_tokio::time::sleep(50 * MS).await;
             run.shared::<AtomicBool>().store(true, SeqCst);
         });
-    assert_refused(&simulation, &["does not see that the value has changed"]);
+    assert_refused(&simulation, &["has only a copy of"]);
 }
 
 #[sim_tokio::test(seeds = 16)]
-fn processes_can_read_values_that_do_not_change() -> Simulation {
+fn processes_can_take_the_contents_of_a_value() -> Simulation {
+    #[derive(Clone)]
     struct Settings {
         name: String,
         peers: HashMap<u16, String>,
@@ -119,12 +100,11 @@ fn processes_can_read_values_that_do_not_change() -> Simulation {
     };
 
     Simulation::new("settings").workloads(3, move |me: Node| {
-        let shared = me.shared::<OnceCell<Settings>>();
-        shared.get_or_init(settings);
-        let log = Arc::clone(&*me.shared::<Arc<Mutex<Vec<u8>>>>());
+        let own = me.shared::<OnceCell<Settings>>().get_or_init(settings).clone();
+        let log = Arc::new(Mutex::new(me.shared::<Arc<Mutex<Vec<u8>>>>().lock().unwrap().clone()));
         on_tokio(async move {
             sleep(u32::from(me.id.0) * MS).await;
-            let Settings { name, peers, limits, proxy } = shared.get().unwrap();
+            let Settings { name, peers, limits, proxy } = own;
             println!("{name} {peers:?} {limits:?} {proxy:?}");
             assert!(tokio::spawn(async move { log.lock().unwrap().is_empty() }).await.unwrap());
         })

@@ -179,8 +179,11 @@ fn measure(
     if interrupted {
         say!(out, "interrupted: some ranges are incomplete");
     }
+
+    let status = status(&defects, interrupted);
+    status.note();
     write_json(file, &report.to_json())?;
-    Ok(status(&defects, interrupted))
+    Ok(status)
 }
 
 /// An alarm in a control is a failure; a defect that no range caught is not a pass.

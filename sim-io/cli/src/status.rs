@@ -58,8 +58,9 @@ impl Status {
         }
     }
 
-    /// Calls [`note_find`] for a failure. A command does that before it writes its results.
-    pub(crate) fn note(self) {
+    /// Keeps the status 1 of a failure even if the results cannot be written. A command calls this before it writes them.
+    #[doc(hidden)]
+    pub fn note(self) {
         if self == Self::Failed {
             note_find();
         }

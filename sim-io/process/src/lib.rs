@@ -42,6 +42,7 @@
 //! | `watchpoint`, `effect` | types for debuggers |
 //! | `tokio_report` | what `tokio_tasks` has seen |
 //! | `child_end` | the end of a descendant |
+//! | `program_tree` | the programs that a command has started |
 //! | `signal_names` | the names of signals |
 //! | `explanation` | the parts of the error of a program |
 //! | `cause`, `frozen` | the cause of an exit, read from the output; its name in earlier releases |
@@ -107,6 +108,8 @@ mod effect;
 pub use effect::Effect;
 #[doc(hidden)]
 pub mod child_end;
+#[doc(hidden)]
+pub mod program_tree;
 mod signal_names;
 pub use signal_names::{signal_name, signal_number};
 #[doc(hidden)]

@@ -203,6 +203,13 @@ impl Process {
         self
     }
 
+    /// On Linux with glibc: enters the program and its descendants in a tree.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_program_tree(self, _tree: std::rc::Rc<crate::program_tree::ProgramTree>) -> Self {
+        self
+    }
+
     /// On Linux with glibc: sets the user of the program.
     #[must_use]
     pub fn user(self, _user: impl Into<String>) -> Self {

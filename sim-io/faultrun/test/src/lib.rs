@@ -26,6 +26,8 @@
 //! | `statement` | the text at a line of the user's code |
 //! | `signature` | how a file of known failures names the failure of a test |
 //! | `known` | the failures that a project has accepted |
+//! | `shell_code` | the commands in the text of a shell script |
+//! | `scripts` | what a failed test can hide in the script that has started its runner |
 //! | `rust_tests` | tests of Rust that hang, and panics of their tasks |
 //! | `nodes` | the tests that try to start nodes of their own |
 //! | `captured` | the messages of tests that have failed beside one that hangs |
@@ -61,6 +63,8 @@ mod verdict;
 mod statement;
 mod signature;
 mod known;
+mod shell_code;
+mod scripts;
 mod rust_tests;
 mod nodes;
 mod captured;

@@ -26,6 +26,7 @@ use sim_runtime::work::{WORK_LIMIT, WorkLimit};
 use super::builds::{Executable, Step};
 use super::harness::{self, Harness};
 use super::nodes::{self, Rest};
+use super::scripts::{self, Programs};
 use super::seeds::{Seeds, UNDISTURBED};
 use super::signature::Signer;
 use super::suite::{Suite, Survey, spares_lone_threads};
@@ -81,6 +82,8 @@ struct Progress {
     of_excused_steps: Vec<String>,
     /// See [`Rest::Unknown`].
     has_unknown_rest: bool,
+    /// A script that may have left out commands after a failed test.
+    stopped_script: Option<String>,
     pipelines: Pipelines,
     /// A debugger still finds the processes of a command that does not end.
     endless: Option<Process>,
@@ -193,6 +196,7 @@ impl TestCommand {
             left_out,
             of_excused_steps,
             has_unknown_rest,
+            stopped_script,
             pipelines,
             endless: _endless,
         } = progress;
@@ -204,6 +208,9 @@ impl TestCommand {
         }
         if has_unknown_rest {
             world.check(CHECK).undecided(Reason::Inconclusive, nodes::why_unknown());
+        }
+        if !self.known.is_empty() {
+            scripts::report(stopped_script, &world);
         }
         if verdicts.is_empty() {
             if is_own_run {
@@ -348,7 +355,8 @@ impl TestCommand {
         }
         let kept = output.clone();
         let process = progress.pipelines.watch(self.process(step, rules)).watched_by(watch.cloned());
-        let mut process = process.on_line(move |line| kept.add(line));
+        let programs = Programs::default();
+        let mut process = programs.watch(process, move |line| kept.add(line));
         let suspect = self.focus.filter(|_| self.survey.is_none());
         let ended = wait_for(&mut process, output, &Watched { watch, suite: &self.suite, suspect }).await;
 
@@ -366,6 +374,7 @@ impl TestCommand {
             watch.map(TokioWatch::report).unwrap_or_default();
         progress.has_unknown_rest |= with_nodes.contains(&None);
         let has_ended = ended.is_ok();
+        let mut of_other_commands = Vec::new();
         let (mut verdicts, ending) = match ended {
             Ok(Ok(())) => {
                 progress.has_passed_test = true;
@@ -376,6 +385,11 @@ impl TestCommand {
                 let tests = failed_tests(&lines);
                 progress.has_passed_test |= !tests.is_empty() && !have_all_failed(&lines, tests.len());
                 progress.is_cut_short |= known::has_stopped_at_failure(&step.words, &lines);
+                if !tests.is_empty() {
+                    let hidden = programs.hidden_by_tests(&lines, &self.view, &self.secrets);
+                    progress.stopped_script = progress.stopped_script.take().or(hidden.stopped_script);
+                    of_other_commands = hidden.failures;
+                }
                 let is_complete = harness::has_run_all_tests(&lines);
                 (of_error(&error, &lines, tests, self.earlier_focus()), Ending::Exit { is_complete })
             }
@@ -416,7 +430,7 @@ impl TestCommand {
             known: &self.known,
         };
         let signed = verdicts.into_iter().map(with_details).flat_map(|verdict| signer.sign(verdict));
-        let verdicts = Vec::from_iter(signed.chain(unread));
+        let verdicts = Vec::from_iter(signed.chain(unread).chain(of_other_commands));
 
         // A test that has failed beside a hung one has run again.
         let is_repeated = |earlier: &Verdict| {

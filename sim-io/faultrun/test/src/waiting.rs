@@ -40,7 +40,7 @@ const FURTHER_WORK_IF_SLOW: u64 = 5_000;
 const LAST_WORK: u64 = 50_000;
 const SLOW_AFTER: Duration = Duration::from_secs(60);
 
-const KEPT_LINES: usize = 100_000;
+pub(super) const KEPT_LINES: usize = 100_000;
 const KEPT_CHARS: usize = 400;
 
 /// Why a process is given up.
@@ -242,7 +242,8 @@ impl Output {
         }
     }
 
-    pub(super) fn add(&self, line: &str) {
+    /// Returns whether it has kept the line.
+    pub(super) fn add(&self, line: &str) -> bool {
         self.end_silence();
         let plain = plain_line(line);
         let is_slow = plain.as_ref().is_some_and(|plain| plain.trim_start().starts_with("SLOW ["));
@@ -252,7 +253,9 @@ impl Output {
         if lines.len() == KEPT_LINES {
             lines.pop_front();
         }
+        let is_kept = plain.is_some();
         lines.extend(plain);
+        is_kept
     }
 }
 

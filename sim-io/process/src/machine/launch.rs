@@ -14,6 +14,7 @@ use crate::abi::{Credentials, Signal};
 use crate::child_end::ChildEnd;
 use crate::objects::clock::TimerQueues;
 use crate::output::Output;
+use crate::program_tree::ProgramTree;
 use crate::tap::Tap;
 use crate::tokio_tasks::TokioWatch;
 
@@ -51,6 +52,7 @@ pub(crate) struct Launch {
     pub(crate) tap: Option<Box<dyn Tap>>,
     pub(crate) crash_listener: Option<CrashListener>,
     pub(crate) end_listener: Option<Box<dyn Fn(ChildEnd)>>,
+    pub(crate) program_tree: Option<Rc<ProgramTree>>,
     /// Set for a debugger's command.
     pub(crate) effect_listener: Option<Box<dyn Fn(crate::effect::Effect)>>,
     /// See [`crate::Process::crash_is_failure`].

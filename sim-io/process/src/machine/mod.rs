@@ -10,6 +10,7 @@
 //! | `process` | a process and its address space |
 //! | `family` | exits, orphans and the reports to a parent |
 //! | `pipelines` | the place of a process in a pipeline |
+//! | `program_tree` | the place of a process among the programs of its command |
 //! | `container` | the command of a container, and process 1 |
 //! | `thread` | a thread |
 //! | `lost` | a process that is killed from outside |
@@ -41,6 +42,7 @@ pub(crate) mod hidden_files;
 mod process;
 mod family;
 mod pipelines;
+mod program_tree;
 mod container;
 mod thread;
 mod lost;

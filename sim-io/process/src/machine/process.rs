@@ -123,6 +123,8 @@ pub(crate) struct Process {
     pub(crate) has_executed: Cell<bool>,
     /// The pipes at its last `execve`. Many programs close them before they exit.
     pub(super) first_pipes: Cell<Option<StandardPipes>>,
+    /// The place of its program in [`Launch::program_tree`].
+    pub(super) program_index: Cell<Option<usize>>,
 
     pub(crate) cpu: Rc<CpuTime>,
     /// Of the children that it has waited for.
@@ -185,6 +187,7 @@ impl Process {
             is_subreaper: Cell::default(),
             has_executed: Cell::default(),
             first_pipes: Cell::default(),
+            program_index: parent.map(|parent| parent.program_index.clone()).unwrap_or_default(),
             actions: parent.map(|parent| parent.actions.clone()).unwrap_or_default(),
             cpu: Rc::default(),
             children_cpu: CpuTime::default(),

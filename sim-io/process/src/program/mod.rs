@@ -46,6 +46,7 @@ use crate::native::unshared::Unshared;
 use crate::objects::pipe::PipeEnd;
 use crate::objects::stdio::Stdin;
 use crate::output::{LineListener, Sink, Stream};
+use crate::program_tree::ProgramTree;
 use crate::run::{Running, Supervised, call_trace};
 use crate::tap::Tap;
 use crate::test_environment::TestEnvironment;
@@ -142,6 +143,7 @@ pub(crate) struct Settings {
     tap: Option<Box<dyn Tap>>,
     crash_listener: Option<CrashListener>,
     end_listener: Option<Box<dyn Fn(ChildEnd)>>,
+    program_tree: Option<Rc<ProgramTree>>,
     effect_listener: Option<Box<dyn Fn(Effect)>>,
     crash_is_failure: bool,
     tokio: Option<TokioWatch>,
@@ -324,6 +326,14 @@ impl Process {
     #[must_use]
     pub fn on_child_end(mut self, receive: impl Fn(ChildEnd) + 'static) -> Self {
         self.settings.end_listener = Some(Box::new(receive));
+        self
+    }
+
+    /// Enters the program and its descendants in `tree`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_program_tree(mut self, tree: Rc<ProgramTree>) -> Self {
+        self.settings.program_tree = Some(tree);
         self
     }
 
@@ -558,6 +568,7 @@ fn start(main: Main, settings: Settings) -> Result<Running, ProcessError> {
         tap: settings.tap,
         crash_listener: settings.crash_listener,
         end_listener: settings.end_listener,
+        program_tree: settings.program_tree,
         effect_listener: settings.effect_listener,
         crash_is_failure: settings.crash_is_failure,
         tokio: settings.tokio,

@@ -113,6 +113,7 @@ impl Running {
                     self.threads.get_mut(&task).filter(|(thread, _)| thread.process.may_run())
                 {
                     self.machine.current_thread.replace(Rc::downgrade(thread));
+                    thread.process.note_running();
                     note_thread(Some(thread.id().0.unsigned_abs()));
                     let _ = life.as_mut().poll(&mut Context::from_waker(&thread.waker));
                     note_thread(None);
@@ -126,6 +127,7 @@ impl Running {
             Work::Remove(task) => drop(self.threads.remove(&task)),
             Work::Release(process) => {
                 call_trace::exit(&process);
+                process.note_status();
                 process.note_shell_limit(process.id == self.first.id);
                 crate::inspect::crash::note_crash(&process);
                 debugged::note_exit(&self.machine, &process, process.id == self.first.id);

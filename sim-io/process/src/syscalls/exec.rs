@@ -75,6 +75,7 @@ pub(super) async fn execveat(
     // Linux passes the path on as `AT_EXECFN`, by which some programs choose their role.
     let real_path =
         [&path, &program.path].into_iter().find(|path| linker.is_none() && leads_to(path, &program));
+    let words = ctx.process.launch.program_tree.as_ref().map(|_| words(ctx, &prefix, arguments));
     let mut staged = Staged::default();
     let new_path = (real_path != Some(&path) || !prefix.is_empty())
         .then(|| staged.string(real_path.map_or(OsStr::new(""), |path| path.as_os_str())));
@@ -118,6 +119,7 @@ pub(super) async fn execveat(
         Image { executable: Some(program.path.clone()), copies, ..Image::default() },
         program.set_ids,
     );
+    words.into_iter().for_each(|words| ctx.process.note_program(words));
     ctx.process.space().program.replace(program.stored.clone());
     let mut random = [0; 16];
     crate::random::fill("AT_RANDOM", &mut random, |bytes| {
@@ -240,6 +242,14 @@ fn strings(ctx: &Context, array: Ptr<u64>) -> Result<Vec<OsString>> {
         strings.push(OsString::from_vec(string));
     }
     Ok(strings)
+}
+
+/// The arguments of the new program as text. Linux judges those that cannot be read.
+fn words(ctx: &Context, prefix: &[PathBuf], arguments: Ptr<u64>) -> Vec<String> {
+    let given = strings(ctx, arguments).unwrap_or_default();
+    let kept = given.iter().skip((!prefix.is_empty()).into()).map(OsString::as_os_str);
+    let all = prefix.iter().map(|word| word.as_os_str()).chain(kept);
+    all.map(|word| word.to_string_lossy().into_owned()).collect()
 }
 
 /// The environment of the new program, if it differs from the given one. Linux judges one that cannot be read or is too large.

@@ -5,6 +5,7 @@ use test_support::layers::{self, Source};
 /// From the bottom.
 const LAYERS: &[&str] = &[
     "child_end",
+    "program_tree",
     "tokio_report",
     "signal_names",
     "watchpoint",

@@ -19,13 +19,14 @@ use sim_process::child_end::ChildEnd;
 
 use crate::signals::{crash_signal, signal_of};
 
-const SHELLS: [&str; 7] = ["sh", "dash", "bash", "ash", "zsh", "ksh", "busybox"];
+/// The names of shells.
+pub const SHELLS: [&str; 7] = ["sh", "dash", "bash", "ash", "zsh", "ksh", "busybox"];
 /// These pass their input on, and judge nothing.
 const COPIERS: [&str; 7] = ["tee", "cat", "tail", "head", "sed", "cut", "tr"];
 /// The status of these is an answer, or says that a file is missing.
-const QUERIES: [&str; 7] = ["grep", "diff", "cmp", "ls", "find", "git", "pgrep"];
+pub const QUERIES: [&str; 7] = ["grep", "diff", "cmp", "ls", "find", "git", "pgrep"];
 /// With these, a script ends a server, and a reader its writer.
-const ORDERLY_SIGNALS: [&str; 4] = ["TERM", "INT", "HUP", "PIPE"];
+pub const ORDERLY_SIGNALS: [&str; 4] = ["TERM", "INT", "HUP", "PIPE"];
 
 /// The ends of the processes that a command has joined with pipes.
 #[derive(Clone, Default)]

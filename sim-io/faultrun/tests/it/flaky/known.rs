@@ -275,3 +275,68 @@ fn the_file_may_have_a_byte_order_mark() {
         shell(&project, "faultrun test --seeds 1 sh check").expect(0, &["known: café"]);
     }
 }
+
+/// The runner `old` has a known failure, and a child that fails. `good` passes, and `lint` fails without naming a test.
+fn with_commands() -> Project {
+    let project = Project::empty()
+        .with("old", "#!/bin/sh\n./lint; echo 1..2; echo ok 1 - steady; echo not ok 2 - broken; exit 1")
+        .with("good", "#!/bin/sh\nexit 0")
+        .with("lint", "#!/bin/sh\nexit 1")
+        .with(FILE, "the test `broken` fails\n");
+    shell(&project, "chmod +x old good lint").expect(0, &[]);
+    project
+}
+
+fn run_script(project: &Project, script: &str) -> Ended {
+    std::fs::write(project.path("script"), script).unwrap();
+    shell(project, "faultrun test --seeds 1 sh script")
+}
+
+#[test]
+fn a_known_failure_hides_no_other_command_that_fails() {
+    let project = with_commands();
+    let pattern = "the command `sh lint` ends with status 1";
+    for script in ["./old; ./lint", "./old; exec ./lint", "./lint || rc=1; ./old || rc=1; exit $rc"] {
+        assert_eq!(offered(&run_script(&project, script).expect(1, &[])).trim(), pattern, "{script}");
+    }
+    run_script(&project, "./old; exit 2").expect(1, &["`sh script` ends with status 2"]);
+
+    let project = project.with(FILE, &format!("the test `broken` fails\n{pattern}"));
+    run_script(&project, "./old; ./lint").expect(0, &[]);
+}
+
+#[test]
+fn a_script_that_may_have_stopped_at_a_known_failure_is_no_pass() {
+    let project = with_commands();
+    let accepted = "undecided: all commands run";
+    for script in [
+        "./old && ./good",
+        "set -e\n./old\n./good",
+        "set -e; trap ./good EXIT; ./old; ./good",
+        "for it in old good; do ./$it || exit; done",
+        "timeout 9 sh -c './old && ./good'",
+        "./old > log && ./good; rc=$?; cat log; exit $rc",
+        "cp old pytest; out=$(./pytest && ./good); echo \"$out\"; exit 1",
+    ] {
+        run_script(&project, script).expect(3, &["may have left out commands", accepted]);
+    }
+
+    let project = project.with(FILE, &format!("the test `broken` fails\n{accepted}"));
+    run_script(&project, "./old && ./good").expect(0, &[]);
+    run_script(&project, "./old && ./good; ./lint").expect(1, &[]);
+}
+
+#[test]
+fn a_script_that_has_run_all_its_commands_passes_with_a_known_failure() {
+    let project = with_commands();
+    for script in [
+        "env A=1 timeout 9 sh -c ./old",
+        "set -e; cd .; ./good && ./old",
+        "./old || rc=1; ./good || rc=1; exit $rc",
+        "./lint || true; ./old",
+        "if ./good; then exec ./old; fi",
+        "./old > log; rc=$?; cat log; exit $rc",
+    ] {
+        run_script(&project, script).expect(0, &["known: broken"]);
+    }
+}

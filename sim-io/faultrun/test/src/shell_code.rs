@@ -23,8 +23,16 @@ pub(super) struct ShellCode {
 struct Command {
     /// Without the assignments before them. Empty if it only assigns.
     words: Vec<String>,
-    /// Whether `||` precedes it.
-    is_fallback: bool,
+    runs: Runs,
+}
+
+/// When a command runs, by the operator before it.
+#[derive(Copy, Clone, PartialEq, Default)]
+enum Runs {
+    #[default]
+    Always,
+    AfterSuccess,
+    AfterFailure,
 }
 
 impl Command {
@@ -35,6 +43,19 @@ impl Command {
     fn is_among(&self, names: &str) -> bool {
         names.split(' ').any(|name| name == self.name())
     }
+
+    fn always_fails(&self) -> bool {
+        match &self.words[..] {
+            [name] => name == "false",
+            [name, status] => name == "exit" && status.parse::<u8>().is_ok_and(|status| status != 0),
+            _ => false,
+        }
+    }
+
+    /// Whether a failure can stay unseen if it is left out.
+    fn is_check(&self) -> bool {
+        !self.is_among(BUILT_IN) || self.runs == Runs::AfterSuccess && self.always_fails()
+    }
 }
 
 impl ShellCode {
@@ -42,7 +63,7 @@ impl ShellCode {
         let mut code = Self { commands: Vec::new(), is_flat: true };
         let mut command = String::new();
         let mut quote = None;
-        let mut is_fallback = false;
+        let mut runs = Runs::Always;
 
         let mut letters = text.chars().peekable();
         while let Some(letter) = letters.next() {
@@ -67,21 +88,25 @@ impl ShellCode {
                 (None, '&') if command.ends_with(['>', '<']) => {}
                 (None, ';' | '\n' | '&' | '|') => {
                     if !command.trim().is_empty() {
-                        code.add(&command, mem::take(&mut is_fallback));
+                        code.add(&command, mem::take(&mut runs));
                     }
                     command.clear();
-                    is_fallback |= letter == '|' && letters.next_if_eq(&'|').is_some();
+                    match letter {
+                        '&' if letters.next_if_eq(&'&').is_some() => runs = Runs::AfterSuccess,
+                        '|' if letters.next_if_eq(&'|').is_some() => runs = Runs::AfterFailure,
+                        _ => {}
+                    }
                     continue;
                 }
                 _ => {}
             }
             command.push(letter);
         }
-        code.add(&command, is_fallback);
+        code.add(&command, runs);
         code
     }
 
-    fn add(&mut self, command: &str, is_fallback: bool) {
+    fn add(&mut self, command: &str, runs: Runs) {
         let is_assignment = |word: &String| {
             word.split_once('=')
                 .is_some_and(|(name, _)| name.chars().all(|it| it.is_alphanumeric() || it == '_'))
@@ -90,24 +115,22 @@ impl ShellCode {
         self.is_flat &= words.is_some();
 
         let words = words.into_iter().flatten().skip_while(is_assignment).collect();
-        self.commands.push(Command { words, is_fallback });
+        self.commands.push(Command { words, runs });
     }
 
     /// The number of programs that it starts if it leaves out none. `None` unless it is a plain list of commands.
+    ///
+    /// A built-in command that checks something, such as `test`, counts too. It starts no program, so the number is then never reached.
     pub(super) fn program_count(&self) -> Option<usize> {
         let is_plain = self.is_flat && !self.commands.iter().any(|command| command.is_among(COMPOUND));
-        is_plain.then(|| self.commands.iter().filter(|command| !command.is_among(BUILT_IN)).count())
+        is_plain.then(|| self.commands.iter().filter(|command| command.is_check()).count())
     }
 
     /// Whether it is a plain list that fails whatever its programs do.
     pub(super) fn always_fails(&self) -> bool {
-        let fails = |command: &Command| match &command.words[..] {
-            [name] => name == "false",
-            [name, status] => name == "exit" && status.parse::<u8>().is_ok_and(|status| status != 0),
-            _ => false,
-        };
         let last = self.commands.iter().rfind(|command| !command.words.is_empty());
-        self.program_count().is_some() && last.is_some_and(|last| !last.is_fallback && fails(last))
+        self.program_count().is_some()
+            && last.is_some_and(|last| last.runs == Runs::Always && last.always_fails())
     }
 
     /// Whether each command that names `program` is a condition, or is followed by `|| true`.
@@ -119,7 +142,7 @@ impl ShellCode {
         let is_ignored = |index: usize| {
             let next = self.commands.get(index + 1);
             next.is_some_and(|next| {
-                next.is_fallback && !next.words.is_empty() && next.is_among(": true echo")
+                next.runs == Runs::AfterFailure && !next.words.is_empty() && next.is_among(": true echo")
             })
         };
         let may_fail = |index: usize| is_ignored(index) || CONDITIONS.contains(&self.commands[index].name());
@@ -142,6 +165,7 @@ mod tests {
             ("#!/bin/sh\nset -e # (it's strict)\ncd \"$HOME\" &&\n A=1 pytest \\\n a\n", Some(1)),
             ("a || rc=1; b | c & exit $rc", Some(3)),
             ("a && test -f b", Some(2)),
+            ("a && false", Some(2)),
             ("for it in a b; do $it; done", None),
             ("a \"$(b)\"", None),
             ("a `b`", None),

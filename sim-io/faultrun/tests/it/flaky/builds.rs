@@ -82,7 +82,10 @@ fn the_runner_in_goflags_runs_inside_the_simulation() {
     let source = "package a\nimport (\"os\"; \"testing\")\n\
                   func TestPrepared(t *testing.T) { if os.Remove(\"precious\") != nil || os.Getenv(\"A\") == \"\" { t.Fail() } }";
     let project = Project::empty().with("a_test.go", source).with("go.mod", "module a").with("precious", "");
-    shell(&project, r#"GOFLAGS="'-exec=env A=b'" faultrun test --seeds 1 go test"#).expect(0, &["1 test"]);
+    // Go 1.19 has no quotes in `GOFLAGS`, so the runner is one word.
+    let project = project.with("prepare", "#!/bin/sh\nA=b exec \"$@\"");
+    let search = "chmod +x prepare; GOFLAGS=-exec=$PWD/prepare faultrun test --seeds 1 go test";
+    shell(&project, search).expect(0, &["1 test"]);
     assert!(project.path("precious").exists());
 }
 

@@ -177,7 +177,7 @@ impl Block {
 /// The limits of [`blocks_of`].
 #[derive(Copy, Clone)]
 pub struct Search<'a> {
-    /// In bytes, as in [`Block::cost`].
+    /// In bytes. Each system call counts as a page.
     pub budget: usize,
     /// The addresses of counted values that are no part of it.
     pub foreign: &'a [usize],

@@ -338,9 +338,11 @@ fn changes_named_paths() {
     assert_all_changes_succeed();
 }
 
-/// Each job reports its end.
-pub(super) static POOL: LazyLock<mpsc::Sender<(fn(), mpsc::Sender<()>)>> = LazyLock::new(|| {
-    let (jobs, queue) = mpsc::channel::<(fn(), mpsc::Sender<()>)>();
+/// Its sender is dropped at its end.
+type Job = (fn(), mpsc::Sender<()>);
+
+pub(super) static POOL: LazyLock<mpsc::Sender<Job>> = LazyLock::new(|| {
+    let (jobs, queue) = mpsc::channel::<Job>();
     let work = || queue.into_iter().for_each(|(job, _end)| job());
     thread::Builder::new().name("pool".to_owned()).spawn(work).unwrap();
     jobs

@@ -36,7 +36,7 @@ CODE = {
         *(f"sim-io/faultrun/common/src/{name}.rs" for name in ("devices", "signals", "status")),
     ),
     "code of test commands": ("sim-io/faultrun/test/src", "sim-io/faultrun/common/src"),
-    "code of cluster files": ("sim-io/faultrun/src/file", *(f"sim-io/faultrun/common/src/{name}.rs" for name in ("flags", "programs", "secrets"))),
+    "code of cluster files": ("sim-io/faultrun/src/file", *(f"sim-io/faultrun/common/src/{name}" for name in ("flags.rs", "programs.rs", "secrets"))),
     "code of images": ("sim-io/images/src",),
     "code of tokio nodes": ("sim-io/tokio/src", "sim-io/tasks/src", "sim-io/process/src/task", "sim-io/process/src/native/fiber"),
     "code of engines": ("sim-io/engines/src",),

@@ -121,9 +121,13 @@ struct Search<'a> {
 
 impl Search<'_> {
     /// A `reporter` that has succeeded, such as `tee`, has only copied the output of the latest command that has failed before it.
+    /// If no command has failed at all, it has copied that of the script itself.
     fn runner_behind(&self, reporter: usize) -> usize {
         let StartedProgram { parent, pid, status, .. } = self.programs[reporter];
         let Some(parent) = parent.filter(|_| status == Some(0)) else { return reporter };
+        if self.has_failed(parent) && !self.children[parent].iter().any(|child| self.has_failed(*child)) {
+            return parent;
+        }
         let last_failed = |script: usize, before_pid: i32| {
             let failed = self.children[script].iter().copied().filter(|child| self.has_failed(*child));
             failed

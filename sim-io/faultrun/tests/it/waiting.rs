@@ -18,9 +18,11 @@ fn each_failed_test_is_printed_once_with_a_command_that_repeats_it() {
         let find = format!("found in seed 1: invariant: test\n  the test `{test}` fails");
         assert!(ended.stderr.contains(&find), "{ended:?}");
     }
-    let again = "test --seeds 1..2 -- sh tests.sh '***'";
+    let again = "test --seeds 1..2 -- sh tests.sh '${FAULTRUN_SECRET_1}'";
     assert_eq!(["found in", again].map(|part| ended.stderr.matches(part).count()), [2, 2], "{ended:?}");
-    project.run(again).expect(1, &["`ships` fails"]);
+    project.run(again).expect(2, &["export FAULTRUN_SECRET_1=VALUE"]);
+    let output = project.command(again).env("FAULTRUN_SECRET_1", "hunter2-token").output().unwrap();
+    Ended::from(output).expect(1, &["`ships` fails"]);
 }
 
 #[test]

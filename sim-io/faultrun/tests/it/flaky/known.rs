@@ -336,6 +336,7 @@ fn a_script_that_has_run_all_its_commands_passes_with_a_known_failure() {
         "./lint || true; ./old",
         "if ./good; then exec ./old; fi",
         "./old > log; rc=$?; cat log; exit $rc",
+        "printf '1..2\\nok 1 - steady\\nnot ok 2 - broken\\n' | sed \"$(echo)\"; exit 1",
     ] {
         run_script(&project, script).expect(0, &["known: broken"]);
     }

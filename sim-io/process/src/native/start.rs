@@ -104,13 +104,12 @@ fn fork(main: &mut Option<Moved>, unsupervised: Unsupervised) -> io::Result<Opti
                 run(lent, theirs, unsupervised)
             }
             -1 => Err(io::Error::last_os_error()),
-            id => {
-                footprint::prefer_for_oom_kill(id);
-                io::Result::Ok((id, ours, lent))
-            }
+            id => io::Result::Ok((id, ours, lent)),
         }
     };
-    let (id, ours, lent) = isolation::exclusively(|| unconfined::call(job))?;
+    // The forking thread opens the gate itself. Other runs would otherwise wait until this thread has a processor again.
+    let at_gate = || isolation::exclusively(job).inspect(|(id, ..)| footprint::prefer_for_oom_kill(*id));
+    let (id, ours, lent) = isolation::awaiting_other_runs(|| unconfined::call(at_gate))?;
     *main = Some(lent);
 
     let group = RealGroup::new(id);

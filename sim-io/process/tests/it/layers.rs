@@ -23,6 +23,7 @@ const LAYERS: &[&str] = &[
     "copy_rules",
     "random",
     "native",
+    "copied_values",
     "tokio_tasks",
     "time_shares",
     "input",

@@ -31,7 +31,8 @@ pub(super) fn tell_of_copied_files(test: &Test, files: &[PathBuf]) {
 }
 
 pub(super) const OF_LACKING_SERVER: &str = "\n  note: the body has missed a server or a host name. It reaches none of the real machine\
-     \n  help: start that server in the body. For real sockets and real files, use `#[sim_io::test]` or `SIM_TOKIO=native`";
+     \n  help: start that server in the body. For real sockets and real files, use `#[tokio::test]`, or `#[sim_io::test]` if it needs \
+     no runtime. `SIM_TOKIO=native` runs a test without `seeds` once in that way";
 
 pub(super) const OF_SIM_IO: &str = "\n  note: the body calls `sim-io`, which does not work beside threads or in a node process\
      \n  help: use `#[sim_io::test]`, under which the files, sockets and threads of `std` are real";

@@ -43,7 +43,7 @@ fn a_copy_is_refused_with_its_type_line_and_remedy() {
             is_held.set(false);
         })
     });
-    assert_refused(&simulation, &["Cell<bool>`", &format!("copied_values.rs:{line},"), "`on_tokio_task`"]);
+    assert_refused(&simulation, &["Cell<bool>`", &format!("copied_values.rs:{line}\n"), "`on_tokio_task`"]);
 }
 
 #[sim_tokio::test]

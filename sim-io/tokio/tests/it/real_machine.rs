@@ -116,7 +116,7 @@ fn a_body_never_leaves_its_node() {
     run("cleans_up_and_fails", false).assert_no_effect();
 
     for test in ["lacks_server", "lacks_server_of_tokio", "lacks_server_for_an_expected_panic"] {
-        assert_has(&run(test, false).assert_no_effect().text, &["`#[sim_io::test]` or `SIM_TOKIO=native`"]);
+        assert_has(&run(test, false).assert_no_effect().text, &["use `#[tokio::test]`"]);
     }
     assert_has(
         &run("calls_sim_io_after_a_thread", false).assert_no_effect().text,
@@ -214,6 +214,12 @@ fn threads_and_programs_are_denied() {
     assert_denied("program_of_the_test", &[], &["the program `rm`", &line_of("starts the program")]);
 }
 
+/// The program has the output of the test, so the test could not end before it.
+#[test]
+fn a_program_ends_with_its_test() {
+    assert_lacks(&run("leaves_a_program", true).assert_no_effect().text, &["survives"]);
+}
+
 #[test]
 fn the_test_has_a_temporary_folder_and_the_build_folder() {
     for test in ["uses_its_own_folders", "script_uses_the_folders", "thread_uses_the_temporary_folder"] {
@@ -223,7 +229,7 @@ fn the_test_has_a_temporary_folder_and_the_build_folder() {
 
 #[test]
 fn a_test_can_name_further_paths_and_servers() {
-    for test in ["changes_named_paths", "script_writes", "invariant_writes"] {
+    for test in ["changes_named_paths", "creates_a_named_folder", "script_writes", "invariant_writes"] {
         assert!(run_with(test, &[("NAMES", "1")], true).has_changed_files, "{test}");
     }
     for (name, _) in user::CLIENTS {

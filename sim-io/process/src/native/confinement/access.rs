@@ -131,7 +131,9 @@ impl Places {
         let is_profile = path.extension().is_some_and(|it| PROFILES.iter().any(|profile| it == *profile));
         // Code coverage makes each folder above its file, as `create_dir_all` may.
         let has_no_effect = change == Change::NewFolder && path.exists();
+        let leads_to_named_path = self.named_paths.iter().any(|named| named.starts_with(path));
         match self.access_to_folder_of(path) {
+            _ if change == Change::NewFolder && leads_to_named_path => Access::AllButNodes,
             Access::Simulator if is_profile || has_no_effect => Access::Test,
             access => access,
         }

@@ -11,7 +11,7 @@
 //! | `access` | who may reach a target |
 //! | `node_paths` | the paths that task nodes have written on their own disks |
 //! | `caller` | asks a stopped thread whose code it runs |
-//! | `programs` | the lines that have started programs |
+//! | `programs` | the programs that the test has started |
 //! | `supervisor` | decides each call |
 //! | `report` | the text of a denial |
 //!
@@ -41,6 +41,7 @@ use sim_runner::unconfined;
 use sim_runtime::export::is_exporting;
 
 use self::access::Places;
+pub(super) use self::calls::UNCHECKED_MODE;
 pub use self::node_paths::answer_guard;
 pub use self::programs::start_program;
 use super::fiber::is_fiber;
@@ -72,7 +73,7 @@ pub fn install() -> Result<(), String> {
         unconfined::call(|| supervisor::start(listener, answers))?;
 
         // SAFETY: the handler is a function of this executable.
-        unsafe { libc::atexit(await_earlier_calls) };
+        unsafe { libc::atexit(at_exit) };
         Ok(())
     };
     INSTALLED.get_or_init(|| install().map_err(explain)).clone()
@@ -88,9 +89,10 @@ fn explain(error: io::Error) -> String {
     }
 }
 
-/// The supervisor takes calls in their order. So a test cannot pass while the call of another thread is being denied.
-extern "C" fn await_earlier_calls() {
+extern "C" fn at_exit() {
     if is_confined() {
+        programs::kill_all();
+        // The supervisor takes calls in their order. So a test cannot pass while the call of another thread is being denied.
         supervisor::is_present();
     }
 }

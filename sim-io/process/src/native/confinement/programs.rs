@@ -1,10 +1,13 @@
-//! The lines at which the test has started programs. The child of `posix_spawn` takes no signal, and a program has a stack of its own, so
+//! The programs that the test has started: their lines, and their end.
+//!
+//! The child of `posix_spawn` takes no signal, and a program has a stack of its own, so
 //! neither could tell.
 
 use std::backtrace::Backtrace;
 use std::collections::VecDeque;
 use std::ffi::c_int;
 use std::iter::successors;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use sim_guard::unwatched;
@@ -51,11 +54,40 @@ pub fn start_program(name: u64, spawn: &mut dyn FnMut() -> Option<c_int>) {
 
 /// The stack that has started the program of `thread`, or one of its ancestors.
 pub(super) fn start_of(thread: c_int) -> Option<Stack> {
-    let ancestors = successors(Status::of(thread), |status| Status::of(status.parent));
-    let own = std::process::id() as c_int;
-    let child = ancestors.take_while(|status| status.process != own).last()?.process;
+    let child = *lineage(thread)?.last()?;
 
     let starts = starts();
     let with_id = |id: Option<&Option<c_int>>| starts.iter().find(|start| start.process.get() == id);
     with_id(Some(&Some(child))).or_else(|| with_id(None)).map(|start| Stack::of(&start.backtrace))
+}
+
+/// The process of `thread` and its ancestors below this process. `None` if it is no descendant.
+fn lineage(thread: c_int) -> Option<Vec<c_int>> {
+    let ancestors = successors(Status::of(thread), |status| Status::of(status.parent));
+    let mut processes = Vec::from_iter(ancestors.map(|status| status.process));
+    processes.truncate(processes.iter().position(|id| *id == std::process::id() as c_int)?);
+    Some(processes)
+}
+
+static HAS_STARTED_ANY: AtomicBool = AtomicBool::new(false);
+
+pub(super) fn note_execution() {
+    HAS_STARTED_ANY.store(true, Ordering::Relaxed);
+}
+
+/// Kills the programs that still run at the end of the test. Without the supervisor, each of their stopped calls would fail unseen.
+pub(super) fn kill_all() {
+    if !HAS_STARTED_ANY.load(Ordering::Relaxed) {
+        return;
+    }
+    let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
+    let processes = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+    let mut descendants = Vec::from_iter(processes.filter_map(lineage).filter(|lineage| !lineage.is_empty()));
+
+    // Parents come first, since a shell would go on with its next command.
+    descendants.sort_by_key(Vec::len);
+    for lineage in descendants {
+        // SAFETY: only integers.
+        unsafe { libc::kill(lineage[0], libc::SIGKILL) };
+    }
 }

@@ -28,7 +28,8 @@ pub(super) fn of_denial(call: &SystemCall, target: &Target, caller: &Caller) -> 
         }
         if matches!(caller.role, Role::Thread(_)) {
             lines.push(
-                "  help: if this thread works for a node, start it within the future of that node".to_owned(),
+                "  help: if this thread works for a node, start it within the future of that node. Once a run has begun, a real \
+ thread can write only to the temporary folder and to named paths".to_owned(),
             );
         }
         lines.push(format!("  help: {}", permission(target)));
@@ -69,14 +70,18 @@ fn name_of(role: &Role) -> String {
 }
 
 fn permission(target: &Target) -> String {
-    const IF_MEANT: &str = "if the test is meant to do this, begin it with";
+    const IF_MEANT: &str = "if the test is meant to do this, first call";
     match target {
-        Target::File(path, _) => {
-            format!("{IF_MEANT} `sim_tokio::allow_path({:?})`, or use `std::env::temp_dir()`", path.resolved)
-        }
+        Target::File(path, _) => format!(
+            "{IF_MEANT} `sim_tokio::allow_path({:?})`, or name a folder above that path. `std::env::temp_dir()` needs no name",
+            path.resolved
+        ),
         Target::UnixServer(path) => format!("{IF_MEANT} `sim_tokio::allow_path({:?})`", path.resolved),
-        Target::Server(address) | Target::Port(address) => {
-            format!("{IF_MEANT} `sim_tokio::allow_server(\"{address}\")`")
+        Target::Server(address) => format!(
+            "{IF_MEANT} `sim_tokio::allow_server(\"{address}\")`. For a server of the test itself, pass its `local_addr()`"
+        ),
+        Target::Port(address) => {
+            format!("{IF_MEANT} `sim_tokio::allow_server(\"{address}\")`, or use port 0")
         }
         Target::Program(_) => {
             "start the program on the thread of the test, or as a node with `exec`".to_owned()

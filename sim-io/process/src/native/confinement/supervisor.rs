@@ -68,6 +68,9 @@ impl Supervisor {
         }
 
         let Ok(targets) = calls::targets(call) else { return self.deny_unreadable(call) };
+        if matches!(targets[..], [Target::Program(_)]) {
+            programs::note_execution();
+        }
         match most_restricted(targets) {
             None => Some(Answer::Native),
             Some(restricted) => self.decide_by_caller(call, &restricted),
@@ -127,6 +130,7 @@ impl Restricted {
 
 /// The caller stays in its call, so it can neither ignore the denial nor take it for an expected panic.
 fn end_test(message: &str) -> ! {
+    programs::kill_all();
     let status = alone::note_rejection(message);
     let line = format!("{message}\n");
     // SAFETY: the bytes are valid. The caller may hold the lock of std's stream, and exit handlers would run without the filter here.

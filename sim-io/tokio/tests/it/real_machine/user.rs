@@ -409,6 +409,20 @@ fn program_of_the_test() {
     shell("rm keep; true"); // starts the program
 }
 
+#[sim_tokio::test]
+#[ignore = "its caller runs it"]
+#[expect(clippy::zombie_processes, reason = "the test forgets it")]
+fn leaves_a_program() {
+    Command::new("sh").args(["-c", "sleep 60; echo survives; rm keep"]).spawn().unwrap();
+}
+
+#[sim_tokio::test]
+#[ignore = "its caller runs it"]
+fn creates_a_named_folder() {
+    sim_tokio::allow_path("new/deep/folder");
+    fs::create_dir_all("new/deep/folder").unwrap();
+}
+
 fn use_own_folders() {
     for parent in [env::temp_dir(), env!("CARGO_TARGET_TMPDIR").into()] {
         let folder = tempfile::tempdir_in(parent).unwrap();

@@ -38,7 +38,7 @@ impl Drop for Collector {
     }
 }
 
-/// Whether there is a [`Collector`].
+/// Whether a test that runs its simulations itself is collecting their warnings.
 pub fn is_collecting() -> bool {
     collected().is_some()
 }

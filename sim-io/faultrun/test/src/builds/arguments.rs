@@ -63,8 +63,15 @@ pub(super) struct CargoTest {
 
 impl CargoTest {
     /// Its own arguments without those about output. They always select targets, and cargo then runs no documentation tests.
-    pub(super) fn of_executables(&self) -> Words {
-        let mut kept = Vec::from_iter((!has_target(&self.own)).then(|| "--tests".to_owned()));
+    /// `tests_library` says whether the command has built the tests of a library.
+    pub(super) fn of_executables(&self, tests_library: bool) -> Words {
+        let targets: &[&str] = match has_target(&self.own) {
+            true => &[],
+            // With the name of a test, cargo also tests a library that has `test = false`.
+            false if tests_library && !self.has_doc_tests => &["--tests", "--lib"],
+            false => &["--tests"],
+        };
+        let mut kept = Vec::from_iter(targets.iter().map(|flag| (*flag).to_owned()));
         let mut words = self.own.iter();
         while let Some(word) = words.next() {
             if word == "--color" {

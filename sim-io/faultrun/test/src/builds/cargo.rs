@@ -118,7 +118,10 @@ pub(super) fn build(command: &CargoTest, folder: &TrustedFolder) -> Result<Built
         return Ok(BuiltTests { folders, ..BuiltTests::default() });
     }
 
-    let as_configured = Invocation { arguments: command.of_executables(), replaced: BTreeSet::new() };
+    let is_library = |kind: &String| kind.ends_with("lib") || kind == "proc-macro";
+    let tests_library = tests.values().any(|it| it.target.kind.iter().any(is_library));
+    let as_configured =
+        Invocation { arguments: command.of_executables(tests_library), replaced: BTreeSet::new() };
     let runners = as_configured.runners(&tests, folder)?;
     let replaced =
         targets(&tests, &folders, folder)?.iter().map(|target| variable_of_runner(target)).collect();

@@ -91,8 +91,9 @@ fn explain(error: io::Error) -> String {
 
 extern "C" fn at_exit() {
     if is_confined() {
+        // The supervisor takes calls in their order. So a test cannot pass while the call of a program or a thread is being denied.
+        supervisor::is_present();
         programs::kill_all();
-        // The supervisor takes calls in their order. So a test cannot pass while the call of another thread is being denied.
         supervisor::is_present();
     }
 }

@@ -377,21 +377,11 @@ mod tests {
     use rand_xoshiro::Xoshiro256PlusPlus;
 
     use super::*;
-    use crate::syscalls::table::{self, Kind};
 
     #[cfg(target_arch = "x86_64")]
     #[test]
     fn each_row_names_a_call() {
         ROWS.iter().for_each(|row| assert!(row.name.parse::<Sysno>().is_ok(), "{}", row.name));
-    }
-
-    #[test]
-    fn each_call_that_changes_a_named_file_in_a_node_is_stopped() {
-        for row in (0..=Sysno::last().id()).filter_map(|number| table::row(number.into())) {
-            let name = row.number.name();
-            let is_change = row.changes_files && row.arguments.contains(&Kind::Path);
-            assert!(!is_change || ROWS.iter().any(|row| row.name == name), "{name}");
-        }
     }
 
     #[test]

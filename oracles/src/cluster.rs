@@ -27,9 +27,6 @@ use crate::log_tree::{LogTree, Prefix};
 use crate::records::{Applied, Restored};
 use crate::replica::{HardState, Location, Replica, Slot};
 
-#[allow(deprecated)]
-pub use crate::deprecated::Explained;
-
 /// Effect of an appended entry on a log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Appended {

@@ -11,9 +11,6 @@ use sim_runtime::Owner;
 
 use crate::property::{Property, Report};
 
-#[allow(deprecated)]
-pub use crate::deprecated::Sign;
-
 /// Evidence that a server leads.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Evidence {

@@ -14,9 +14,6 @@ use crate::records::{
     Acknowledged, Applied, Executed, Healed, Invoked, Quiesced, Restored, Saved, Settled, Unknown,
 };
 
-#[allow(deprecated)]
-pub use crate::deprecated::said;
-
 macro_rules! events {
     ($($variant:ident),* $(,)?) => {
         /// The records that oracles receive.

@@ -24,9 +24,6 @@ use crate::dense::Dense;
 use crate::log_tree::{LogTree, Prefix};
 use crate::property::{Property, Report};
 
-#[allow(deprecated)]
-pub use crate::deprecated::How;
-
 /// How a server treated an entry as committed.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ClaimKind {

@@ -101,7 +101,6 @@ mod checks;
 pub mod operation_names;
 #[doc(hidden)]
 pub mod quorum;
-mod deprecated;
 
 /// The simulator, so that the tests of a Raft need only this crate.
 pub use sim_io;
@@ -115,6 +114,3 @@ pub use instrumented::Instrumented;
 pub use judge::Judge;
 pub use observer::RecordObserver;
 pub use property::{Premise, Property};
-
-#[allow(deprecated)]
-pub use crate::deprecated::{Witness, shadow, truth, witness};

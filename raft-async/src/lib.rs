@@ -95,7 +95,6 @@ pub mod trace;
 pub mod inputs;
 pub mod moments;
 pub mod mutant;
-mod deprecated;
 
 /// For operators: members, leaders, lost disks, and servers that stop.
 ///
@@ -111,6 +110,3 @@ pub use mutant::{Mutant, Planted};
 pub use server::{ELECTION_TIMEOUT, run, run_with};
 pub use sessions::Sessions;
 pub use transport::Transport;
-
-#[allow(deprecated)]
-pub use crate::deprecated::{Carrier, Machine, hard_state, image, link, progress, wal};

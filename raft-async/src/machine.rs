@@ -10,9 +10,6 @@
 use crate::types::{ClusterTime, Command, Index, Op, OpReply, Sequence, SessionId, Term};
 use crate::wire::Malformed;
 
-#[allow(deprecated)]
-pub use crate::deprecated::Machine;
-
 /// The origin of an operation.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Origin {

@@ -29,6 +29,3 @@ pub use replication::{
     Reconciliation, acknowledgeable, answers_this_term, conflict_hint, follower_commit, holds_previous,
     leader_commit, next_after_conflict, own_match_index, reconcile,
 };
-
-#[allow(deprecated)]
-pub use crate::deprecated::{confirmed_round, leaders_own_match, quorum_in_reach, replicated, vouched};

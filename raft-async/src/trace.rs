@@ -13,9 +13,6 @@ use crate::types::{Command, Term, extend_digest};
 use sim_runtime::Handle;
 use sim_runtime::trace::Word;
 
-#[allow(deprecated)]
-pub use crate::deprecated::{AppendAnswered, VoteAnswered, VoteAsked};
-
 /// The `tracing` event of a connection that has ended with an error, or that its peer has closed.
 #[doc(hidden)]
 pub const CONNECTION_LOST: &str = "connection lost";

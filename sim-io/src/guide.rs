@@ -35,9 +35,6 @@ pub mod fault_model {}
 /// A program that is written for `sim-io`, on the real operating system: `docs/guides/production.md`.
 pub mod production {}
 
-/// Programs and files of earlier releases: `docs/upgrading.md`.
-pub mod upgrading {}
-
 /// Pages whose examples are documentation tests. Other pages quote their code from test files.
 #[cfg(doctest)]
 mod examples {

@@ -44,9 +44,6 @@ use crate::verdict::Category;
 use crate::wait_reasons::describe;
 use crate::world::Core;
 
-#[allow(deprecated)]
-pub use crate::deprecated::{Door, DoorUse, Standing};
-
 /// The reaction to a host call of simulated code.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

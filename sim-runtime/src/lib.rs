@@ -209,7 +209,6 @@ pub mod frames;
 pub mod words;
 #[doc(hidden)]
 pub mod marks;
-mod deprecated;
 
 pub use cancel::cancellable;
 #[doc(hidden)]
@@ -221,22 +220,3 @@ pub use options::Options;
 pub use rng::{rng, rng_named};
 pub use task::{JoinError, JoinHandle, spawn, task, yield_now};
 pub use world::World;
-
-#[allow(deprecated)]
-pub use sim_macros::sim_runtime_test as test;
-
-// These are in `sim-runner`, which depends on this crate. The compiler quotes the line in its error for an old import.
-#[cfg(false)]
-pub use sim_io::runner::campaign; // moved: see sim-io/docs/upgrading.md
-#[cfg(false)]
-pub use sim_io::runner::check_determinism; // moved: see sim-io/docs/upgrading.md
-#[cfg(false)]
-pub use sim_io::runner::determinism; // moved: see sim-io/docs/upgrading.md
-#[cfg(false)]
-pub use sim_io::runner::explore; // moved: see sim-io/docs/upgrading.md
-#[cfg(false)]
-pub use sim_io::runner::scenario; // moved: see sim-io/docs/upgrading.md
-#[cfg(false)]
-pub use sim_io::runner::shrink; // moved: see sim-io/docs/upgrading.md
-#[cfg(false)]
-pub use sim_io::runner::testing; // moved: see sim-io/docs/upgrading.md

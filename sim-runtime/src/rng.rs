@@ -268,6 +268,3 @@ impl TryRng for NodeRng {
 
 #[cfg(test)]
 mod tests;
-
-#[allow(deprecated)]
-pub use crate::deprecated::{ALL_FIELDS, BUCKET_NS, Field, Override, Row, Sample, Set};

@@ -1,14 +1,6 @@
 //! Integration tests and benchmarks of the whole; what they share.
 
 pub mod memory;
-#[cfg(test)]
-mod upgrade;
-
-// The program in `upgrade` was the root of a crate of this name.
-#[cfg(test)]
-extern crate self as lockd;
-#[cfg(test)]
-use upgrade::program::library::{Mistake, client, server, simulation};
 
 use std::sync::Arc;
 

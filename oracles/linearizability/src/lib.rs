@@ -63,7 +63,6 @@ pub mod html;
 pub mod check;
 #[doc(hidden)]
 pub mod brute;
-mod deprecated;
 
 pub use check::{Options, check, check_keys, check_until_violation, order_before};
 pub use explain::{Conditions, conditions};

@@ -32,7 +32,6 @@ pub mod client;
 pub mod mutant;
 pub mod invariants;
 pub mod fault_coverage;
-mod deprecated;
 
 use std::io;
 use std::time::Duration;
@@ -43,9 +42,6 @@ use sim_io::nemesis::{Aim, PlanConfig};
 use sim_io::simulation::{Draws, Simulation};
 
 pub use mutant::{Mutant, Planted};
-
-#[allow(deprecated)]
-pub use crate::deprecated::regimes;
 
 /// A server or client, with its timing.
 pub type Node = sim_io::simulation::Node<Timing>;

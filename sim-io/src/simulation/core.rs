@@ -30,7 +30,7 @@ use super::scripts::HostScript;
 use super::throughput::ThroughputCheck;
 use super::{
     AnyParameters, CoreConfig, CoreNode, CoreRun, CoreTimeline, Phase, Probes, Recorded, SimulationConfig,
-    check, deprecated, lasting,
+    check, lasting,
 };
 use crate::draw::Choices;
 use crate::nemesis::Pacing;
@@ -76,7 +76,6 @@ pub struct Core {
     pub(crate) custom_faults: Definitions,
     pub(super) probes: Option<Arc<Probes<AnyParameters>>>,
     pub(super) signature: fn() -> Box<dyn Signature>,
-    pub(super) named_parameters: deprecated::NamedParameters,
     pub(super) reads: Option<Reads>,
     pub(super) framing: Option<Framing>,
     pub(super) story: Option<ReadStory>,
@@ -131,7 +130,6 @@ impl Core {
             custom_faults: Definitions::default(),
             probes: None,
             signature: || Box::new(General::default()),
-            named_parameters: deprecated::NamedParameters::new(),
             reads: None,
             framing: None,
             story: None,

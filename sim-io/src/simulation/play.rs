@@ -173,7 +173,6 @@ impl Core {
             world.handle().set_start_time(time);
         }
         world.handle().use_waiting_loops(self.found_loops());
-        self.publish_settings(&world.handle(), timeline);
         self.custom_faults.install(&world.handle(), &run);
         let nodes = (1..=config.processes.saturating_add(config.workloads)).map(NodeId);
         let names = nodes.map(|node| (node, run.node_name(node))).collect();

@@ -85,7 +85,6 @@ mod log;
 mod log_filter;
 mod account;
 mod outline;
-mod deprecated;
 
 pub use account::Story;
 pub use causal_slice::{Limit, select};
@@ -108,6 +107,3 @@ pub use proof::Proof;
 pub use removable::Removable;
 pub use spans::{TimelineSpan, spans};
 pub use tape::{Recording, Tape};
-
-#[allow(deprecated)]
-pub use deprecated::{Deed, Deeds, Reach, Told, deeds, past, told, usual_words};

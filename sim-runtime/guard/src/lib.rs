@@ -45,7 +45,6 @@ pub mod support;
 mod interpose;
 #[cfg(redirected)]
 mod windows;
-mod deprecated;
 
 pub use host_call::{Clock, HostCall, Variable};
 #[cfg(interposed)]
@@ -56,9 +55,6 @@ pub use support::GuardSupport;
 #[doc(hidden)]
 pub use watch::exempt;
 pub use watch::{ReadClock, Watcher, set_process_clock, set_thread_hook, unwatched, watched};
-
-#[allow(deprecated)]
-pub use crate::deprecated::{Door, STANDS, Standing, door, standing};
 
 /// Whether host calls are intercepted: with the feature `interpose`, on a supported platform.
 pub const IS_ACTIVE: bool = cfg!(interposed);

@@ -31,13 +31,6 @@ pub fn sim_io_test(arguments: TokenStream, item: TokenStream) -> TokenStream {
     expand_or_complain("sim_io::runner", arguments, item)
 }
 
-/// Replaced by `sim_io::test`. The program must depend on `sim-io`.
-#[deprecated(note = "use `sim_io::test` or `sim_runner::test`; see sim-io/docs/upgrading.md")]
-#[proc_macro_attribute]
-pub fn sim_runtime_test(arguments: TokenStream, item: TokenStream) -> TokenStream {
-    expand_or_complain("::sim_io::runner", arguments, item)
-}
-
 /// The same for programs that depend on `sim-tokio` only.
 #[proc_macro_attribute]
 pub fn sim_tokio_test(arguments: TokenStream, item: TokenStream) -> TokenStream {

@@ -94,7 +94,6 @@ pub mod certainty;
 pub mod explore;
 pub mod determinism;
 mod target;
-mod deprecated;
 
 pub use determinism::check_determinism;
 pub use scenario::{Scenario, Timeline};

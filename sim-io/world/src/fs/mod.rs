@@ -88,7 +88,6 @@ mod config;
 #[doc(hidden)]
 pub mod counters;
 mod errors;
-mod deprecated;
 
 pub use crate::descriptors::limit_open_files;
 pub use attributes::Attributes;
@@ -122,6 +121,3 @@ pub use undone::{UndoneChange, UndoneKind};
 pub use volumes::keeper;
 #[doc(hidden)]
 pub use worst_case::WorstCase;
-
-#[allow(deprecated)]
-pub use deprecated::{FSYNC_WINDOW, Trouble};

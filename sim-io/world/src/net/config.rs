@@ -4,9 +4,6 @@ use serde::{Deserialize, Serialize};
 
 use super::tcp::TcpConfig;
 
-#[allow(deprecated)]
-pub use super::deprecated::Burst;
-
 /// What links do to messages. Chances are per link and time bucket, not per message: a bucket of 2 ms that is
 /// lossy loses all that is sent in it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

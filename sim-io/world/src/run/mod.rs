@@ -36,7 +36,7 @@ use sim_runtime::frames::is_of_simulator;
 use sim_runtime::sync::watch;
 use sim_runtime::{Handle, NodeId};
 
-pub use self::phase::{CurrentPhase, Phase, RunSettings, read_phase_with};
+pub use self::phase::{CurrentPhase, Phase, read_phase_with};
 use self::phase::{phase_of_process, process_reaches};
 pub use self::prober::Prober;
 pub use self::probes::{Probe, Probes};

@@ -4,15 +4,14 @@
 //!   Simulation ──begin──► CurrentPhase ──written into its memory──► node process ──► Run::phase, Run::until
 //! ```
 
-use std::cell::{Cell, RefCell};
+use std::cell::Cell;
 use std::sync::OnceLock;
 use std::thread;
 use std::time::Duration;
 
 use futures::channel::oneshot;
-use sim_ordered::OrderedMap;
+use sim_runtime::Handle;
 use sim_runtime::device::{Device, DeviceId};
-use sim_runtime::{Handle, NodeId};
 
 /// The phases of a run, in their order.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -32,8 +31,6 @@ pub enum Phase {
 #[derive(Debug)]
 pub struct CurrentPhase {
     phase: Cell<Phase>,
-    #[doc(hidden)]
-    pub settings: RefCell<RunSettings>,
 }
 
 impl CurrentPhase {
@@ -51,24 +48,10 @@ impl Device for CurrentPhase {
     const ID: DeviceId = DeviceId(3);
 
     fn new(_world: &Handle) -> Self {
-        Self { phase: Cell::new(Phase::Faults), settings: RefCell::default() }
+        Self { phase: Cell::new(Phase::Faults) }
     }
 
     fn fire(&self, _world: &Handle, _token: u64) {}
-}
-
-/// The answers of the deprecated free functions of `sim_io::simulation`. [`CurrentPhase`] holds them, because programs may use all other device ids.
-#[derive(Debug, Default)]
-#[doc(hidden)]
-pub struct RunSettings {
-    pub processes: u16,
-    pub parameters: OrderedMap<&'static str, u64>,
-}
-
-impl RunSettings {
-    pub fn processes(&self) -> Vec<NodeId> {
-        (1..=self.processes).map(NodeId).collect()
-    }
 }
 
 static READ: OnceLock<fn() -> u64> = OnceLock::new();

@@ -68,9 +68,6 @@ use divergence::Answer;
 use perform::perform;
 use process::{Children, Part};
 
-#[allow(deprecated)]
-pub use crate::deprecated::DoorNote;
-
 /// How to check.
 #[derive(Clone, Debug)]
 pub struct Settings {

@@ -40,6 +40,3 @@ pub use search::explore_observed;
 pub use search::{Exploration, Settings, explore};
 pub use signature::{General, Signature, class_of, unordered};
 pub use stable::{Stable, until_coverage_stable};
-
-#[allow(deprecated)]
-pub use crate::deprecated::{Anchor, Glimpse, Novelty, Recipe, Scouted, Seen, Sighting};

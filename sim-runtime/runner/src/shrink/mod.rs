@@ -55,9 +55,6 @@ pub use steered::Trials;
 use trial::{Candidates, Chosen, Failed, Runner, Seeded, Wanted};
 pub use watch::Watch;
 
-#[allow(deprecated)]
-pub use crate::deprecated::{calmer, calmer_in_part};
-
 /// How to shrink.
 #[derive(Clone, Debug)]
 pub struct Settings {

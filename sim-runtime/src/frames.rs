@@ -464,7 +464,7 @@ mod tests {
             Frames::parse(&text).program_line()
         };
         assert_eq!(line("sim-io/world/src/net/udp.rs"), None);
-        assert!(line("sim-io/tests/own_protocol.rs").is_some() && line("sim-io/paxos/src/lib.rs").is_some());
+        assert!(line("sim-io/tests/own_protocol.rs").is_some() && line("bin/paxos/src/lib.rs").is_some());
     }
 
     #[test]

@@ -19,7 +19,7 @@ fn sources(folder: &Path, found: &mut Vec<(String, String)>) {
 fn the_oracles_know_no_planted_defect() {
     let oracles = Path::new(env!("CARGO_MANIFEST_DIR")).join("../oracles");
     let mut found = Vec::new();
-    for folder in ["src", "linearizability/src", "../sim-io/hotstuff/src/simulation/oracles"] {
+    for folder in ["src", "linearizability/src", "../bin/hotstuff/src/simulation/oracles"] {
         sources(&oracles.join(folder), &mut found);
     }
     assert!(found.len() > 10, "{} files", found.len());

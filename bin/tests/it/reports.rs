@@ -18,7 +18,7 @@ const WORKSPACE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 const LONGEST_LINE: usize = 420;
 
 /// The folders of the programs under test, and of the Raft's clients.
-const PROGRAMS: [&str; 4] = ["raft-async/src/", "bin/raft/src/", "sim-io/paxos/src/", "sim-io/hotstuff/src/"];
+const PROGRAMS: [&str; 4] = ["raft-async/src/", "bin/raft/src/", "bin/paxos/src/", "bin/hotstuff/src/"];
 
 /// Only the code of these defects drops a future in the middle of I/O.
 const DROPPING: [&str; 3] = ["cancelled_save", "half_read_frame", "log_write_timeout"];
@@ -275,8 +275,8 @@ fn a_wrong_answer_names_the_server_and_not_the_client() {
 /// The invariants of Paxos read `tracing` events, and name no records.
 #[test]
 fn other_protocols_get_their_code() {
-    assert_has(&checked("paxos", "half_is_enough").story, &["at sim-io/paxos/src/"]);
-    assert_has(&checked("hotstuff", "double_vote").story, &["at sim-io/hotstuff/src/replica.rs:"]);
+    assert_has(&checked("paxos", "half_is_enough").story, &["at bin/paxos/src/"]);
+    assert_has(&checked("hotstuff", "double_vote").story, &["at bin/hotstuff/src/replica.rs:"]);
 }
 
 /// These runs have kills that aim at a sync, and so strike within a poll.

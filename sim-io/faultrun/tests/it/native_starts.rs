@@ -52,7 +52,7 @@ fn only_one_function_starts_tools() {
     let sources = |folder| glob::glob(&format!("{escaped}/{folder}/src/**/*.rs")).unwrap().flatten();
 
     let mut starting = Vec::new();
-    for file in ["bin", "sim-*", "sim-*/*", "sim-io/faultrun/*"].into_iter().flat_map(sources) {
+    for file in ["bin", "bin/*", "sim-*", "sim-*/*", "sim-io/faultrun/*"].into_iter().flat_map(sources) {
         let name = file.strip_prefix(root).unwrap().to_str().unwrap();
         // `load/tests` runs the tests of users.
         let is_test = name.replace("load/tests", "load").contains("/tests");

@@ -47,8 +47,6 @@ impl fmt::Display for Entry {
 pub(crate) struct Measurement {
     pub protocol: &'static str,
     pub profile: String,
-    /// Features of the swarm that are switched off.
-    pub without: Vec<&'static str>,
     /// The flags that repeat a run, without `--mutant`.
     pub flags: Vec<String>,
     pub properties: Properties,

@@ -9,42 +9,21 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 use clap::builder::PossibleValue;
-use clap::{Arg, Args, Command, ValueEnum};
+use clap::{Arg, Args, Command};
 use sim_cli::Program;
 use sim_cli::app::{App, Examples, OwnCommand, Selector, Subject};
-pub use sim_cli::{Status, Workers};
 use sim_io::Simulation;
 use sim_io::byzantine::{Behaviour, Traitors};
 
-pub use crate::check_history::CheckHistoryArgs;
-pub use crate::mutants::MutantsArgs;
-use crate::mutants::deprecated::{self, Features};
-use crate::mutants::example;
+use crate::mutants::{self, example};
 use crate::protocols::{Example, ExampleFlags, HotStuff, Paxos, Premises};
 use crate::raft::{Parameters, Raft, format_1};
-
-#[allow(deprecated)]
-pub use crate::deprecated::{Initial, Mutants, ResultFile, Unusable, create, write_json, write_text};
-
-/// A protocol to test. `--protocol` also accepts `hotstuff`.
-#[derive(ValueEnum, Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Protocol {
-    /// Raft, with sessions and a key-value store
-    Raft,
-    /// Multi-decree Paxos
-    Paxos,
-    /// A storage engine behind a driver
-    #[cfg(feature = "guard")]
-    Engine,
-}
 
 /// Flags of Raft.
 #[derive(Args, Clone, Debug)]
 struct RaftFlags {
     #[command(flatten)]
     raft: Raft,
-    #[command(flatten)]
-    features: Features,
     /// One server restarts from old copies of its disk; Raft does not tolerate this Byzantine fault.
     #[arg(long)]
     old_disk: bool,
@@ -53,11 +32,9 @@ struct RaftFlags {
 }
 
 impl RaftFlags {
-    fn simulation(&self) -> Result<Simulation<Parameters>, String> {
-        self.features.check(self.raft.profile).map_err(|error| error.to_string())?;
-        let raft =
-            self.premises.apply(self.raft.simulation_without(self.features.without()).strict_premises());
-        Ok(if self.old_disk { raft.traitors(Traitors::up_to(1).only(&[Behaviour::OldDisk])) } else { raft })
+    fn simulation(&self) -> Simulation<Parameters> {
+        let raft = self.premises.apply(self.raft.simulation().strict_premises());
+        if self.old_disk { raft.traitors(Traitors::up_to(1).only(&[Behaviour::OldDisk])) } else { raft }
     }
 }
 
@@ -155,10 +132,9 @@ fn named(name: &'static str, help: &'static str) -> Selector {
 }
 
 fn raft() -> Subject {
-    let program = Program::try_new(RaftFlags::simulation).with_migration(format_1::migrate);
-    let raft =
-        Subject::new("Raft", named("raft", "Raft, with sessions and a key-value store"), Box::new(program));
-    deprecated::commands().into_iter().fold(raft, Subject::command)
+    let program = Program::new(RaftFlags::simulation).with_migration(format_1::migrate);
+    Subject::new("Raft", named("raft", "Raft, with sessions and a key-value store"), Box::new(program))
+        .command(mutants::of_raft())
 }
 
 fn example<E: Example>(title: &'static str, help: &'static str) -> Subject {

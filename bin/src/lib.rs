@@ -10,8 +10,7 @@
 //! | [`raft`] | Raft as a program under test: parameters, clients, oracles, stories |
 //! | `protocols` | the flags and defects of Paxos and HotStuff |
 //! | `catalogue` | the defects of any protocol, for `mutants` |
-//! | [`mutants`] | `mutants`: how much searching each planted defect takes |
-//! | [`check_history`] | the released arguments of `check-history`, which is in `sim_cli` |
+//! | `mutants` | `mutants`: how much searching each planted defect takes |
 //!
 //! Not here: `campaign`, `replay` and all other commands (`sim_cli`).
 
@@ -19,9 +18,4 @@ pub mod cli;
 pub mod raft;
 mod protocols;
 mod catalogue;
-pub mod mutants;
-pub mod check_history;
-mod deprecated;
-
-#[allow(deprecated)]
-pub use crate::deprecated::{out, say, seeds, signals};
+mod mutants;

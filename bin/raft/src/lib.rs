@@ -21,14 +21,12 @@
 //! | `cluster_stats` | statistics of the cluster |
 //! | `state_signature` | signature of a cluster state, for searches |
 //! | [`story`] | explanation of a run in Raft's words |
-//! | [`features`] | features of the swarm that `--without` switches off |
 //!
 //! Not here: phases, faults, shrinking (`sim_io::simulation`), the properties (crate `oracles`), the command line (`bin`, which
 //! exports this crate as `raft_sim::raft`, and is not optimised).
 
 pub mod parameters;
 pub mod story;
-pub mod features;
 mod swarm;
 mod pursuit;
 mod plans;
@@ -204,11 +202,6 @@ impl Raft {
 
     /// The program under test.
     pub fn simulation(&self) -> Simulation<Parameters> {
-        self.simulation_without(features::Without::default())
-    }
-
-    /// The same without some features of the swarm.
-    pub fn simulation_without(&self, without: features::Without) -> Simulation<Parameters> {
         let mut parameters = Parameters::default();
         parameters.raft.planted = self.planted;
         let raft = Simulation::with_parameters("raft", parameters)
@@ -250,7 +243,7 @@ impl Raft {
             .bad_disks(if self.disk_errors { 100 } else { 0 });
         let raft = match self.profile {
             Profile::Reference => self.reference(raft),
-            Profile::Swarm => self.swarm(raft, without),
+            Profile::Swarm => self.swarm(raft),
         };
         match self.duration_ms {
             Some(duration_ms) => raft.duration(Duration::from_millis(duration_ms)),

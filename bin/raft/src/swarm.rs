@@ -13,13 +13,11 @@ use std::time::Duration;
 use raft_async::Transport;
 use raft_async::config::Config as ServerConfig;
 use sim_io::fs::DiskConfig;
-use sim_io::nemesis::PlanConfig;
 use sim_io::nemesis::faults::Drift;
 use sim_io::net::{NetConfig, TcpConfig};
 use sim_io::simulation::{Draws, LastingFault, Simulation};
 use sim_runtime::NodeId;
 
-use super::features::{Feature, Without};
 use super::parameters::{Config, OperatorParameters, Parameters, recovery_time};
 use super::pursuit::Pursuit;
 use super::{Raft, calm, clients, patience, plans, strikes, throughput};
@@ -34,23 +32,14 @@ const MESSAGES: u64 = 2_800;
 const FAULTY_CLOCK_PERCENT: u8 = Drift::MAX_DRAWN_PPM.div_ceil(10_000) as u8;
 
 impl Raft {
-    pub(super) fn swarm(&self, raft: Simulation<Parameters>, without: Without) -> Simulation<Parameters> {
-        let servers = self.servers.or(without.has(Feature::ThreeServers).then_some(5));
-        let may_add_servers = servers.is_none();
-        let servers = servers.map_or_else(|| vec![3, 3, 5, 5, 7], |servers| vec![servers]);
+    pub(super) fn swarm(&self, raft: Simulation<Parameters>) -> Simulation<Parameters> {
+        let may_add_servers = self.servers.is_none();
+        let servers = self.servers.map_or_else(|| vec![3, 3, 5, 5, 7], |servers| vec![servers]);
         let (clients, transport, snapshot_every) = (self.clients, self.transport, self.snapshot_every);
         let (clock_drift_percent, disk_errors) = (self.clock_drift_percent, self.disk_errors);
-        let raft = if without.has(Feature::ShortTimeouts) {
-            raft.configure(|config| config.timeout_ms = TIMEOUT_MS)
-        } else {
-            raft.timeout(Duration::from_millis(TIMEOUT_MS))
-        };
-        let raft = if without.has(Feature::Pursuit) {
-            raft.faults(PlanConfig { aims: Vec::new(), ..plans::usual_faults() })
-        } else {
-            Pursuit::add_all(raft.faults(plans::usual_faults())).draw_any_faults(strikes::draw)
-        };
-        let raft = raft
+        let raft = raft.timeout(Duration::from_millis(TIMEOUT_MS)).faults(plans::usual_faults());
+        let raft = Pursuit::add_all(raft)
+            .draw_any_faults(strikes::draw)
             .network(network())
             .disk(DiskConfig { lying_fsync: self.lying_fsync, ..disk() })
             .swarm(&servers)
@@ -60,7 +49,7 @@ impl Raft {
                     config.lasting = None;
                     config.bad_disks.clear();
                 }
-                if Pursuit::of(draws) == Some(Pursuit::Snapshots) && !without.has(Feature::BadDisks) {
+                if Pursuit::of(draws) == Some(Pursuit::Snapshots) {
                     fail_single_calls(draws, config);
                 }
                 // Of three servers, most quorums of two configurations overlap.
@@ -85,15 +74,8 @@ impl Raft {
                 }
                 let raft = &mut config.parameters.raft;
                 raft.snapshot_interval = snapshot_every.or(raft.snapshot_interval);
-                without.apply(draws, config);
             });
-        if self.disk_errors {
-            raft
-        } else if without.has(Feature::BadDisks) {
-            raft.lasting_faults(20)
-        } else {
-            raft.bad_disks(12).lost_disks(6).lasting_faults(20)
-        }
+        if self.disk_errors { raft } else { raft.bad_disks(12).lost_disks(6).lasting_faults(20) }
     }
 }
 

@@ -75,7 +75,6 @@ impl<E: Example> ExampleMutants<E> {
         let measurement = Measurement {
             protocol: E::NAME,
             profile: Profile::Swarm.to_string(),
-            without: Vec::new(),
             flags: [&["--protocol".to_owned(), E::NAME.to_owned()], &words[..]].concat(),
             properties: E::properties,
             budget: options.budget,

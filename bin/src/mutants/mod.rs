@@ -20,18 +20,16 @@ mod search;
 mod report;
 mod statistics;
 mod cpu;
-pub(crate) mod deprecated;
 
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
-use raft_async::mutant::{Mutant, Planted};
+use raft_async::mutant::Planted;
 use sim_cli::app::OwnCommand;
 use sim_cli::files::{Kind, Outputs, write_json};
 use sim_cli::out::{Out, print_error};
 use sim_cli::{Error, ResultFile, Status, Workers, say, signals};
 
 use crate::catalogue::{CONTROL, Entry, Measurement, Runner};
-use crate::raft::features::{Feature, Without};
 use crate::raft::{Profile, Raft};
 use report::Report;
 use search::{Defect, Search};
@@ -49,6 +47,11 @@ fn command<A: Args + 'static>(
         .adjusted(|command| command.long_about(format!("{ABOUT}.\n\n{STATUS}")))
 }
 
+/// `mutants` for Raft.
+pub(crate) fn of_raft() -> OwnCommand {
+    command(|args: &MutantsArgs| written(&args.result), MutantsArgs::run)
+}
+
 /// The file that a command writes, if any.
 fn written(result: &ResultFile) -> Vec<&Path> {
     result.json.as_deref().into_iter().collect()
@@ -56,57 +59,51 @@ fn written(result: &ResultFile) -> Vec<&Path> {
 
 /// `mutants`
 #[derive(Args, Clone, Debug)]
-pub struct MutantsArgs {
+struct MutantsArgs {
     /// Number of seeds in each range; a control has one range.
     #[arg(long, default_value_t = 2_000, value_parser = clap::value_parser!(u64).range(1..=1_000_000_000))]
-    pub budget: u64,
+    budget: u64,
     /// Number of separate ranges of seeds for each defect.
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=1_000))]
-    pub repeat: u64,
+    repeat: u64,
     /// Names of defects and controls, or parts of the catalogue (a, b, c, e, f, g, h, async, controls) [default: all]
     #[arg(long, value_delimiter = ',', value_parser = PossibleValuesParser::new(names()).map(|name| mutants(&name)))]
-    pub only: Vec<Mutants>,
+    only: Vec<Mutants>,
     /// Profile of the runs.
     #[arg(long, default_value_t)]
-    pub profile: Profile,
+    profile: Profile,
     /// Count a catch only if it comes from an oracle that the catalogue lists for the defect.
     #[arg(long)]
-    pub expected: bool,
+    expected: bool,
     /// Number of threads.
     #[command(flatten)]
-    pub workers: Workers,
+    workers: Workers,
     /// File for the result.
     #[command(flatten)]
-    pub result: ResultFile,
+    result: ResultFile,
 }
 
 /// The defects that one name selects.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Mutants(Vec<Planted>);
+struct Mutants(Vec<Planted>);
 
 impl MutantsArgs {
-    /// The selected defects in the order of the catalogue, without duplicates.
-    pub fn mutants(&self) -> Vec<Mutant> {
-        Mutant::all().filter(|mutant| self.selects(Planted::one(*mutant))).collect()
+    fn run(&self, out: &mut Out) -> Result<Status, Error> {
+        measure(&self.measurement(), self.runners(), self.workers, &self.result, out)
     }
 
     fn selects(&self, planted: Planted) -> bool {
         self.only.is_empty() || self.only.iter().any(|Mutants(named)| named.contains(&planted))
     }
 
-    fn measurement(&self, without: Without) -> Measurement {
-        let without: Vec<_> = without.features().map(Feature::name).collect();
+    fn measurement(&self) -> Measurement {
         let mut flags = Vec::new();
         if self.profile != Profile::default() {
             flags.extend(["--profile".to_owned(), self.profile.to_string()]);
         }
-        if !without.is_empty() {
-            flags.extend(["--without".to_owned(), without.join(",")]);
-        }
         Measurement {
             protocol: raft::NAME,
             profile: self.profile.to_string(),
-            without,
             flags,
             properties: raft::properties,
             budget: self.budget,
@@ -115,9 +112,9 @@ impl MutantsArgs {
         }
     }
 
-    fn runners(&self, without: Without) -> Vec<(Entry, Runner)> {
+    fn runners(&self) -> Vec<(Entry, Runner)> {
         let selected = raft::catalogue().filter(|(_, planted)| self.selects(*planted));
-        raft::runners(Raft::of(self.profile).simulation_without(without), selected)
+        raft::runners(Raft::of(self.profile).simulation(), selected)
     }
 }
 
@@ -136,14 +133,6 @@ fn mutants(text: &str) -> Mutants {
     Mutants(raft::catalogue().filter(|(entry, _)| is_meant(entry)).map(|(_, planted)| planted).collect())
 }
 
-/// Searches for every defect that is asked for, and reports.
-///
-/// # Errors
-/// When a file cannot be written, signal handlers cannot be installed, or no defects are compiled in.
-pub fn run(args: &MutantsArgs, out: &mut Out) -> Result<Status, Error> {
-    run_without(args, Without::default(), out)
-}
-
 /// Checks that defects can be planted, and returns settings that a signal stops.
 fn prepare(workers: Workers) -> Result<Settings, Error> {
     if !cfg!(feature = "mutants") {
@@ -152,10 +141,6 @@ fn prepare(workers: Workers) -> Result<Settings, Error> {
     let settings = Settings { jobs: workers.count(), ..Settings::default() };
     signals::install(&settings.stop)?;
     Ok(settings)
-}
-
-fn run_without(args: &MutantsArgs, without: Without, out: &mut Out) -> Result<Status, Error> {
-    measure(&args.measurement(without), args.runners(without), args.workers, &args.result, out)
 }
 
 #[expect(clippy::disallowed_methods, reason = "the duration is real time")]

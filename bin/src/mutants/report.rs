@@ -99,7 +99,7 @@ impl Row {
 }
 
 /// The share of catches among the seeds of these ranges, and the number of seeds.
-pub(super) fn pooled(ranges: &[Range]) -> (Rate, u64) {
+fn pooled(ranges: &[Range]) -> (Rate, u64) {
     let runs = ranges.iter().map(|range| range.runs).sum();
     let caught = ranges.iter().filter(|range| range.catch.is_some()).count();
     (wilson(caught as u64, runs), runs)
@@ -128,7 +128,6 @@ impl<'a> Report<'a> {
         json!({
             "protocol": self.measurement.protocol,
             "profile": self.measurement.profile,
-            "without": self.measurement.without,
             "budget": self.measurement.budget,
             "ranges": self.measurement.repeat,
             "until_expected": self.measurement.until_expected,

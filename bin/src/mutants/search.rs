@@ -75,7 +75,7 @@ fn oracle(failure: &Failure) -> &str {
 
 /// All that objected, if it makes a catch of `mutant`. A crash is a symptom, and a catch only where the registry says
 /// that it is all there is to see; fidelity says that a server and its records part ways, which is no harm yet.
-pub(super) fn catch(mutant: Entry, failures: &[Failure], seed: u64) -> Option<Catch> {
+fn catch(mutant: Entry, failures: &[Failure], seed: u64) -> Option<Catch> {
     let wrong = failures.iter().filter(|failure| failure.category.is_failure());
     let oracles: BTreeSet<String> = wrong.map(|failure| oracle(failure).to_owned()).collect();
     let is_expected = |oracle: &String| mutant.expects(oracle);

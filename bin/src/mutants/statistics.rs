@@ -15,7 +15,7 @@ impl Spread {
     }
 
     /// The smallest value that at least so many percent of all do not exceed; of two middle ones the greater.
-    pub(super) fn percentile(&self, percents: usize) -> Option<u64> {
+    fn percentile(&self, percents: usize) -> Option<u64> {
         let rank = (self.0.len() * percents / 100).min(self.0.len().checked_sub(1)?);
         self.0[rank]
     }

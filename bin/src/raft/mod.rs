@@ -4,6 +4,3 @@ pub mod format_1;
 
 #[doc(inline)]
 pub use raft_simulation::*;
-
-#[allow(deprecated)]
-pub use crate::deprecated::{Expected, Milestones, Saved, Unreadable, config, coverage, validate};

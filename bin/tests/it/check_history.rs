@@ -155,26 +155,6 @@ fn large_and_damaged_input_is_refused() {
     expect(&bin(&["check-history", "-", "-"]), 2, "only once");
 }
 
-#[test]
-fn the_released_arguments_still_run_the_command() {
-    use raft_sim::check_history::{CheckHistoryArgs, run};
-    let args = CheckHistoryArgs {
-        files: vec![case("key-value-pairs-cas.bad.edn")],
-        model: Some(linearizability::read::Model::CasRegister),
-        format: None,
-        failed_cas: None,
-        initial: None,
-        all_keys: true,
-        budget: 1_000,
-        html: None,
-        result: sim_cli::ResultFile { json: None },
-    };
-    assert_eq!(run(&args, &mut sim_cli::out::Out::none()).expect("readable"), sim_cli::Status::Failed);
-    for (name, _) in linearizability::read::Model::ALL {
-        assert!(name.parse::<sim_cli::check_history::ModelName>().is_ok(), "{name}");
-    }
-}
-
 /// `LIN_DATA` names a folder with `elle-cli/VERDICTS.tsv`: a header, then file, model and exit status.
 #[test]
 #[ignore = "needs published histories in LIN_DATA"]

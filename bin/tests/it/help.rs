@@ -29,14 +29,6 @@ fn the_help_says_what_raft_sim_is() {
 }
 
 #[test]
-fn deprecated_commands_have_a_help_but_are_not_listed() {
-    for command in ["shrink-report", "stability", "explore-report"] {
-        assert!(!output("--help").contains(command), "{command}");
-        assert!(output(&format!("{command} --help")).starts_with("Deprecated: "), "{command}");
-    }
-}
-
-#[test]
 fn the_options_of_a_campaign_have_headings_and_name_the_defects() {
     let raft = output("campaign --help");
     for heading in ["Search", "Failures", "Output", "Several machines", "Raft"] {

@@ -118,7 +118,7 @@ fn settings_without_an_equivalent_are_kept_and_reported() {
         parse(&stdout(&output))["unsupported"],
         json!({ "visitor": true, "chance": "ordinals", "chatter_ms": 5 })
     );
-    assert_eq!(stderr(&output).matches("upgrading.md").count(), 3, "{}", stderr(&output));
+    assert_eq!(stderr(&output).matches("has no effect any more").count(), 3, "{}", stderr(&output));
 }
 
 #[test]

@@ -186,10 +186,7 @@ impl Configured<'_> {
         let saved = saved.decoded(&simulation).map_err(invalid)?;
         simulation.check(&saved.timeline()).map_err(|why| invalid(Unreadable::Invalid(why)))?;
         for (setting, value) in &saved.unsupported {
-            let warning = format!(
-                "warning: {}: `{setting}: {value}` has no effect any more; see sim-io/docs/upgrading.md",
-                file.display()
-            );
+            let warning = format!("warning: {}: `{setting}: {value}` has no effect any more", file.display());
             print_error(&escaped(&warning));
         }
         Ok((simulation, saved, program))

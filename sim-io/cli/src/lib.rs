@@ -56,7 +56,6 @@
 //! | `forecast` | what a program tells a campaign before the first seed |
 //! | `report` | what is printed of a run or a campaign |
 //! | `configured` | the program under test, without type parameters |
-//! | `searches` | searches that are compiled once, for the commands of other crates |
 //! | `command` | the commands for any program |
 //! | [`check_history`] | `check-history`, which a program may add to its commands |
 //! | `app` | a command line for several programs; parsing, help and the pages of the manual |
@@ -84,8 +83,6 @@ mod conventions;
 mod forecast;
 mod report;
 mod configured;
-#[doc(hidden)]
-pub mod searches;
 mod command;
 pub mod check_history;
 #[doc(hidden)]

@@ -65,8 +65,7 @@ fn a_file(text: &str) -> Result<PathBuf, String> {
     if is_json(Path::new(text)) {
         Ok(text.into())
     } else {
-        Err("expected a file named *.json, not another name or standard output; see sim-io/docs/upgrading.md"
-            .to_owned())
+        Err("expected a file named *.json, not another name or standard output".to_owned())
     }
 }
 

@@ -77,7 +77,7 @@ struct StoredOutcome {
     faults: u64,
     failures: Vec<FailedFile>,
     fixed: Option<Vec<PathBuf>>,
-    /// The name of `fixed` in release 97254d4.
+    /// The name of `fixed` in release 97254d4. Releases up to 3337ca0a write both.
     #[serde(default)]
     mended: Vec<PathBuf>,
     #[serde(default)]

@@ -40,7 +40,7 @@ pub(crate) const SWEEP: &str = "the result of `sweep`";
 const TRACE: &str = "a trace for ui.perfetto.dev";
 
 /// Fields that only these JSON files have, as JSON pointers.
-const JSON_FILES: [(Kind, &str, &[&str]); 15] = [
+const JSON_FILES: [(Kind, &str, &[&str]); 11] = [
     (Kind::Timeline, TIMELINE, &["/config", "/plan"]),
     (Kind::Result, CAMPAIGN, &["/verdicts", "/run_digests"]),
     (Kind::Result, "the result of `replay`", &["/behaviour_digest"]),
@@ -51,10 +51,6 @@ const JSON_FILES: [(Kind, &str, &[&str]); 15] = [
     (Kind::Result, SWEEP, &["/pilot_digest"]),
     (Kind::Result, "the result of `bench`", &["/rounds", "/scaling"]),
     (Kind::Result, "the result of `mutants`", &["/mutants", "/matrix"]),
-    (Kind::Result, "the result of `mutants --ablation`", &["/mutants", "/features", "/ranges"]),
-    (Kind::Result, "the result of `shrink-report`", &["/seeds", "/defects"]),
-    (Kind::Result, "the result of `stability`", &["/files", "/compared", "/rows"]),
-    (Kind::Result, "the result of `explore-report`", &["/mutants", "/budget_cpu_ms"]),
     (Kind::Trace, TRACE, &["/traceEvents"]),
 ];
 

@@ -364,13 +364,8 @@ impl Outcome {
         self.project.as_deref().unwrap_or(&self.simulation)
     }
 
-    /// The result as JSON. It repeats `corpus.fixed` under the deprecated key `mended`.
     pub(crate) fn to_json(&self) -> serde_json::Value {
-        let mut value = serde_json::to_value(self).expect("an outcome is plain data");
-        if self.corpus.is_some() {
-            value["corpus"]["mended"] = value["corpus"]["fixed"].clone();
-        }
-        value
+        serde_json::to_value(self).expect("an outcome is plain data")
     }
 
     /// The number of seeds that belong to its shard.

@@ -40,6 +40,7 @@ mod services;
 mod shrinking;
 mod spans;
 mod start_date;
+mod stored;
 mod story;
 mod story_causes;
 mod story_of_applications;

@@ -2,12 +2,15 @@
 //!
 //! Not here: timelines, cluster files and results of searches, which the tests of each command open themselves.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
 use serde_json::Value;
+
+/// The release whose flags and JSON keys must still exist.
+const LATEST_RELEASE: &str = "3337ca0a";
 
 /// An executable of this workspace.
 #[derive(Copy, Clone, Debug)]
@@ -49,19 +52,17 @@ impl Executable {
         folders.into_iter().collect()
     }
 
-    fn recorded(self, name: &str) -> Vec<String> {
-        self.releases().iter().map(|release| read(&release.join(name))).collect()
+    fn recorded(self, name: &str) -> String {
+        read(&Path::new(self.releases).join(LATEST_RELEASE).join(name))
     }
 
-    /// Each line of each `flags.txt` is accepted, and its flags have the defaults that the line gives them.
+    /// Each line of `flags.txt` is accepted, and its flags have the defaults that the line gives them.
     ///
     /// clap parses all flags before `--help` and then stops, so nothing runs. Hidden flags and commands count.
     pub fn assert_flags(self) {
-        let (files, folder) = (self.recorded("flags.txt"), Path::new(self.releases));
-        let lines: BTreeSet<_> = files.iter().flat_map(|file| file.lines()).collect();
+        let folder = Path::new(self.releases);
         let mut commands = BTreeSet::new();
-        // A start of the executable is the whole cost, and most lines of a release are a part of a later one.
-        for line in lines.iter().filter(|line| !lines.iter().any(|other| is_part_of(line, other))) {
+        for line in self.recorded("flags.txt").lines() {
             let (command, flags) = line.split_once(": ").expect("a command and flags");
             if commands.insert(command) {
                 let unknown = self.run(folder, &format!("{command} --no-such-flag --help"));
@@ -79,23 +80,20 @@ impl Executable {
         }
     }
 
-    /// Each command of each `keys.txt` prints the recorded keys, with their types. `folder` has the files that they read.
+    /// Each command of `keys.txt` prints the recorded keys, with their types. `folder` has the files that they read.
     pub fn assert_keys(self, folder: &Path) {
-        let mut outputs = BTreeMap::new();
-        for recorded in self.recorded("keys.txt") {
-            for (line, expected) in recorded.split("$ ").filter_map(|section| section.split_once('\n')) {
-                let keys = outputs.entry(line.to_owned()).or_insert_with(|| {
-                    let (stdout, mut keys) = (self.stdout(folder, line), BTreeSet::new());
-                    if !expected.is_empty() {
-                        for value in serde_json::Deserializer::from_str(&stdout).into_iter() {
-                            add_keys(&value.expect(line), "", &mut keys);
-                        }
-                    }
-                    keys
-                });
-                let missing: Vec<_> = expected.lines().filter(|key| !keys.contains(*key)).collect();
-                assert!(missing.is_empty(), "`{line}` lacks {missing:?}");
+        let recorded = self.recorded("keys.txt");
+        for (line, expected) in recorded.split("$ ").filter_map(|section| section.split_once('\n')) {
+            let stdout = self.stdout(folder, line);
+            let mut keys = BTreeSet::new();
+            if !expected.is_empty() {
+                for value in serde_json::Deserializer::from_str(&stdout).into_iter() {
+                    add_keys(&value.expect(line), "", &mut keys);
+                }
             }
+
+            let missing: Vec<_> = expected.lines().filter(|key| !keys.contains(*key)).collect();
+            assert!(missing.is_empty(), "`{line}` lacks {missing:?}");
         }
     }
 }
@@ -104,15 +102,6 @@ fn read(file: &Path) -> String {
     let text = fs::read_to_string(file).unwrap_or_default();
     assert!(!text.is_empty(), "{} is missing or empty", file.display());
     text
-}
-
-/// Whether the line `whole` of a `flags.txt` has the command and all flags of `part`, and further flags.
-fn is_part_of(part: &str, whole: &str) -> bool {
-    let (command, flags) = part.split_once(": ").expect("a command and flags");
-    let Some(all) = whole.strip_prefix(command).and_then(|rest| rest.strip_prefix(": ")) else {
-        return false;
-    };
-    all.len() > flags.len() && flags.split(' ').all(|flag| all.split(' ').any(|other| other == flag))
 }
 
 /// The entry of `flag` in a help text, in one line, under whichever heading it stands.

@@ -18,7 +18,7 @@ pub(super) fn properties() -> Vec<(&'static str, &'static str)> {
     Property::ALL.iter().map(|property| (property.abbreviation(), property.name())).collect()
 }
 
-fn entry(mutant: Mutant) -> Entry {
+pub(super) fn entry(mutant: Mutant) -> Entry {
     let part = match mutant.row().part {
         Part::A => "A",
         Part::B => "B",

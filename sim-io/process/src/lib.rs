@@ -53,6 +53,8 @@
 //!
 //! [`Run::shared`]: sim_io::simulation::Run::shared
 
+// Linking it adds the explanations of real programs to all stories.
+use sim_diagnosis as _;
 use sim_runtime::probe::Moment;
 
 #[cfg(supported)]

@@ -156,6 +156,14 @@ impl Core {
         &self.found_loops
     }
 
+    /// The same simulation, which also calls `observe` before each of its runs.
+    #[must_use]
+    pub fn with_observer(&self, observe: impl Fn(&mut World) + Send + Sync + 'static) -> Self {
+        let mut observed = self.clone();
+        observed.observers.push(Arc::new(move |_, world| observe(world)));
+        observed
+    }
+
     /// Its name in reports.
     pub fn name(&self) -> &'static str {
         self.name

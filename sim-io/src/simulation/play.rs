@@ -116,7 +116,17 @@ impl Core {
         timeline: &CoreTimeline,
         observe: Box<dyn FnOnce(&mut World) + Send + '_>,
     ) -> RunReport {
-        isolated(|context| self.play(timeline, &context, false, observe).report)
+        isolated(|context| self.run_observed_in(timeline, &context, observe))
+    }
+
+    /// The same on this thread, so that `observe` can keep parts of the world.
+    pub fn run_observed_in(
+        &self,
+        timeline: &CoreTimeline,
+        context: &RunContext,
+        observe: Box<dyn FnOnce(&mut World) + '_>,
+    ) -> RunReport {
+        self.play(timeline, context, false, observe).report
     }
 
     /// Records a timeline in the context that `prepare` makes, and calls `read` on the thread of its last run.

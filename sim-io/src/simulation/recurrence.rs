@@ -18,14 +18,15 @@ use sim_runtime::rng::Stream;
 use sim_runtime::verdict::{Category, RunReport};
 
 use super::broken_check::{BrokenCheck, LaterRun};
-use super::fewer_holds::hold_faults;
-use super::struck::{Struck, is_hold, must_strike};
+use super::struck::{Struck, must_strike};
 use super::sweep::pilot::{Pilot, PilotMoment};
 use super::{Core, CoreTimeline, MS};
 use crate::draw::probe_from;
 use crate::frozen::ids::FIRST_OF_SWEEPS;
 use crate::fs::WorstCase;
-use crate::holds::{FunctionSite, HIT, HeldLine, Holds, LONGEST_US, PATTERN, SHIFT, Shift};
+use crate::holds::{
+    FunctionSite, HIT, HeldLine, Holds, LONGEST_US, PATTERN, SHIFT, Shift, hold_faults, is_hold,
+};
 use crate::plan::{Action, Entry, FaultKind, FullPlan, PlanConfig, Trigger};
 use crate::test_results::TestLog;
 

@@ -22,6 +22,7 @@ use sim_runtime::verdict::{Failure, Findings, RunReport};
 
 use super::reduce::Clues;
 use super::{Core, CoreConfig, CoreRecorded, CoreTimeline, MS, Parameters, Simulation};
+use crate::diagnoser::Diagnoser;
 use crate::frozen::Plan;
 use crate::plan::FullPlan;
 
@@ -54,15 +55,17 @@ impl Core {
         } else {
             shrink::shrink_large_first(self, start, settings, watch)
         };
-        Some(self.shrink_holds(shrunk?, settings, watch))
+        let shrunk = shrunk?;
+        Some(match Diagnoser::linked() {
+            Some(diagnoser) => (diagnoser.shrink_holds)(self, shrunk, settings, watch),
+            None => shrunk,
+        })
     }
 
     /// The same simulation, which adds each of its runs to `runs`.
     #[must_use]
     pub fn counting_runs(&self, runs: Arc<AtomicU64>) -> Self {
-        let mut counting = self.clone();
-        counting.observers.push(Arc::new(move |_, _| _ = runs.fetch_add(1, Ordering::Relaxed)));
-        counting
+        self.with_observer(move |_| _ = runs.fetch_add(1, Ordering::Relaxed))
     }
 }
 

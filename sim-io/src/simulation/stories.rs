@@ -29,6 +29,7 @@ use super::{
     SimulationTimeline, erase_timeline, typed_timeline,
 };
 use crate::checks::KeptOperations;
+use crate::diagnoser::Diagnoser;
 use crate::plan::{self, FaultKind};
 use crate::story::code::Code;
 use crate::story::diagnosis::{Case, Reruns, Subject, note_answers};
@@ -48,8 +49,9 @@ const MOST_TRIED: usize = 4;
 const ABOUT_RECOVERY: [&str; 2] = ["settling", "liveness"];
 
 impl<P: Parameters> Simulation<P> {
-    /// What its messages say in words, for stories: datagrams, and the messages of streams. Text, HTTP/1, RESP, PostgreSQL, MySQL and frames
-    /// that begin with their length are recognised in a stream without help; a message is given without that length.
+    /// What its messages say in words, for stories: datagrams, and the messages of streams. Text, HTTP/1, RESP and frames that begin with
+    /// their length are recognised in a stream without help; a message is given without that length. With `sim-tokio` or `sim-process`,
+    /// so are the protocols of PostgreSQL and MySQL.
     #[must_use]
     pub fn reading(mut self, message: Reads) -> Self {
         self.core.reads = Some(message);
@@ -413,8 +415,17 @@ impl Told {
             let has_task_order =
                 core.is_costly && (has_pins(DecisionKind::TokioOrder) || has_pins(DecisionKind::Freedom));
             let focus = case.focus().filter(|focus| !has_task_order || !focus.holds.is_empty());
-            let race = focus.and_then(|focus| core.find_race(&timeline, &report, focus, subject.is_shrunk));
-            race.iter().for_each(|race| case.tell_race(race, &mut story.diagnosis));
+            if let Some((focus, diagnoser)) = focus.zip(Diagnoser::linked()) {
+                let race = (diagnoser.explain_race)(
+                    core,
+                    &timeline,
+                    &report,
+                    focus,
+                    subject.is_shrunk,
+                    &story.entries,
+                );
+                case.tell_race(race, &mut story.diagnosis);
+            }
 
             let blame = core.blame(&timeline, &report, &case, &|node| story.entries.name(node));
             story.diagnosis.tell_decisions(blame);

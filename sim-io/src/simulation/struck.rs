@@ -7,8 +7,8 @@ use sim_runtime::{NodeId, World};
 
 use super::attempts::AttemptCount;
 use super::{Core, CoreRecorded, CoreTimeline};
-use crate::holds::{HOLD_THREADS, HeldLine, Holds};
-use crate::plan::{self, Action, Entry, FullPlan};
+use crate::holds::{HeldLine, Holds, is_hold};
+use crate::plan::{self, Entry, FullPlan};
 use crate::test_results::{TestLog, TestResults};
 
 /// A lookup reads a stack, which takes up to a millisecond.
@@ -95,10 +95,6 @@ impl Core {
         let attempts = self.count_attempts(timeline, &played.report);
         (played, Struck { faults, holds, lines, are_lines_telling, tests, attempts })
     }
-}
-
-pub(super) fn is_hold(fault: &Entry) -> bool {
-    matches!(&fault.action, Action::Custom(custom) if custom.name == HOLD_THREADS)
 }
 
 /// Whether a fault other than holds is expected to strike a correct program, too.

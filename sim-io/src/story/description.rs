@@ -245,7 +245,7 @@ pub(super) fn has_gap(text: &str) -> bool {
 }
 
 /// At most `longest` characters of a text: its beginning and its end.
-pub(super) fn without_middle(text: &str, longest: usize) -> String {
+pub fn without_middle(text: &str, longest: usize) -> String {
     let count = text.chars().count();
     if count <= longest {
         return text.to_owned();

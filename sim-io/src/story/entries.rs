@@ -19,8 +19,8 @@ use super::description::{Description, Program, Seen, Weight, describe};
 use super::devices::{Devices, lost};
 use super::files::FileHistory;
 use super::frames::Frame;
+use super::gist::Decoded;
 use super::labels::Label;
-use super::postgres::Decoded;
 use super::tape::Tape;
 use crate::net::Contents;
 use crate::records as io;
@@ -168,7 +168,8 @@ impl TimelineEntries {
         self.faults.iter().copied()
     }
 
-    pub(super) fn has_several_nodes(&self) -> bool {
+    /// Whether more than one node did something.
+    pub fn has_several_nodes(&self) -> bool {
         self.names().keys().filter(|node| **node != NodeId::HOST).count() > 1
     }
 

@@ -22,10 +22,10 @@ use crate::records as io;
 
 /// A change that a program makes to a disk.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct FileChange {
-    pub kind: ChangeKind,
+pub struct FileChange {
+    pub(super) kind: ChangeKind,
     /// The file; 0 for a removal.
-    pub file: u64,
+    pub(super) file: u64,
     /// Of a rename: the new one.
     pub path: String,
 }
@@ -42,7 +42,7 @@ pub(super) enum ChangeKind {
 
 impl FileChange {
     /// "rename of /a to /b".
-    pub(super) fn noun(&self) -> String {
+    pub fn noun(&self) -> String {
         let path = &self.path;
         match &self.kind {
             ChangeKind::Write => format!("write to {path}"),

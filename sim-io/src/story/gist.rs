@@ -9,40 +9,61 @@
 //! Invariant: a database's protocol says what is an error. A row may contain any words.
 
 /// Stands between the texts of messages that were sent together.
-pub(super) const SEPARATOR: &str = "; ";
+pub const SEPARATOR: &str = "; ";
 
 /// The state of a session after an answer.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Transaction {
+pub enum Transaction {
+    /// No transaction is open.
     Idle,
+    /// One is open.
     Open,
+    /// One is open, and a statement of it has failed.
     Failed,
+}
+
+/// Messages that were sent together.
+#[derive(Clone, Debug)]
+pub struct Decoded {
+    /// With the first rows only.
+    pub brief: Gist,
+    /// With all rows.
+    pub full: String,
+    /// The state of the session, if the server reports it.
+    pub transaction: Option<Transaction>,
 }
 
 /// The parts of consecutive messages.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Gist(pub Vec<GistPart>);
+pub struct Gist(pub Vec<GistPart>);
 
+/// One message in brief.
 #[derive(Clone, Debug)]
-pub(super) struct GistPart {
+pub struct GistPart {
+    /// What it is to a reader.
     pub kind: PartKind,
+    /// Its words.
     pub text: String,
     /// The state of the session, if the server reports it after this part.
     pub transaction: Option<Transaction>,
 }
 
+/// What a message is to a reader.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum PartKind {
+pub enum PartKind {
+    /// The server refuses a statement.
     Error,
     /// A statement that is not executed yet.
     Preparation,
     /// The server only says that it awaits the next statement.
     Ready,
+    /// Any other request or answer.
     Other,
 }
 
 impl GistPart {
-    pub(super) fn new(kind: PartKind, text: String) -> Self {
+    /// A part without a state of the session.
+    pub fn new(kind: PartKind, text: String) -> Self {
         Self { kind, text, transaction: None }
     }
 
@@ -62,20 +83,23 @@ impl Gist {
         Self(vec![GistPart::new(kind, text.to_owned())])
     }
 
-    pub(super) fn has_error(&self) -> bool {
+    /// Whether the server has refused a statement.
+    pub fn has_error(&self) -> bool {
         self.0.iter().any(|part| part.kind == PartKind::Error)
     }
 
-    pub(super) fn is_preparation(&self) -> bool {
+    /// Whether it begins with a statement that is not executed yet.
+    pub fn is_preparation(&self) -> bool {
         self.0.first().is_some_and(|part| part.kind == PartKind::Preparation)
     }
 
-    pub(super) fn text(&self) -> String {
+    /// All parts.
+    pub fn text(&self) -> String {
         joined(&self.0)
     }
 
     /// The text from the first error on, since the results of a query's earlier statements precede it. A final `ready` is left out.
-    pub(super) fn quote(&self) -> String {
+    pub fn quote(&self) -> String {
         let start = self.0.iter().position(|part| part.kind == PartKind::Error).unwrap_or(0);
         let parts = &self.0[start..];
 
@@ -85,7 +109,7 @@ impl Gist {
     }
 
     /// The quote without the states of the session.
-    pub(super) fn outcome(&self) -> String {
+    pub fn outcome(&self) -> String {
         let stateless = |part: &GistPart| GistPart { transaction: None, ..part.clone() };
         Self(self.0.iter().map(stateless).collect()).quote()
     }

@@ -8,7 +8,7 @@
 //! | [`description`] | what a record says in words; what a program adds to that ([`Program`]) |
 //! | `labels` | the labels and tracks that stories interpret |
 //! | `cited` | sentences that cite records and moments, in full and in brief |
-//! | [`frames`] | messages in byte streams: HTTP/1, lines of text, length-prefixed frames; `resp`: those of Redis; `postgres`, `mysql`: those of these databases; `sql`: their statements; `gist`: their messages in brief |
+//! | [`frames`] | messages in byte streams: HTTP/1, lines of text, length-prefixed frames; `resp`: those of Redis; `gist`: those of databases in brief |
 //! | `plain` | the words for a program that says nothing of itself |
 //! | `output`, `operations` | the words for printed lines, and for operations of clients |
 //! | `devices`, `files`, `connections` | the words for what runtime, network, disks and nemesis record |
@@ -21,8 +21,6 @@
 //! | [`causal_slice`] | the causal past of the violation, as far as it fits |
 //! | [`removable`], [`necessity`], `difference` | a run without each of the faults, and what matters first in it |
 //! | `diagnosis` | the entries that connect faults and failure in any program, and observations about them |
-//! | `thread_names` | threads by the commands of their processes |
-//! | `race` | held threads, and what the others did meanwhile |
 //! | `certainty`, `certainty_plot` | when the failure became certain, in words and as a plot |
 //! | `rows` | entries that are told in one line: a message with its receipt, one message to many |
 //! | [`columns`] | a column a node, the text at the right, time downwards |
@@ -40,6 +38,7 @@
 //!
 //! Invariant: a story is made of records, after the run. Nothing here is asked while one goes on, but for the copy of
 //! what is sent ([`crate::net::Net::keep_contents`]).
+//! Not here: the protocols of databases, overlapping requests and races of threads (the crate `sim-diagnosis`).
 
 pub mod tape;
 pub mod description;
@@ -47,16 +46,13 @@ mod labels;
 mod cited;
 pub mod frames;
 mod resp;
-mod sql;
-mod gist;
-mod postgres;
-mod mysql;
+pub(crate) mod gist;
 mod plain;
 #[doc(hidden)]
 pub mod output;
 pub(crate) mod operations;
 pub(crate) mod devices;
-mod files;
+pub(crate) mod files;
 mod connections;
 pub mod entries;
 mod search;
@@ -70,13 +66,11 @@ pub mod removable;
 mod difference;
 pub mod necessity;
 pub(crate) mod diagnosis;
-mod thread_names;
-pub(crate) mod race;
 mod certainty;
 mod certainty_plot;
 mod rows;
 pub mod columns;
-mod side_by_side;
+pub(crate) mod side_by_side;
 pub mod lines;
 pub mod spans;
 mod page;

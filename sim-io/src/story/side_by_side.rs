@@ -1,6 +1,6 @@
 //! Two overlapping requests in two columns, for a terminal and for a page.
 //!
-//! Not here: finding the requests and their steps (`diagnosis/overlap`).
+//! Not here: finding the requests and their steps (`overlap` in crate `sim-diagnosis`).
 
 use linearizability::html::escaped;
 
@@ -13,20 +13,23 @@ const TITLES: [&str; 2] = ["first request", "second request"];
 
 /// The steps of two requests, in the order of the run.
 #[derive(Clone, Debug)]
-pub(super) struct SideBySide {
+pub struct SideBySide {
     /// Says how the steps were assigned to the requests.
     pub heading: String,
+    /// One for each step.
     pub rows: Vec<Row>,
     /// Whether the failure has named these requests. The rest of the run then explains nothing.
     pub is_whole_story: bool,
 }
 
+/// A step of one of the requests.
 #[derive(Clone, Debug)]
-pub(super) struct Row {
+pub struct Row {
     /// From the arrival of the first request.
     pub after_ns: u64,
     /// 0 for the first request, and 1 for the second.
     pub side: usize,
+    /// The step in words.
     pub text: String,
 }
 

@@ -18,8 +18,9 @@ use super::description::{Origin, Weight};
 use super::entries::{Passage, TimelineEntries};
 use super::gist::{Gist, SEPARATOR, Transaction};
 use super::labels::Label;
+use super::search;
 use super::tape::Tape;
-use super::{mysql, postgres, search};
+use crate::diagnoser::Diagnoser;
 use crate::records as io;
 
 /// Writes to a stream within this time are one message.
@@ -30,27 +31,33 @@ const PATTERN_WORDS: usize = 8;
 
 /// Data from one node to another. Numbers of type `u64` are records, and those of type `usize` places in the list of messages.
 #[derive(Clone, Debug)]
-pub(super) struct Message<'a> {
+pub struct Message<'a> {
     /// The first and the last sending of its pieces.
     pub at: u64,
-    pub last: u64,
+    pub(super) last: u64,
+    /// Its sender.
     pub from: NodeId,
+    /// Its receiver.
     pub to: NodeId,
     /// `None` for a datagram.
     pub connection: Option<u64>,
     /// Whether its sender has opened the connection.
     pub is_request: bool,
+    /// As it was sent.
     pub bytes: &'a [u8],
+    /// Its words in the story.
     pub text: String,
     /// The parts of `text`.
     pub gist: Gist,
     /// All that it says, if its protocol is binary and known.
     pub decoded: String,
+    /// The state of its session, if it reports one.
     pub transaction: Option<Transaction>,
     /// The receipt of its last byte.
     pub arrival: Option<u64>,
     /// The latest request that had arrived when it was sent.
-    pub request: Option<usize>,
+    pub(super) request: Option<usize>,
+    /// What the other side sent next.
     pub answers: Vec<usize>,
 }
 
@@ -65,7 +72,8 @@ impl Message<'_> {
             || self.bytes.iter().take(4).all(|byte| matches!(byte, b' '..=b'~' | b'\r' | b'\n'))
     }
 
-    pub(super) fn is_sql_request(&self) -> bool {
+    /// Whether a client sends it to a database whose protocol is known.
+    pub fn is_sql_request(&self) -> bool {
         self.is_request && !self.decoded.is_empty()
     }
 
@@ -181,14 +189,15 @@ pub(super) fn read<'a>(entries: &TimelineEntries, tape: &'a Tape, end: u64) -> V
     all
 }
 
-/// Gives words to the pieces of all connections that speak the protocol of PostgreSQL or MySQL.
+/// Gives words to the pieces of all connections whose protocol the [`Diagnoser`] knows.
 pub(crate) fn decode_sessions(entries: &mut TimelineEntries, tape: &Tape) {
+    let Some(diagnoser) = Diagnoser::linked() else { return };
     let mut streams = OrderedMap::new();
     for (id, connection) in entries.connections.0.iter() {
         let [client, server] = [CLIENT, SERVER].map(|side| connection.nodes[side]);
         let [requests, answers] = [server, client].map(|to| tape.contents.stream(*id, to));
         // Both directions of a connection within a node are in one stream.
-        let read = || postgres::read(requests, answers).or_else(|| mysql::read(requests, answers));
+        let read = || (diagnoser.decode_session)(requests, answers);
         if let Some([asked, answered]) = (client != server).then(read).flatten() {
             streams.extend([((*id, server), asked), ((*id, client), answered)]);
         }
@@ -205,18 +214,15 @@ pub(crate) fn decode_sessions(entries: &mut TimelineEntries, tape: &Tape) {
         } else {
             continue;
         };
-        let Some(items) = streams.get(&stream).filter(|_| len > 0) else { continue };
+        let Some(decode) = streams.get(&stream).filter(|_| len > 0) else { continue };
         let end = (end as usize).saturating_sub(1).min(tape.contents.stream(stream.0, stream.1).len());
-        let [first, limit] = [end.saturating_sub(len as usize), end]
-            .map(|place| items.partition_point(|item| item.start < place));
         let description = entries.description_mut(at);
-        if first == limit {
+        let Some(decoded) = decode(end.saturating_sub(len as usize)..end) else {
             (description.text, description.weight) =
                 (format!("{len} bytes of stream {}", stream.0), Weight::Detail);
             description.label = "";
             continue;
-        }
-        let decoded = postgres::decode(&items[first..limit]);
+        };
         (description.text, description.weight, description.origin) =
             (decoded.brief.text(), Weight::Cause, Origin::Program);
         if record.get::<io::FlightSent>().is_some() {

@@ -44,7 +44,6 @@ mod stored;
 mod story;
 mod story_causes;
 mod story_of_applications;
-mod story_of_migrations;
 mod story_of_servers;
 mod story_of_values;
 mod story_reasons;

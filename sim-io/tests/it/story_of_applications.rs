@@ -8,7 +8,7 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-use futures::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use futures::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use sim_io::checks::histories::{Model, Options};
 use sim_io::checks::{self, Invocation};
 use sim_io::nemesis::faults::{Kill, Pause};
@@ -266,50 +266,6 @@ fn a_request_that_was_given_up_is_shown_with_the_next_use_of_its_connection() {
             "The operation `add 1 -> info (timeout)`",
             "ended before `SLOW`",
             "used the same connection, c0, for `LIST`",
-        ],
-    );
-}
-
-#[test]
-fn a_transaction_that_stays_open_is_shown_in_sql() {
-    const LOGIN: &[u8] = b"\0\0\0\x10\0\x03\0\0user\0a\0\0";
-    const QUERIES: [&[u8]; 3] = [b"Q\0\0\0\x0aBEGIN\0", b"Q\0\0\0\x0aadd 1\0", b"Q\0\0\0\x0aTABLE\0"];
-    const ANSWER: &[u8] = b"C\0\0\0\x09DONE\0Z\0\0\0\x05T";
-    async fn database() -> io::Result<()> {
-        let (mut peer, _) = TcpListener::bind(STORE).await?.accept().await?;
-        peer.read_exact(&mut [0; LOGIN.len()]).await?;
-        while peer.read_exact(&mut [0; QUERIES[0].len()]).await.is_ok() {
-            peer.write_all(ANSWER).await?;
-        }
-        std::future::pending().await
-    }
-    async fn client() -> io::Result<()> {
-        let Session(mut stream) = Session::open().await?;
-        stream.write_all(LOGIN).await?;
-        let mut ask = async |query: &[u8]| {
-            sleep(ms(5)).await;
-            stream.write_all(query).await?;
-            stream.read_exact(&mut [0; ANSWER.len()]).await
-        };
-        let add = Invocation::begin(0, "add", 1);
-        ask(QUERIES[0]).await?;
-        ask(QUERIES[1]).await?;
-        add.fail("cancelled");
-        let read = Invocation::begin(0, "read", ());
-        ask(QUERIES[2]).await?;
-        read.ok([1]);
-        Ok(())
-    }
-    assert_says(
-        &story(
-            Simulation::new("pool").processes(1, |_| database()).workloads(1, |_| client()),
-            Model::Set,
-            &[],
-        ),
-        &[
-            "c0: add 1 ⇒ DONE [in a transaction]",
-            "n2 left a transaction open on c0: it began with `BEGIN`",
-            "sent `TABLE`",
         ],
     );
 }

@@ -5,7 +5,7 @@
 //! ```
 //!
 //! Invariant: stacks are slow, so only a run with a focus takes any. It has the same digest as one without.
-//! Not here: looking at threads (the crate `sim-process`), and the words (`story/race`).
+//! Not here: looking at threads (the crate `sim-process`), and the words (`race` in crate `sim-diagnosis`).
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::ops::Range;

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use serde_json::json;
-use sim_io::simulation::causes::Part;
+use sim_diagnosis::causes::Part;
 use sim_runner::conclusion::{Ending, Evidence};
 use sim_runner::overrun::{self, Cutoff};
 use sim_runtime::verdict::{Category, RunReport};

@@ -13,10 +13,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
+use sim_diagnosis::causes::{Cause, shrink_to_causes};
 use sim_io::circumstances::Circumstances;
 use sim_io::holds;
 use sim_io::nemesis::{Plan, PlannedCustomFault};
-use sim_io::simulation::causes::Cause;
 use sim_io::simulation::{
     Core, CoreConfig, CoreTimeline, ENDLESS_OPERATIONS, IDLE, PROBING, SimulationConfig,
 };
@@ -153,7 +153,7 @@ pub(super) fn shrink_to(
     let shrinking = {
         let (simulation, timeline, watch) = (simulation.clone(), start.clone(), watch.clone());
         let settings = Settings { stop: stop.clone(), ..settings.clone() };
-        Background::start(move || simulation.shrink_to_causes(timeline, &settings, &watch))?
+        Background::start(move || shrink_to_causes(&simulation, timeline, &settings, &watch))?
     };
     let mut progress = Progress::endless(quiet);
     let mut has_ended = shrinking.wait_while(|| {

@@ -120,7 +120,7 @@ pub(crate) struct FailedTest {
     pub(crate) seeds: Vec<u64>,
     pub(crate) timeline: Option<PathBuf>,
     #[serde(default)]
-    pub(crate) class: sim_io::simulation::causes::FailureClass,
+    pub(crate) class: sim_diagnosis::causes::FailureClass,
     /// Only for a test with tokio.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) can_happen: Option<Occurrence>,

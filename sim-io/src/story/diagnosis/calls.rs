@@ -131,7 +131,7 @@ fn brief(case: &Case<'_>, message: &Message<'_>) -> String {
 }
 
 /// With only the beginnings of hashes, ids and base64.
-pub(super) fn without_ids(text: &str) -> String {
+pub fn without_ids(text: &str) -> String {
     let text = abbreviated(text, LONG_ID, |c| matches!(c, '0'..='9' | 'a'..='f' | '-'));
     abbreviated(&text, LONG_WORD, |c| c.is_ascii_alphanumeric() || c == '+')
 }

@@ -20,7 +20,6 @@
 //! | `stops` | what a node had done last when it was stopped |
 //! | `connections` | connections that were closed early, reset, refused or left half-open |
 //! | `threads` | threads that overwrote each other's file, and whether to look for a race |
-//! | `overlap` | two HTTP requests at once, with the statements of each |
 //! | `errors` | the errors and last lines of workers and clients, and exits |
 //! | `output` | printed lines that are alarming, or that runs without the failure lack |
 //! | `outline` | the few lines of all that for the report of a campaign |
@@ -41,7 +40,6 @@ mod migrations;
 mod stops;
 mod connections;
 mod threads;
-mod overlap;
 mod errors;
 mod output;
 mod outline;
@@ -63,6 +61,7 @@ use super::connections::{CLIENT, SERVER};
 use super::description::{Origin, Span, Weight};
 use super::devices::millis;
 use super::entries::{Passage, TimelineEntries};
+use super::files::FileChange;
 use super::labels::{Label, Track};
 use super::operations::operation_spans;
 use super::proof::Proof;
@@ -71,8 +70,10 @@ use super::side_by_side::SideBySide;
 use super::spans::TimelineSpan;
 use super::tape::Tape;
 use super::traffic::{self, Message};
+use crate::diagnoser::Diagnoser;
 use requests::Request;
 
+pub use calls::without_ids;
 pub(crate) use requests::note_answers;
 
 /// What a story adds to the causal past of its failure, and leaves out of it.
@@ -167,15 +168,18 @@ impl Reruns {
 }
 
 /// A run that has failed.
-pub(crate) struct Case<'a> {
-    entries: &'a TimelineEntries,
-    tape: &'a Tape,
+pub struct Case<'a> {
+    /// Its records with words.
+    pub entries: &'a TimelineEntries,
+    /// Its records and messages.
+    pub tape: &'a Tape,
     proof: &'a Proof,
     failure: &'a Failure,
-    details: Details,
+    /// Those of its failure.
+    pub details: Details,
     subject: Subject,
     /// How many records there were at the failure.
-    end: u64,
+    pub end: u64,
     /// One for each root of the proof.
     requests: Vec<Request>,
     /// Printed lines and events of downloaded packages, without the dialogue of a program that reads commands.
@@ -186,7 +190,8 @@ pub(crate) struct Case<'a> {
     has_few_events: bool,
     /// Those that began before the failure.
     operations: Vec<TimelineSpan>,
-    traffic: Vec<Message<'a>>,
+    /// The messages before the failure.
+    pub traffic: Vec<Message<'a>>,
     /// The nodes that open connections to others, and accept none.
     callers: OrderedSet<NodeId>,
 }
@@ -273,7 +278,7 @@ impl<'a> Case<'a> {
         }
         self.hide_routine(&mut diagnosis);
         self.tell_faults(needs_conditions, &mut diagnosis);
-        overlap::tell(self, &mut diagnosis);
+        diagnosis.overlap = Diagnoser::linked().and_then(|diagnoser| (diagnoser.find_overlap)(self));
         if diagnosis.whole_overlap().is_some() {
             return diagnosis;
         }
@@ -357,7 +362,8 @@ impl<'a> Case<'a> {
         self.has_no_faults() && !self.has_processes()
     }
 
-    pub(crate) fn has_no_faults(&self) -> bool {
+    /// Whether no fault has struck before the failure.
+    pub fn has_no_faults(&self) -> bool {
         self.faults().next().is_none()
     }
 
@@ -365,7 +371,18 @@ impl<'a> Case<'a> {
         self.subject.is_shrunk || self.faults().count() <= FEW_FAULTS
     }
 
-    fn has_processes(&self) -> bool {
+    /// Servers are the nodes from 1 to this one.
+    pub fn last_server(&self) -> NodeId {
+        self.subject.last_server
+    }
+
+    /// By their records.
+    pub fn file_changes(&self) -> &'a OrderedMap<u64, FileChange> {
+        &self.entries.files.changes
+    }
+
+    /// Whether any node is a process.
+    pub fn has_processes(&self) -> bool {
         !self.tape.contents.disks.thread_ids.is_empty()
     }
 
@@ -442,6 +459,11 @@ impl<'a> Case<'a> {
     /// "12.000 ms (#7)".
     fn when(&self, at: u64) -> Cited {
         cited!("{}{}", Cited::moment(self.entries[at].time_ns), Cited::record(at))
+    }
+
+    /// The same for a text that no outline uses.
+    pub fn time_and_number(&self, at: u64) -> String {
+        self.when(at).full
     }
 
     /// The time from one entry to a later one.

@@ -14,7 +14,6 @@ use crate::holds::HOLD_THREADS;
 use crate::story::cited::{Cited, cited};
 use crate::story::entries::TimelineEntry;
 use crate::story::files::{ChangeKind, FileChange};
-use crate::story::race::Race;
 use crate::thread_log::Focus;
 
 const LAST_HOLDS: usize = 24;
@@ -37,8 +36,7 @@ impl Case<'_> {
         (is_repeatable && !is_of_requests && (holds > 0 || first_call.is_some())).then_some(focus)
     }
 
-    pub(crate) fn tell_race(&self, race: &Race, diagnosis: &mut Diagnosis) {
-        let lines = race.lines(self.entries);
+    pub(crate) fn tell_race(&self, lines: Vec<String>, diagnosis: &mut Diagnosis) {
         if self.is_alone() && !lines.is_empty() {
             diagnosis.is_about_threads = true;
             diagnosis.observations.clear();

@@ -11,7 +11,7 @@
 //!
 //! Each part is an override of the timeline. Invariant: the first three do not depend on the seed or on each other, so a search for
 //! the cause of a failure can change one alone.
-//! Not here: their effects (the crate `sim-process`), and that search (`simulation/causes`).
+//! Not here: their effects (the crate `sim-process`), and that search (`causes` in crate `sim-diagnosis`).
 
 pub mod calendar;
 mod draw;

@@ -372,7 +372,9 @@ impl<'a> Campaign<'a> {
         let run = move |seed, context: &_| {
             let mut report = finished_run(seed).unwrap_or_else(|| run(seed, context));
             if let Some((simulation, review)) = &judged {
-                let examine = |timeline: &_, failure: &_| simulation.need_of_empty_budget(timeline, failure);
+                let examine = |timeline: &_, failure: &_| {
+                    sim_diagnosis::causes::need_of_empty_budget(simulation, timeline, failure)
+                };
                 report = review.judge(&**simulation, seed, report, &examine);
             }
             if report.findings.has_new_failure() && !waiting_loops::has_found(&report) {

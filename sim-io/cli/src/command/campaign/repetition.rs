@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, FromArgMatches};
-use sim_io::simulation::causes::{FailureClass, TestRun};
+use sim_diagnosis::causes::{FailureClass, TestRun};
 use sim_io::test_results::NamedResult;
 use sim_io::{circumstances, holds};
 use sim_runner::campaign::FailedRun;

@@ -1,12 +1,12 @@
 //! Divides a budget of runs among the failed tests, to find their classes.
 //!
-//! Not here: how a class is found (`sim_io::simulation::causes`).
+//! Not here: how a class is found (`sim_diagnosis::causes`).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use sim_io::simulation::causes::{Classification, Classifier, FailureClass, Sighting};
+use sim_diagnosis::causes::{Classification, Classifier, FailureClass, Sighting};
 use sim_runner::interruption::is_overdue;
 use sim_runner::isolation::as_repeat;
 use sim_runtime::verdict::Category;

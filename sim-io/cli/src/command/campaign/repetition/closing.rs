@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sim_io::simulation::causes::FailureClass;
+use sim_diagnosis::causes::FailureClass;
 use sim_runner::known;
 use sim_runtime::words::listed;
 

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use sim_io::simulation::causes::{Classification, Classifier, FailureClass, Sighting, TestRun};
+use sim_diagnosis::causes::{Classification, Classifier, FailureClass, Sighting, TestRun};
 use sim_runner::hang::before_stacks;
 use sim_runner::interruption::is_overdue;
 use sim_runner::isolation::as_repeat;

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
 
-use sim_io::simulation::causes::TestRun;
+use sim_diagnosis::causes::TestRun;
 use sim_io::simulation::{Core, CoreTimeline};
 use sim_runner::conclusion::Conclusion;
 use sim_runner::empty_budget::Review;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use sim_io::simulation::causes::TestRun;
+use sim_diagnosis::causes::TestRun;
 use sim_runtime::verdict::{Category, Failure};
 
 /// The most urgent comes first.

@@ -4,6 +4,7 @@
 
 use std::time::{Duration, Instant};
 
+use sim_io::simulation::{Core, CoreTimeline};
 use sim_runner::empty_budget::{self, Need, Trial};
 use sim_runner::hang::{Examiner, is_stuck, names_timeout};
 use sim_runner::isolation::as_repeat;
@@ -14,14 +15,13 @@ use sim_runtime::freedom::Occurrence;
 use sim_runtime::rng::hash_name;
 use sim_runtime::tokio_order;
 use sim_runtime::verdict::{Failure, RunReport};
+use sim_world::circumstances::{Circumstances, Selection};
+use sim_world::holds::{Hold, JOB};
 
 use super::classes::{COINCIDENCE, Sighting};
 use super::holds::with_only_holds;
-use super::runs::{Observed, RunCache, Seen};
+use super::runs::{Observed, RunCache, Seen, run_seen};
 use super::{Cause, Inquiry, Part, changed, drawn_anew, under_seed, undisturbed, with_other, without_holds};
-use crate::circumstances::{Circumstances, Selection};
-use crate::holds::{Hold, JOB};
-use crate::simulation::{Core, CoreTimeline};
 
 /// Random bytes decide the choices of `select!`, and a test gets other ones when it runs alone. So many are tried.
 const VALUES_FOR_RUN: u64 = 8;
@@ -70,28 +70,26 @@ pub(super) fn cause_of_order(occurrence: Occurrence) -> Cause {
     Cause { can_happen: Some(occurrence), ..cause }
 }
 
-impl Core {
-    /// Examines the `failure` of one test in `timeline`, with short runs of that test alone.
-    pub fn need_of_empty_budget(&self, timeline: &CoreTimeline, failure: &Failure) -> Need {
-        let has_failure = |seen: &Seen| Trial::of(&seen.report, failure) == Trial::Fails;
-        let failing = |timeline: CoreTimeline| {
-            let seen = self.run_seen(&timeline, None);
-            has_failure(&seen).then_some((timeline, seen))
-        };
+/// Examines the `failure` of one test in `timeline`, with short runs of that test alone.
+pub fn need_of_empty_budget(core: &Core, timeline: &CoreTimeline, failure: &Failure) -> Need {
+    let has_failure = |seen: &Seen| Trial::of(&seen.report, failure) == Trial::Fails;
+    let failing = |timeline: CoreTimeline| {
+        let seen = run_seen(core, &timeline, None);
+        has_failure(&seen).then_some((timeline, seen))
+    };
 
-        // A failure that needs holds is taken as it is: each budget moves them, so no pair of runs could be compared.
-        let single = alone(timeline, failure);
-        let plain = undisturbed(&single);
-        let others = (0..VALUES_FOR_RUN).map(|number| with_other(&plain, &[Part::RandomBytes], number));
-        let mut candidates = [plain.clone(), without_holds(&single)].into_iter().chain(others);
-        let Some((timeline, failed)) = candidates.find_map(failing) else { return Need::No };
+    // A failure that needs holds is taken as it is: each budget moves them, so no pair of runs could be compared.
+    let single = alone(timeline, failure);
+    let plain = undisturbed(&single);
+    let others = (0..VALUES_FOR_RUN).map(|number| with_other(&plain, &[Part::RandomBytes], number));
+    let mut candidates = [plain.clone(), without_holds(&single)].into_iter().chain(others);
+    let Some((timeline, failed)) = candidates.find_map(failing) else { return Need::No };
 
-        empty_budget::need(self, &timeline, &|timeline| match self.run_seen(timeline, None) {
-            seen if has_failure(&seen) => Trial::Fails,
-            seen if seen.has_passed(failure, &failed) => Trial::Passes,
-            _ => Trial::Unclear,
-        })
-    }
+    empty_budget::need(core, &timeline, &|timeline| match run_seen(core, timeline, None) {
+        seen if has_failure(&seen) => Trial::Fails,
+        seen if seen.has_passed(failure, &failed) => Trial::Passes,
+        _ => Trial::Unclear,
+    })
 }
 
 impl Inquiry<'_> {
@@ -196,7 +194,6 @@ const NO_WAITS: &str =
     "no task of tokio is known to wait: a main future is seen only once it has cloned its waker";
 
 /// A run in which a test fails again, with as little beside it as possible.
-#[doc(hidden)]
 pub struct TestRun {
     core: Core,
     timeline: CoreTimeline,
@@ -225,7 +222,7 @@ impl TestRun {
         let others = (0..VALUES_FOR_RUN).map(|number| with_other(&plain, &[Part::RandomBytes], number));
         let found = [plain.clone(), single].into_iter().chain(others).find_map(with_report);
 
-        let holds = || as_repeat(|| core.run_seen(timeline, None)).holds;
+        let holds = || as_repeat(|| run_seen(&core, timeline, None)).holds;
         let with_late_jobs =
             || alone_with_late_jobs(timeline, failure, holds).into_iter().find_map(with_report);
         let (timeline, report, took) =
@@ -333,7 +330,7 @@ impl TestRun {
             return None;
         }
 
-        let seen = |timeline: &CoreTimeline| as_repeat(|| self.core.run_seen(timeline, None));
+        let seen = |timeline: &CoreTimeline| as_repeat(|| run_seen(&self.core, timeline, None));
         let are_needed =
             seen(&without_holds(&self.timeline)).has_passed(self.failure(), &seen(&self.timeline));
         are_needed.then(|| {

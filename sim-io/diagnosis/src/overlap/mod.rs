@@ -4,7 +4,7 @@
 //!   the two requests ──► what their servers did meanwhile ──► a request for each step (`owners`) ──► rows (`conflicts`, `words`)
 //! ```
 //!
-//! Not here: drawing the rows (`side_by_side`).
+//! Not here: drawing the rows (`story/side_by_side.rs` in crate `sim-io`).
 
 mod owners;
 mod conflicts;
@@ -12,12 +12,9 @@ mod words;
 
 use std::ops::Range;
 
+use sim_io::diagnoser::{Case, Message, SideBySide};
 use sim_ordered::CompactSort;
 use sim_runtime::NodeId;
-
-use super::{Case, Diagnosis};
-use crate::story::side_by_side::SideBySide;
-use crate::story::traffic::Message;
 
 const METHODS: [&str; 5] = ["GET /", "POST /", "PUT /", "PATCH /", "DELETE /"];
 /// A client that fails because of two requests does so within its next few.
@@ -41,9 +38,9 @@ struct Step<'a> {
     call: Option<&'a Message<'a>>,
 }
 
-pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
+pub(crate) fn find_overlap(case: &Case<'_>) -> Option<SideBySide> {
     let is_named = case.details.overlap_from_ns.is_some();
-    let Some(pair) = named_pair(case).or_else(|| last_pair(case)) else { return };
+    let pair = named_pair(case).or_else(|| last_pair(case))?;
     let mut pair = behind_proxies(case, pair);
     pair.compact_sort_by_key(|served| served.during.start);
 
@@ -57,20 +54,20 @@ pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
     };
     let have_both_steps = (0..2).all(|side| owners.contains(&Some(side)));
     if !is_named && !have_both_steps {
-        return;
+        return None;
     }
 
     let owned = steps.iter().zip(owners).filter_map(|(step, owner)| Some((step, owner?)));
     let which = if is_named { "The two requests" } else { "The last two requests that have overlapped" };
     let (rows, legend) = words::rows(case, &pair, owned);
-    diagnosis.overlap = Some(SideBySide {
+    Some(SideBySide {
         heading: format!(
             "{which}, from their arrival at {}. {method}{legend}",
-            case.when(pair[0].during.start)
+            case.time_and_number(pair[0].during.start)
         ),
         rows,
         is_whole_story: is_named,
-    });
+    })
 }
 
 fn is_http(message: &Message<'_>) -> bool {
@@ -90,7 +87,7 @@ fn served<'a>(case: &'a Case<'_>, request: &'a Message<'a>) -> Option<Served<'a>
 }
 
 fn of_clients<'a>(case: &'a Case<'_>) -> impl DoubleEndedIterator<Item = &'a Message<'a>> {
-    case.traffic.iter().filter(|message| message.from > case.subject.last_server && is_http(message))
+    case.traffic.iter().filter(|message| message.from > case.last_server() && is_http(message))
 }
 
 fn named_pair<'a>(case: &'a Case<'_>) -> Option<[Served<'a>; 2]> {
@@ -102,8 +99,8 @@ fn named_pair<'a>(case: &'a Case<'_>) -> Option<[Served<'a>; 2]> {
 
 /// For a user's own client that fails without any fault.
 fn last_pair<'a>(case: &'a Case<'_>) -> Option<[Served<'a>; 2]> {
-    let has_client_failed = case.details.node.is_none_or(|node| node > case.subject.last_server);
-    if !has_client_failed || !case.has_processes() || case.faults().next().is_some() {
+    let has_client_failed = case.details.node.is_none_or(|node| node > case.last_server());
+    if !has_client_failed || !case.has_processes() || !case.has_no_faults() {
         return None;
     }
 
@@ -148,7 +145,7 @@ fn steps_during<'a>(case: &'a Case<'_>, pair: &[Served<'a>; 2]) -> Vec<Step<'a>>
     };
 
     let calls = case.traffic.iter().filter(|message| message.is_request && during.contains(&message.at));
-    let changes = case.entries.files.changes.range(during.clone());
+    let changes = case.file_changes().range(during.clone());
     let changes = changes.filter(|(_, change)| !change.path.ends_with(".log"));
 
     let mut steps = Vec::from_iter(calls.map(|call| step(call.at, Some(call))));

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
+use sim_io::simulation::{Core, CoreTimeline};
 use sim_runner::hang::Examiner;
 use sim_runner::scenario::run_in;
 use sim_runtime::words::{counted, listed};
+use sim_world::circumstances::calendar::{SECOND, end_of};
+use sim_world::circumstances::{Circumstances, LONGEST_DELAY, PauseInDependency, Style};
 
-use super::runs::Seen;
+use super::runs::{Seen, run_seen};
 use super::{Cause, Inquiry, Part};
-use crate::circumstances::calendar::{SECOND, end_of};
-use crate::circumstances::{Circumstances, LONGEST_DELAY, PauseInDependency, Style};
-use crate::simulation::{Core, CoreTimeline};
 
 /// So many of the delays that are left are tried alone, with the length of all.
 const TRIED_ALONE: usize = 6;
@@ -19,23 +19,21 @@ const SHORTEST: Duration = Duration::from_micros(100);
 
 type Pinned = Vec<(u64, Duration)>;
 
-impl Core {
-    /// The words for the place of the last hold or delay that was `seen` in `timeline`, if its innermost line is a dependency's.
-    pub(super) fn place_in_program(&self, timeline: &CoreTimeline, seen: &Seen) -> Option<String> {
-        const MOST_AWAITS: usize = 3;
-        let at_ns = match seen.last_pause.as_ref()? {
-            PauseInDependency::CalledAt(line) => return Some(format!(" at {line}")),
-            PauseInDependency::BetweenPolls { at_ns } => *at_ns,
-        };
+/// The words for the place of the last hold or delay that was `seen` in `timeline`, if its innermost line is a dependency's.
+pub(super) fn place_in_program(core: &Core, timeline: &CoreTimeline, seen: &Seen) -> Option<String> {
+    const MOST_AWAITS: usize = 3;
+    let at_ns = match seen.last_pause.as_ref()? {
+        PauseInDependency::CalledAt(line) => return Some(format!(" at {line}")),
+        PauseInDependency::BetweenPolls { at_ns } => *at_ns,
+    };
 
-        let run = |context: &_| run_in(self, timeline, context);
-        let examiner = Examiner { run: &run, report: &seen.report, node_name: &|_| "the test".to_owned() };
-        let awaits = examiner.awaits_at(at_ns);
-        if awaits.is_empty() {
-            return None;
-        }
-        Some(format!(" during the `.await` at {}", listed(awaits.into_iter(), MOST_AWAITS)))
+    let run = |context: &_| run_in(core, timeline, context);
+    let examiner = Examiner { run: &run, report: &seen.report, node_name: &|_| "the test".to_owned() };
+    let awaits = examiner.awaits_at(at_ns);
+    if awaits.is_empty() {
+        return None;
     }
+    Some(format!(" during the `.await` at {}", listed(awaits.into_iter(), MOST_AWAITS)))
 }
 
 impl Inquiry<'_> {
@@ -74,11 +72,11 @@ impl Inquiry<'_> {
             self.shorten_delay();
         }
 
-        let seen = self.observed.core.run_seen(self.trials.best(), Some(0));
+        let seen = run_seen(self.observed.core, self.trials.best(), Some(0));
         let delays = &seen.delays;
         let Some(last) = delays.last() else { return Vec::new() };
         let innermost = || last.line.as_ref().map(|line| format!(" at {line}")).unwrap_or_default();
-        let line = self.observed.core.place_in_program(self.trials.best(), &seen).unwrap_or_else(innermost);
+        let line = place_in_program(self.observed.core, self.trials.best(), &seen).unwrap_or_else(innermost);
         let moment = match style {
             Some(Style::WakeUps) => "at the end of a wait",
             _ => "before a reading of the clock",

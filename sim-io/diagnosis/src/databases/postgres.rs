@@ -8,12 +8,11 @@
 //! A `Bind` names a statement that was sent earlier, so a connection is read as a whole.
 //! Invariant: no password is told. Not here: encrypted connections, and the data of `COPY` and of replication.
 
+use sim_io::diagnoser::{Decoded, Gist, GistPart, PartKind, SEPARATOR, Transaction, without_middle};
+use sim_io::story::frames::{as_text, describe as describe_bytes};
 use sim_ordered::OrderedMap;
 use sim_runtime::words::counted;
 
-use super::description::without_middle;
-use super::frames::{as_text, describe as describe_bytes};
-use super::gist::{Gist, GistPart, PartKind, SEPARATOR, Transaction};
 use super::sql::{Dialect, one_line};
 
 const VERSION: u32 = 3;
@@ -44,15 +43,6 @@ pub(super) enum Meaning {
     Ready(Transaction),
     /// Words, and `Ready`.
     Done(String, Transaction),
-}
-
-/// Messages that were sent together.
-#[derive(Clone, Debug)]
-pub(super) struct Decoded {
-    /// With the first rows only.
-    pub brief: Gist,
-    pub full: String,
-    pub transaction: Option<Transaction>,
 }
 
 /// The complete messages of client and server, or `None` if it is another protocol.

@@ -7,10 +7,10 @@
 //!
 //! Invariant: no password is told. Not here: parameters, rows, and encrypted or compressed connections.
 
+use sim_io::diagnoser::Transaction;
 use sim_ordered::OrderedMap;
 use sim_runtime::words::counted;
 
-use super::gist::Transaction;
 use super::postgres::{Item, Meaning};
 use super::sql::{Dialect, one_line};
 

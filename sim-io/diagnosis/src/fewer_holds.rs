@@ -9,17 +9,17 @@
 
 use std::sync::{Mutex, PoisonError};
 
+use sim_io::simulation::{Core, CoreConfig, CoreTimeline};
 use sim_ordered::OrderedSet;
 use sim_runner::scenario::Scenario;
 use sim_runner::shrink::{self, Settings, Shrunk, Watch};
+use sim_runtime::World;
 use sim_runtime::condition::{Condition, Override, Set};
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Failure, RunReport};
-
-use super::{Core, CoreConfig, CoreTimeline};
-use crate::frozen::Plan;
-use crate::holds::{Decision, FunctionSite, HIT, HOLD_THREADS, Hold, Holds, LONGEST_US, PATTERN, PLACE};
-use crate::plan::{Action, Custom, FullPlan};
+use sim_world::frozen::Plan;
+use sim_world::holds::{Decision, FunctionSite, HIT, Hold, Holds, LONGEST_US, PATTERN, PLACE, hold_faults};
+use sim_world::plan::FullPlan;
 
 /// The runs of one stage, for each of [`Settings::seeds`].
 const RUNS_PER_SEED: u64 = 24;
@@ -32,38 +32,28 @@ enum Stage {
     Functions,
 }
 
-impl Core {
-    /// Goes on from a timeline whose faults have been shrunk.
-    pub(super) fn shrink_holds(
-        &self,
-        mut best: Shrunk<CoreConfig, Plan>,
-        settings: &Settings,
-        watch: &Watch<CoreConfig, Plan>,
-    ) -> Shrunk<CoreConfig, Plan> {
-        for stage in [Stage::Places, Stage::Hits, Stage::Length, Stage::Functions] {
-            if best.interrupted || hold_faults(&mut FullPlan::of(&best.timeline)).next().is_none() {
-                break;
-            }
-            let most = settings.most.min(RUNS_PER_SEED * u64::from(settings.seeds));
-            let seeds = if matches!(stage, Stage::Length | Stage::Functions) { 1 } else { settings.seeds };
-            let settings = Settings { most, seeds, many_seeds: seeds, ..settings.clone() };
-            let scenario =
-                FewerHolds { core: self, stage, kind: best.failure.fingerprint(), failed: Mutex::default() };
-            let Some(shrunk) = shrink::shrink_large_first(&scenario, best.timeline.clone(), &settings, watch)
-            else {
-                break;
-            };
-            best = Shrunk { steps: best.steps + shrunk.steps, ..shrunk };
+/// Goes on from a timeline whose faults have been shrunk.
+pub(crate) fn shrink_holds(
+    core: &Core,
+    mut best: Shrunk<CoreConfig, Plan>,
+    settings: &Settings,
+    watch: &Watch<CoreConfig, Plan>,
+) -> Shrunk<CoreConfig, Plan> {
+    for stage in [Stage::Places, Stage::Hits, Stage::Length, Stage::Functions] {
+        if best.interrupted || hold_faults(&mut FullPlan::of(&best.timeline)).next().is_none() {
+            break;
         }
-        best
+        let most = settings.most.min(RUNS_PER_SEED * u64::from(settings.seeds));
+        let seeds = if matches!(stage, Stage::Length | Stage::Functions) { 1 } else { settings.seeds };
+        let settings = Settings { most, seeds, many_seeds: seeds, ..settings.clone() };
+        let scenario = FewerHolds { core, stage, kind: best.failure.fingerprint(), failed: Mutex::default() };
+        let Some(shrunk) = shrink::shrink_large_first(&scenario, best.timeline.clone(), &settings, watch)
+        else {
+            break;
+        };
+        best = Shrunk { steps: best.steps + shrunk.steps, ..shrunk };
     }
-}
-
-pub(super) fn hold_faults(plan: &mut FullPlan) -> impl Iterator<Item = &mut Custom> {
-    plan.faults.iter_mut().filter_map(|fault| match &mut fault.action {
-        Action::Custom(custom) if custom.name == HOLD_THREADS => Some(custom),
-        _ => None,
-    })
+    best
 }
 
 struct FewerHolds<'a> {
@@ -88,24 +78,20 @@ impl Scenario for FewerHolds<'_> {
 
     fn run(&self, timeline: &CoreTimeline, context: &RunContext) -> RunReport {
         let mut holds = None;
-        let mut played = self.core.play(
-            timeline,
-            context,
-            false,
-            Box::new(|world| holds = Some(Holds::of(&world.handle()))),
-        );
+        let observe = Box::new(|world: &mut World| holds = Some(Holds::of(&world.handle())));
+        let mut report = self.core.run_observed_in(timeline, context, observe);
 
         // Each stage begins with a run of its own, which can hang on a busy machine. That must not become its failure.
-        if played.report.findings.first().is_some_and(|first| first.fingerprint() != self.kind) {
-            played.report.findings.failures.clear();
+        if report.findings.first().is_some_and(|first| first.fingerprint() != self.kind) {
+            report.findings.failures.clear();
         }
-        if let Some(holds) = holds.filter(|_| played.report.findings.first().is_some()) {
+        if let Some(holds) = holds.filter(|_| report.findings.first().is_some()) {
             self.failed
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner)
                 .push((timeline.clone(), holds.all.take()));
         }
-        played.report
+        report
     }
 
     fn reductions(&self, timeline: &CoreTimeline, _: &Failure) -> Vec<CoreTimeline> {
@@ -161,13 +147,13 @@ fn by_functions(timeline: &CoreTimeline, holds: &[Hold]) -> Option<CoreTimeline>
 }
 
 /// The latest first, since a failure usually follows its cause soon.
-pub(super) fn distinct(holds: &[Hold], decision: fn(&Hold) -> Decision) -> Vec<Decision> {
+pub(crate) fn distinct(holds: &[Hold], decision: fn(&Hold) -> Decision) -> Vec<Decision> {
     let mut seen = OrderedSet::new();
     holds.iter().rev().map(decision).filter(|it| seen.insert(it.key)).collect()
 }
 
 /// Disables `condition`, except that it has the `kept` values under any seed.
-pub(super) fn pin(timeline: &mut CoreTimeline, condition: Condition, kept: &[Decision]) {
+pub(crate) fn pin(timeline: &mut CoreTimeline, condition: Condition, kept: &[Decision]) {
     let set =
         |key, set| Override { condition: condition.name().to_owned(), key, from_ns: 0, to_ns: u64::MAX, set };
     timeline.overrides.retain(|edit| edit.condition != condition.name());
@@ -181,7 +167,7 @@ fn shorter(timeline: &CoreTimeline, holds: &[Hold]) -> Vec<CoreTimeline> {
     lengths.into_iter().filter(|us| (1..now_us).contains(us)).map(|us| with_longest(timeline, us)).collect()
 }
 
-pub(super) fn with_longest(timeline: &CoreTimeline, longest_us: u64) -> CoreTimeline {
+pub(crate) fn with_longest(timeline: &CoreTimeline, longest_us: u64) -> CoreTimeline {
     let mut plan = FullPlan::of(timeline);
     hold_faults(&mut plan).for_each(|fault| _ = fault.values.insert(LONGEST_US.to_owned(), longest_us));
     plan.put_in(timeline)
@@ -198,7 +184,7 @@ mod tests {
         let only = Decision { key: 7, value: 1 };
         let lasts = Duration::from_millis(1);
         let hold = Hold { pattern: only, place: only, hit: only, lasts, site: None, focused_keys: None };
-        let shorter = reductions(Stage::Length, &crate::Simulation::new("test").core.timeline(1), &[hold]);
+        let shorter = reductions(Stage::Length, &sim_io::Simulation::new("test").core().timeline(1), &[hold]);
         assert!(!shorter.is_empty());
         for timeline in shorter {
             let hits = timeline.overrides.iter().filter(|edit| edit.condition == HIT.name());

@@ -1,10 +1,9 @@
 //! Decides which of two requests has made each step of their server. An owner is 0 or 1, or `None` for other work.
 
+use sim_io::diagnoser::{Case, Message, Transaction};
 use sim_ordered::OrderedMap;
 
-use super::{Case, Served, Step};
-use crate::story::gist::Transaction;
-use crate::story::traffic::Message;
+use super::{Served, Step};
 
 /// A server works on two messages that arrive within this time in their order. After a longer time, it is done with the earlier one.
 const QUEUED_NS: u64 = 100_000;

@@ -1,6 +1,6 @@
 //! Names the threads in the explanation of a race. Where several processes take part, each has its command.
 
-use crate::thread_log::Step;
+use sim_world::thread_log::Step;
 
 /// A longer command is cut, since each step repeats it.
 const MOST_CHARS: usize = 48;

@@ -1,16 +1,12 @@
 //! The rows for two requests: their steps in few words, without those that have no part in their race.
 
+use sim_io::diagnoser::{Case, Gist, Message, Row, without_ids, without_middle};
 use sim_ordered::CompactSort;
 use sim_runtime::words::counted;
 
-use super::super::calls::without_ids;
 use super::conflicts::{self, Relevance, Statement};
-use super::{Case, Served, Step, first_line};
-use crate::story::description::without_middle;
-use crate::story::gist::Gist;
-use crate::story::side_by_side::Row;
-use crate::story::sql::{one_line, without_columns};
-use crate::story::traffic::Message;
+use super::{Served, Step, first_line};
+use crate::databases::sql::{one_line, without_columns};
 
 /// With more rows, the statements that only read other tables are left out even if none conflicts.
 const MANY_ROWS: usize = 20;
@@ -50,7 +46,7 @@ pub(super) fn rows<'a>(
         match step.call {
             Some(call) => entries.extend(of_call(case, call, side)),
             None => {
-                let text = case.entries.files.changes[&step.at].noun();
+                let text = case.file_changes()[&step.at].noun();
                 entries.push(Entry { at: step.at, side, text, sql: None, is_essential: false });
             }
         }

@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use futures::io::{AsyncReadExt, AsyncWriteExt};
 use sim_io::nemesis::faults::{Kill, ResetConnections};
-use sim_io::nemesis::{Links, PlannedFault};
+use sim_io::nemesis::{Fault, Links, PlannedFault, Target, When};
 use sim_io::net::{NetConfig, SocketAddr, TcpListener, TcpStream, addr_of};
 use sim_io::simulation::Simulation;
 use sim_runner::scenario::Scenario;
 use sim_runtime::NodeId;
 use sim_runtime::time::sleep;
 
-use crate::story_reasons::{assert_says, fault, server};
+use crate::assert_says;
 
 const DATABASE: SocketAddr = addr_of(NodeId(1), 5432);
 const LOGIN: &[u8] = b"\0\0\0\x10\0\x03\0\0user\0a\0\0";
@@ -84,14 +84,22 @@ fn story(statements: &'static [&str], fault: PlannedFault) -> String {
     simulation.tell(&timeline).1.to_string()
 }
 
+fn fault(at_ms: u64, what: impl Into<Fault>) -> PlannedFault {
+    PlannedFault { id: 1, when: When::At { at_ns: at_ms * 1_000_000 }, what: what.into(), lasts_us: 5_000 }
+}
+
+fn server() -> Target {
+    Target::Nodes(vec![NodeId(1)])
+}
+
 fn reset(at_ms: u64) -> PlannedFault {
-    fault(1, at_ms, ResetConnections { links: Links::Of(server()) })
+    fault(at_ms, ResetConnections { links: Links::Of(server()) })
 }
 
 #[test]
 fn the_interrupted_statement_is_named_for_a_kill_and_for_a_reset() {
     let during = format!("during the statement `{ALTER}`");
-    assert_says(&story(&[ALTER], fault(1, 50, Kill { target: server() })), &["n1 went down (#", &during]);
+    assert_says(&story(&[ALTER], fault(50, Kill { target: server() })), &["n1 went down (#", &during]);
     assert_says(&story(&[ALTER], reset(50)), &["n2 lost its connection (#", &during]);
 }
 

@@ -15,7 +15,7 @@ mod tests_with_servers;
 
 use std::ops::Range;
 
-use super::frames::find;
+use memchr::memmem::find;
 
 /// A longer list of the columns that a statement reads says little.
 const LONGEST_COLUMNS: usize = 60;
@@ -143,12 +143,12 @@ impl Dialect {
     }
 }
 
-pub(super) fn one_line(text: &[u8]) -> String {
+pub(crate) fn one_line(text: &[u8]) -> String {
     String::from_utf8_lossy(text).split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 /// `statement` with `..` for a long list of the columns that it reads or inserts. It stays whole if the dialects disagree on that list.
-pub(super) fn without_columns(statement: &str) -> String {
+pub(crate) fn without_columns(statement: &str) -> String {
     let lower = statement.to_ascii_lowercase();
     match [Dialect::Postgres, Dialect::Mysql].map(|dialect| dialect.columns(lower.as_bytes())) {
         [Some(list), Some(other)] if list == other && list.len() > LONGEST_COLUMNS => {

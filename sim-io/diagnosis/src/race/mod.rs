@@ -1,18 +1,21 @@
 //! Names the race behind a failure: the threads that were held, and what the others did meanwhile.
 //!
 //! Invariant: each line is a step of the run, in the order of the run. Only their choice is a guess.
-//! Not here: the runs that provide the steps (`simulation/races.rs`).
+//! Not here: the runs that provide the steps (`runs`).
+
+mod runs;
+mod thread_names;
 
 use std::ops::Range;
 use std::time::Duration;
 
+use sim_io::story::TimelineEntries;
 use sim_ordered::{CompactSort, OrderedSet};
-use sim_runtime::words::{counted, escaped};
+use sim_runtime::words::{counted, escaped, millis};
+use sim_world::thread_log::{Resource, Step, StepKind};
 
-use super::devices::millis;
-use super::entries::TimelineEntries;
-use super::thread_names::ThreadNames;
-use crate::thread_log::{Resource, Step, StepKind};
+pub(crate) use self::runs::{explain_race, find_race};
+use self::thread_names::ThreadNames;
 
 const SHOWN_HOLDS: usize = 3;
 /// The most steps that are shown: of other threads during a hold, of the held thread after it, and of a run without holds.
@@ -233,7 +236,7 @@ impl Race {
     }
 
     /// Sentences, and indented steps. Empty if there is nothing to tell.
-    pub(super) fn lines(&self, entries: &TimelineEntries) -> Vec<String> {
+    fn lines(&self, entries: &TimelineEntries) -> Vec<String> {
         let (suspect, conflict) = (self.suspect_steps(), self.conflict());
         let mut shown: OrderedSet<usize> = match self.holds {
             0 => self.last_steps(suspect.end).into_iter().collect(),
@@ -253,7 +256,7 @@ impl Race {
             let Step { time_ns, node, kind, text, frames, .. } = &self.steps[at];
             let name = names.name(&self.steps[at]);
             let host = if has_hosts { format!(" of {}", entries.name(*node)) } else { String::new() };
-            lines.push(format!("{:>14}  {name}{host} {text}", millis(*time_ns)));
+            lines.push(format!("{:>11} ms  {name}{host} {text}", millis(*time_ns)));
             let is_central = matches!(kind, StepKind::Held(_) | StepKind::Displaced)
                 || conflict.is_some_and(|it| it.contains(&at));
             let depth = if is_central { frames.len() } else { 1 };

@@ -4,18 +4,17 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use sim_io::simulation::{Core, CoreConfig, CoreTimeline};
 use sim_runner::isolation::isolated;
 use sim_runner::scenario::Scenario;
 use sim_runtime::World;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure, RunReport};
-
-use crate::circumstances::{Current, Delay, PauseInDependency};
-use crate::frozen::Plan;
-use crate::holds::{HeldLine, Hold, Holds};
-use crate::simulation::{Core, CoreConfig, CoreTimeline};
-use crate::test_results::{TestLog, TestResults};
-use crate::thread_log::ThreadLog;
+use sim_world::circumstances::{Current, Delay, PauseInDependency};
+use sim_world::frozen::Plan;
+use sim_world::holds::{HeldLine, Hold, Holds};
+use sim_world::test_results::{TestLog, TestResults};
+use sim_world::thread_log::ThreadLog;
 
 /// What a run has had.
 pub(super) struct Seen {
@@ -64,39 +63,37 @@ impl Seen {
     }
 }
 
-impl Core {
-    /// Runs a timeline, and returns its holds and delays. The lines of its last holds are looked up from that with the number `from`.
-    pub(super) fn run_seen(&self, timeline: &CoreTimeline, from: Option<usize>) -> Seen {
-        const MOST_LOOKUPS: u32 = 64;
+/// Runs a timeline, and returns its holds and delays. The lines of its last holds are looked up from that with the number `from`.
+pub(super) fn run_seen(core: &Core, timeline: &CoreTimeline, from: Option<usize>) -> Seen {
+    const MOST_LOOKUPS: u32 = 64;
 
-        let run = |context: RunContext| {
-            let mut shared = None;
-            let observe = |world: &mut World| {
-                let world = &world.handle();
-                let holds = Holds::of(world);
-                holds.lookups_left.set(if from.is_some() { MOST_LOOKUPS } else { 0 });
-                holds.without_lookup.set(from.unwrap_or(0));
+    let run = |context: RunContext| {
+        let mut shared = None;
+        let observe = |world: &mut World| {
+            let world = &world.handle();
+            let holds = Holds::of(world);
+            holds.lookups_left.set(if from.is_some() { MOST_LOOKUPS } else { 0 });
+            holds.without_lookup.set(from.unwrap_or(0));
 
-                let current = Current::of(world);
-                current.wants_lines.set(from.is_some());
-                shared = Some((holds, current, TestLog::request(world), ThreadLog::of(world)));
-            };
-            let report = self.play(timeline, &context, false, Box::new(observe)).report;
-
-            let (holds, current, tests, threads) = shared.expect("the function was called");
-            Seen {
-                holds: holds.all.take(),
-                lines: holds.lines.take(),
-                delays: current.delays.take(),
-                last_pause: current.last_pause.take(),
-                lasts: Duration::from_nanos(report.virtual_ns),
-                calls: threads.census.borrow().calls,
-                tests: tests.commands.take(),
-                report,
-            }
+            let current = Current::of(world);
+            current.wants_lines.set(from.is_some());
+            shared = Some((holds, current, TestLog::request(world), ThreadLog::of(world)));
         };
-        self.found_loops().until_known(timeline.seed, || isolated(run))
-    }
+        let report = core.run_observed_in(timeline, &context, Box::new(observe));
+
+        let (holds, current, tests, threads) = shared.expect("the function was called");
+        Seen {
+            holds: holds.all.take(),
+            lines: holds.lines.take(),
+            delays: current.delays.take(),
+            last_pause: current.last_pause.take(),
+            lasts: Duration::from_nanos(report.virtual_ns),
+            calls: threads.census.borrow().calls,
+            tests: tests.commands.take(),
+            report,
+        }
+    };
+    core.found_loops().until_known(timeline.seed, || isolated(run))
 }
 
 /// The runs that were made so far.
@@ -136,7 +133,7 @@ impl Observed<'_> {
     }
 
     fn run_anew(&self, timeline: &CoreTimeline) -> Option<Arc<Seen>> {
-        let seen = self.may_run(1).then(|| Arc::new(self.core.run_seen(timeline, None)))?;
+        let seen = self.may_run(1).then(|| Arc::new(run_seen(self.core, timeline, None)))?;
         self.cache.lock().unwrap_or_else(PoisonError::into_inner).push((timeline.clone(), seen.clone()));
 
         // Such a run takes as long as a whole search.

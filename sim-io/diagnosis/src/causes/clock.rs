@@ -7,9 +7,12 @@
 
 use std::time::Duration;
 
+use sim_world::circumstances::Circumstances;
+use sim_world::circumstances::calendar::{
+    DAY, HOUR, MINUTE, SECOND, date, end_of, end_of_month, phase, weekday,
+};
+
 use super::Inquiry;
-use crate::circumstances::Circumstances;
-use crate::circumstances::calendar::{DAY, HOUR, MINUTE, SECOND, date, end_of, end_of_month, phase, weekday};
 
 pub(super) const EXACT_VALUE: &str =
     "depends on the exact value of the clock, which may be the seed of a random generator";

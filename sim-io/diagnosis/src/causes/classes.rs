@@ -9,17 +9,17 @@ use std::fmt;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use sim_io::simulation::{Core, CoreTimeline};
 use sim_runner::shrink::{Settings, Trials, Watch};
 use sim_runtime::freedom::Occurrence;
+use sim_world::circumstances::{Circumstances, Style};
 
 use super::holds::FEW_HOLDS;
-use super::order::NO_TIME;
+use super::order::{NO_TIME, effect_of_holds};
 use super::runs::{Observed, RunBudget, RunCache};
 use super::{DRAWN, Inquiry, OTHER_VALUES, Part, changed, undisturbed, with_other, without_holds};
-use crate::circumstances::{Circumstances, Style};
-use crate::simulation::fewer_holds::with_longest;
-use crate::simulation::{Core, CoreTimeline};
-use crate::story::race::{HoldEffect, INTERPRETER_SWITCH, ORDER_ONLY};
+use crate::fewer_holds::with_longest;
+use crate::race::{HoldEffect, INTERPRETER_SWITCH, ORDER_ONLY};
 
 /// The accepted probability that runs agree with a wrong class.
 pub(super) const COINCIDENCE: f64 = 0.01;
@@ -344,7 +344,7 @@ impl Inquiry<'_> {
         let seen = self.seen();
         let are_few = seen.holds.len() + seen.delays.len() <= FEW_HOLDS;
         let can_tell = seen.paused() <= NO_TIME || (are_few && self.observed.may_run(1));
-        can_tell.then(|| self.observed.core.effect_of_holds(self.trials.best(), &seen))?
+        can_tell.then(|| effect_of_holds(self.observed.core, self.trials.best(), &seen))?
     }
 
     fn as_delay(&self) -> FailureClass {

@@ -8,14 +8,17 @@
 
 use std::time::Duration;
 
+use sim_io::simulation::{Core, CoreTimeline};
 use sim_runtime::words::counted;
+use sim_world::circumstances::Circumstances;
+use sim_world::holds::{FunctionSite, HIT, Hold, JOB, PATTERN, PLACE, is_selection};
 
+use super::delays::place_in_program;
+use super::order::effect_of_holds;
+use super::runs::run_seen;
 use super::{Cause, Inquiry, Part, under_seed};
-use crate::circumstances::Circumstances;
-use crate::holds::{FunctionSite, HIT, Hold, JOB, PATTERN, PLACE, is_selection};
-use crate::simulation::fewer_holds::{distinct, pin};
-use crate::simulation::{Core, CoreTimeline};
-use crate::story::race::{HoldEffect, ORDER_ONLY};
+use crate::fewer_holds::{distinct, pin};
+use crate::race::{HoldEffect, ORDER_ONLY};
 
 /// The usual shrinking is quick with so few.
 pub(super) const FEW_HOLDS: usize = 3;
@@ -86,7 +89,7 @@ impl Inquiry<'_> {
         pin(&mut at_place, PATTERN, &distinct(last, |hold| hold.pattern));
         pin(&mut at_place, PLACE, &distinct(last, |hold| hold.place));
 
-        let lines = self.observed.core.run_seen(self.trials.best(), Some(seen.holds.len() - 1)).lines;
+        let lines = run_seen(self.observed.core, self.trials.best(), Some(seen.holds.len() - 1)).lines;
         let sites = lines.iter().flat_map(|line| [line.site].into_iter().chain(line.callee));
         let mut near_line = unpinned;
         near_line.overrides.extend(sites.map(FunctionSite::as_override));
@@ -107,43 +110,40 @@ impl Inquiry<'_> {
     }
 }
 
-impl Core {
-    /// Names the last hold of `shrunk`, which has completed the failure.
-    pub(super) fn cause_in_holds(&self, shrunk: &CoreTimeline) -> Cause {
-        let pinned =
-            shrunk.overrides.iter().filter(|edit| edit.condition == HIT.name() && edit.key.is_some());
-        let from = pinned.count().saturating_sub(FEW_HOLDS);
-        let seen = self.run_seen(shrunk, Some(from));
+/// Names the last hold of `shrunk`, which has completed the failure.
+pub(super) fn cause_in_holds(core: &Core, shrunk: &CoreTimeline) -> Cause {
+    let pinned = shrunk.overrides.iter().filter(|edit| edit.condition == HIT.name() && edit.key.is_some());
+    let from = pinned.count().saturating_sub(FEW_HOLDS);
+    let seen = run_seen(core, shrunk, Some(from));
 
-        // If shrinking has ended before it pinned the holds, the lines are those of the first ones.
-        let are_last = seen.holds.len() <= from + FEW_HOLDS;
-        let last = seen.lines.iter().rev().take(if are_last { FEW_HOLDS } else { 0 });
-        let lines = Vec::from_iter(last.rev().map(ToString::to_string));
-        let at = if lines.is_empty() { String::new() } else { format!(" at {}", lines.join(" and ")) };
-        let all: Duration = seen.holds.iter().map(|hold| hold.lasts).sum();
-        let has_late_jobs = Circumstances::of(&shrunk.overrides).has_late_jobs;
+    // If shrinking has ended before it pinned the holds, the lines are those of the first ones.
+    let are_last = seen.holds.len() <= from + FEW_HOLDS;
+    let last = seen.lines.iter().rev().take(if are_last { FEW_HOLDS } else { 0 });
+    let lines = Vec::from_iter(last.rev().map(ToString::to_string));
+    let at = if lines.is_empty() { String::new() } else { format!(" at {}", lines.join(" and ")) };
+    let all: Duration = seen.holds.iter().map(|hold| hold.lasts).sum();
+    let has_late_jobs = Circumstances::of(&shrunk.overrides).has_late_jobs;
 
-        Part::Threads.cause(match seen.holds.len() {
-            1.. if has_late_jobs => {
-                format!("depends on the order of its threads: {JOB} begins late, and later work overtakes it")
-            }
-            1 if self.effect_of_holds(shrunk, &seen) == Some(HoldEffect::Order) => {
-                format!("depends on the order of its threads: another one runs while one stops{at}")
-            }
-            1 if all < ORDER_ONLY => {
-                format!("depends on the order of its threads, or on the time that they take: one stops for {all:.1?}{at}")
-            }
-            1 => {
-                let at = self.place_in_program(shrunk, &seen).unwrap_or(at);
-                format!("needs a delay of {all:.1?} in one thread{at}, while the others go on")
-            }
-            count @ ..=FEW_HOLDS => {
-                format!("needs {} of threads{at}, {all:.1?} in all", counted(count as u64, "hold"))
-            }
-            count if lines.is_empty() => {
-                format!("depends on the timing of its threads; {count} holds are left")
-            }
-            count => format!("depends on the timing of its threads; {count} holds are left, the last{at}"),
-        })
-    }
+    Part::Threads.cause(match seen.holds.len() {
+        1.. if has_late_jobs => {
+            format!("depends on the order of its threads: {JOB} begins late, and later work overtakes it")
+        }
+        1 if effect_of_holds(core, shrunk, &seen) == Some(HoldEffect::Order) => {
+            format!("depends on the order of its threads: another one runs while one stops{at}")
+        }
+        1 if all < ORDER_ONLY => {
+            format!("depends on the order of its threads, or on the time that they take: one stops for {all:.1?}{at}")
+        }
+        1 => {
+            let at = place_in_program(core, shrunk, &seen).unwrap_or(at);
+            format!("needs a delay of {all:.1?} in one thread{at}, while the others go on")
+        }
+        count @ ..=FEW_HOLDS => {
+            format!("needs {} of threads{at}, {all:.1?} in all", counted(count as u64, "hold"))
+        }
+        count if lines.is_empty() => {
+            format!("depends on the timing of its threads; {count} holds are left")
+        }
+        count => format!("depends on the timing of its threads; {count} holds are left, the last{at}"),
+    })
 }

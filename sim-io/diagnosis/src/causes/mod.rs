@@ -35,21 +35,22 @@ mod classes;
 use std::sync::Arc;
 use std::time::Duration;
 
+use sim_io::simulation::{Core, CoreConfig, CoreTimeline};
 use sim_runner::shrink::{Settings, Shrunk, Trials, Watch};
 use sim_runtime::freedom::Occurrence;
 use sim_runtime::rng::mix;
 use sim_runtime::verdict::Category;
+use sim_world::circumstances::Circumstances;
+use sim_world::circumstances::calendar::{DAY, end_of};
+use sim_world::frozen::Plan;
+use sim_world::holds::{is_hold, is_selection};
+use sim_world::plan::FullPlan;
 
 pub use self::classes::{Classification, Classifier, FailureClass, Sighting};
+use self::holds::cause_in_holds;
 use self::runs::{Observed, RunCache, Seen};
-pub use self::tasks::TestRun;
-use super::struck::is_hold;
-use super::{Core, CoreConfig, CoreTimeline};
-use crate::circumstances::Circumstances;
-use crate::circumstances::calendar::{DAY, end_of};
-use crate::frozen::Plan;
-use crate::holds::is_selection;
-use crate::plan::FullPlan;
+pub use self::tasks::{TestRun, need_of_empty_budget};
+use crate::fewer_holds::shrink_holds;
 
 /// A part does not matter if the failure stays under so many other values. One that fails a test half of the time passes for that
 /// once in 64 times.
@@ -99,72 +100,69 @@ impl Part {
     }
 }
 
-impl Core {
-    /// [`Core::shrink`], which also names the causes if `start` is the timeline of a test command.
-    pub fn shrink_to_causes(
-        &self,
-        start: CoreTimeline,
-        settings: &Settings,
-        watch: &Watch<CoreConfig, Plan>,
-    ) -> Option<(Shrunk<CoreConfig, Plan>, Vec<Cause>)> {
-        if Circumstances::of(&start.overrides).start.is_none() {
-            return Some((self.shrink(start, settings, watch)?, Vec::new()));
-        }
-
-        let observed = Observed { core: self, cache: &RunCache::default(), kind: None, budget: None };
-        let trials = Trials::new(&observed, start, settings, watch)?;
-        // Real time has ended that run, so a comparison with others shows nothing.
-        if trials.result().failure.category == Category::Hung {
-            return Some((trials.result(), Vec::new()));
-        }
-
-        let mut inquiry = Inquiry { observed: &observed, trials };
-        if let Some(cause) = inquiry.cause_in_tasks() {
-            return Some((inquiry.trials.result(), vec![cause]));
-        }
-
-        let has_tokio = !inquiry.seen().report.findings.hosts.runtimes.is_empty();
-        let is_usual = inquiry.keep_usual_order();
-        let (shrunk, mut causes) = self.shrink_disturbances(&mut inquiry, settings, watch);
-        if !is_usual && inquiry.passes_in_usual_order(&shrunk.timeline) {
-            causes.push(tasks::cause_of_order(Occurrence::WithOtherOrder));
-        } else if let Some(cause) = causes.last_mut()
-            && has_tokio
-            && (is_usual || !inquiry.trials.is_stopped())
-        {
-            cause.can_happen = Some(Occurrence::AsItIs);
-        }
-        Some((shrunk, causes))
+/// [`Core::shrink`], which also names the causes if `start` is the timeline of a test command.
+pub fn shrink_to_causes(
+    core: &Core,
+    start: CoreTimeline,
+    settings: &Settings,
+    watch: &Watch<CoreConfig, Plan>,
+) -> Option<(Shrunk<CoreConfig, Plan>, Vec<Cause>)> {
+    if Circumstances::of(&start.overrides).start.is_none() {
+        return Some((core.shrink(start, settings, watch)?, Vec::new()));
     }
 
-    /// For a failure that no order of tasks explains by itself.
-    fn shrink_disturbances(
-        &self,
-        inquiry: &mut Inquiry<'_>,
-        settings: &Settings,
-        watch: &Watch<CoreConfig, Plan>,
-    ) -> (Shrunk<CoreConfig, Plan>, Vec<Cause>) {
-        if inquiry.needs_holds() {
-            // The runs without holds may not have been made.
-            if inquiry.trials.is_stopped() {
-                return (inquiry.trials.result(), Vec::new());
-            }
-            inquiry.keep_test_of_late_jobs();
-            inquiry.remove_most_holds();
-            let shrunk = self.shrink_holds(inquiry.trials.result(), settings, watch);
-            if !inquiry.fails_by_chance(&shrunk.timeline) {
-                // After a stop, nothing has ruled out chance.
-                let is_shown =
-                    !inquiry.trials.is_stopped() && inquiry.passes(&without_holds(&shrunk.timeline));
-                let cause = is_shown.then(|| self.cause_in_holds(&shrunk.timeline));
-                let interrupted = shrunk.interrupted || inquiry.trials.is_stopped();
-                return (Shrunk { interrupted, ..shrunk }, Vec::from_iter(cause));
-            }
-        }
-
-        let causes = if inquiry.needs_delays() { inquiry.causes_in_delays() } else { inquiry.other_causes() };
-        (inquiry.trials.result(), causes)
+    let observed = Observed { core, cache: &RunCache::default(), kind: None, budget: None };
+    let trials = Trials::new(&observed, start, settings, watch)?;
+    // Real time has ended that run, so a comparison with others shows nothing.
+    if trials.result().failure.category == Category::Hung {
+        return Some((trials.result(), Vec::new()));
     }
+
+    let mut inquiry = Inquiry { observed: &observed, trials };
+    if let Some(cause) = inquiry.cause_in_tasks() {
+        return Some((inquiry.trials.result(), vec![cause]));
+    }
+
+    let has_tokio = !inquiry.seen().report.findings.hosts.runtimes.is_empty();
+    let is_usual = inquiry.keep_usual_order();
+    let (shrunk, mut causes) = shrink_disturbances(core, &mut inquiry, settings, watch);
+    if !is_usual && inquiry.passes_in_usual_order(&shrunk.timeline) {
+        causes.push(tasks::cause_of_order(Occurrence::WithOtherOrder));
+    } else if let Some(cause) = causes.last_mut()
+        && has_tokio
+        && (is_usual || !inquiry.trials.is_stopped())
+    {
+        cause.can_happen = Some(Occurrence::AsItIs);
+    }
+    Some((shrunk, causes))
+}
+
+/// For a failure that no order of tasks explains by itself.
+fn shrink_disturbances(
+    core: &Core,
+    inquiry: &mut Inquiry<'_>,
+    settings: &Settings,
+    watch: &Watch<CoreConfig, Plan>,
+) -> (Shrunk<CoreConfig, Plan>, Vec<Cause>) {
+    if inquiry.needs_holds() {
+        // The runs without holds may not have been made.
+        if inquiry.trials.is_stopped() {
+            return (inquiry.trials.result(), Vec::new());
+        }
+        inquiry.keep_test_of_late_jobs();
+        inquiry.remove_most_holds();
+        let shrunk = shrink_holds(core, inquiry.trials.result(), settings, watch);
+        if !inquiry.fails_by_chance(&shrunk.timeline) {
+            // After a stop, nothing has ruled out chance.
+            let is_shown = !inquiry.trials.is_stopped() && inquiry.passes(&without_holds(&shrunk.timeline));
+            let cause = is_shown.then(|| cause_in_holds(core, &shrunk.timeline));
+            let interrupted = shrunk.interrupted || inquiry.trials.is_stopped();
+            return (Shrunk { interrupted, ..shrunk }, Vec::from_iter(cause));
+        }
+    }
+
+    let causes = if inquiry.needs_delays() { inquiry.causes_in_delays() } else { inquiry.other_causes() };
+    (inquiry.trials.result(), causes)
 }
 
 /// The search for the causes of one failure.

@@ -1,0 +1,31 @@
+//! Explains the failures of real programs: their SQL, their races, and why their tests are flaky. It has no stable API.
+//!
+//! Only node processes and task nodes need this, so a program for `sim-io` alone does not compile it. `sim-process` links this crate,
+//! which then adds its explanations to all simulations of the executable, as their [`Diagnoser`].
+//!
+//! | module | contents |
+//! |---|---|
+//! | `databases` | the sessions of PostgreSQL and MySQL, in words |
+//! | `overlap` | two HTTP requests at once, with the statements of each |
+//! | `fewer_holds` | shrinks the holds of threads |
+//! | `race` | held threads, and what the others did meanwhile |
+//! | [`causes`] | shrinks the failure of a test command, and names its cause |
+//!
+//! Not here: the story of a run, and the observations that any program can get (`sim_io::story`).
+
+mod databases;
+mod overlap;
+mod fewer_holds;
+mod race;
+pub mod causes;
+
+use sim_io::diagnoser::Diagnoser;
+
+inventory::submit! {
+    Diagnoser {
+        decode_session: databases::decode_session,
+        find_overlap: overlap::find_overlap,
+        shrink_holds: fewer_holds::shrink_holds,
+        explain_race: race::explain_race,
+    }
+}

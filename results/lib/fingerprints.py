@@ -42,7 +42,7 @@ CODE = {
     "code of engines": ("sim-io/engines/src",),
     "code of generated calls": ("sim-runtime/calls/src",),
     "code of checkers": ("oracles/histories/src", "oracles/linearizability/src", "oracles/transactions/src"),
-    "code of the libraries": ("sim-runtime/src", "sim-runtime/runner/src", "sim-io/world/src", "sim-io/src", "sim-io/cli/src"),
+    "code of the libraries": ("sim-runtime/src", "sim-runtime/runner/src", "sim-io/world/src", "sim-io/src", "sim-io/diagnosis/src", "sim-io/cli/src"),
     "profiles and dependencies": ("Cargo.toml", "Cargo.lock"),
 }
 

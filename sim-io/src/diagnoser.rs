@@ -1,17 +1,21 @@
-//! The explanations that only real programs need, and what they may see of a run.
+//! The checks and explanations that only real programs need, and what they may see of a run.
 //!
 //! The crate `sim-diagnosis` provides them. `sim-process` links it, so a program with node processes or task nodes has them without
 //! asking, and any other does not compile them.
 //!
-//! Invariant: a run is the same with and without them. They read finished runs, and make further ones.
+//! Invariant: a run has the same digest with and without them. They judge and read finished runs, and make further ones.
 
 use std::ops::Range;
+use std::rc::Rc;
+use std::sync::Arc;
 
 use sim_runner::shrink::{Settings, Shrunk, Watch};
+use sim_runtime::Handle;
+use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::RunReport;
 
 use crate::frozen::Plan;
-use crate::simulation::{Core, CoreConfig, CoreTimeline};
+use crate::simulation::{Core, CoreConfig, CoreRun, CoreTimeline};
 use crate::story::TimelineEntries;
 pub use crate::story::description::without_middle;
 pub use crate::story::diagnosis::{Case, without_ids};
@@ -32,6 +36,8 @@ type ExplainRace =
 
 /// The explanations of an upper crate, which registers them with `inventory::submit!`.
 pub struct Diagnoser {
+    /// Is called whenever a simulation is given its nodes, on the thread of the test.
+    pub new_thread_check: fn() -> Arc<dyn ThreadCheck>,
     /// Returns the decoders of the requests and of the answers, if it knows the protocol of a connection.
     pub decode_session: DecodeSession,
     /// Finds two requests whose overlap explains the failure.
@@ -49,4 +55,24 @@ impl Diagnoser {
     pub(crate) fn linked() -> Option<&'static Self> {
         inventory::iter::<Self>.into_iter().next()
     }
+
+    pub(crate) fn thread_check() -> Option<Arc<dyn ThreadCheck>> {
+        Self::linked().map(|diagnoser| (diagnoser.new_thread_check)())
+    }
+}
+
+/// Finds threads that the task nodes of one simulation share with other nodes, other runs or the test.
+pub trait ThreadCheck: Send + Sync {
+    /// The caller is about to run the simulation.
+    fn note_threads_of_caller(&self);
+    /// Is called before a run begins.
+    fn watch(self: Arc<Self>, world: &Handle) -> Rc<dyn ThreadsOfRun>;
+}
+
+/// What a [`ThreadCheck`] keeps of one run.
+pub trait ThreadsOfRun {
+    /// Is called after the last step, while the nodes still wait.
+    fn note_end_of_run(&self, world: &Handle, run: &CoreRun, is_test: bool);
+    /// Makes `report` undecided if the run depends on such a thread. That can take further runs.
+    fn judge(&self, core: &Core, timeline: &CoreTimeline, context: &RunContext, report: &mut RunReport);
 }

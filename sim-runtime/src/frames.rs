@@ -62,13 +62,14 @@ const DEPENDENCIES: [&str; 3] = ["/registry/src/", "/git/checkouts/", "/vendor/"
 /// These pass a call on to the system: the crate that calls them says more.
 const WRAPPERS: [&str; 2] = ["/getrandom-", "/rand_core-"];
 /// The simulator's packages, each with its folder in a checkout.
-const SIMULATOR: [(&str, &str); 10] = [
+const SIMULATOR: [(&str, &str); 11] = [
     ("sim-runtime", "sim-runtime"),
     ("sim-guard", "sim-runtime/guard"),
     ("sim-runner", "sim-runtime/runner"),
     ("sim-calls", "sim-runtime/calls"),
     ("sim-world", "sim-io/world"),
     ("sim-io", "sim-io"),
+    ("sim-diagnosis", "sim-io/diagnosis"),
     ("sim-tasks", "sim-io/tasks"),
     ("sim-process", "sim-io/process"),
     ("sim-tokio", "sim-io/tokio"),

@@ -1,10 +1,11 @@
-//! Explains the failures of real programs: their SQL, their races, and why their tests are flaky. It has no stable API.
+//! Explains the failures of real programs: their SQL, their threads, and why their tests are flaky. It has no stable API.
 //!
 //! Only node processes and task nodes need this, so a program for `sim-io` alone does not compile it. `sim-process` links this crate,
 //! which then adds its explanations to all simulations of the executable, as their [`Diagnoser`].
 //!
 //! | module | contents |
 //! |---|---|
+//! | [`pools`] | threads that task nodes share: through a static or a shared value, or as real ones |
 //! | `databases` | the sessions of PostgreSQL and MySQL, in words |
 //! | `overlap` | two HTTP requests at once, with the statements of each |
 //! | `fewer_holds` | shrinks the holds of threads |
@@ -13,16 +14,20 @@
 //!
 //! Not here: the story of a run, and the observations that any program can get (`sim_io::story`).
 
+pub mod pools;
 mod databases;
 mod overlap;
 mod fewer_holds;
 mod race;
 pub mod causes;
 
+use std::sync::Arc;
+
 use sim_io::diagnoser::Diagnoser;
 
 inventory::submit! {
     Diagnoser {
+        new_thread_check: || Arc::new(pools::Pools::default()),
         decode_session: databases::decode_session,
         find_overlap: overlap::find_overlap,
         shrink_holds: fewer_holds::shrink_holds,

@@ -25,13 +25,13 @@ use sim_runtime::{NodeId, World};
 
 use super::attempts::Attempts;
 use super::custom_fault::Definitions;
-use super::pools::Pools;
 use super::scripts::HostScript;
 use super::throughput::ThroughputCheck;
 use super::{
     AnyParameters, CoreConfig, CoreNode, CoreRun, CoreTimeline, Phase, Probes, Recorded, SimulationConfig,
     check, lasting,
 };
+use crate::diagnoser::{Diagnoser, ThreadCheck};
 use crate::draw::Choices;
 use crate::nemesis::Pacing;
 use crate::story::{Framing, Reads, Story, Tape};
@@ -95,7 +95,7 @@ pub struct Core {
     /// Since the Unix epoch.
     pub(super) start_time: Option<Duration>,
     pub(super) shutdown_grace: Option<Duration>,
-    pub(super) pools: Arc<Pools>,
+    pub(super) thread_check: Option<Arc<dyn ThreadCheck>>,
     found_loops: FoundLoops,
 }
 
@@ -146,7 +146,7 @@ impl Core {
             enabled_faults: None,
             start_time: None,
             shutdown_grace: None,
-            pools: Arc::default(),
+            thread_check: Diagnoser::thread_check(),
             found_loops: FoundLoops::default(),
         }
     }
@@ -162,6 +162,27 @@ impl Core {
         let mut observed = self.clone();
         observed.observers.push(Arc::new(move |_, world| observe(world)));
         observed
+    }
+
+    /// The same simulation, whose factories get the nodes that `change` returns.
+    #[must_use]
+    pub fn with_changed_nodes(
+        &self,
+        change: impl Fn(CoreNode) -> CoreNode + Copy + Send + Sync + 'static,
+    ) -> Self {
+        let changed = |program: Program| -> Program { Arc::new(move |node| program(change(node))) };
+        Self {
+            process: changed(self.process.clone()),
+            workload: changed(self.workload.clone()),
+            ..self.clone()
+        }
+    }
+
+    /// The test is about to run it, and may have started further threads since it gave it its nodes.
+    pub(super) fn note_threads_of_caller(&self) {
+        if let Some(check) = &self.thread_check {
+            check.note_threads_of_caller();
+        }
     }
 
     /// Its name in reports.

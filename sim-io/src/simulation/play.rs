@@ -9,7 +9,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use sim_runner::isolation::{as_repeat, isolated};
+use sim_runner::isolation::isolated;
 use sim_runner::scenario::Scenario;
 use sim_runtime::check::{Check, CheckHandle, Reason, State};
 use sim_runtime::observer::RunContext;
@@ -21,7 +21,6 @@ use sim_runtime::{Handle, NodeId, Options, World, waiting_loops};
 
 use super::core::Pacer;
 use super::operator::Operator;
-use super::pools::{Counted, Repeat};
 use super::scripts::HostScript;
 use super::throughput::Comparison;
 use super::{
@@ -31,6 +30,7 @@ use super::{
 use super::{check, idle};
 use crate::circumstances::{Circumstances, Current};
 use crate::config::configure_devices;
+use crate::diagnoser::ThreadsOfRun;
 use crate::frozen;
 use crate::holds::{FunctionSite, Holds, Shift};
 use crate::nemesis::scripted::Script;
@@ -215,26 +215,21 @@ impl Core {
         is_recorded: bool,
         observe: Box<dyn FnOnce(&mut World) + '_>,
     ) -> CoreRecorded {
-        let repeat = |timeline: &CoreTimeline, how: Repeat| {
-            let core = match how {
-                Repeat::Unchanged => self,
-                Repeat::WithSeparateValues { creator, separation, end_ns } => {
-                    &self.with_separate_values(creator, separation, end_ns)
-                }
-                Repeat::WithPauses(pauses) => &self.with_pauses(pauses),
-            };
-            let run = |context| {
-                let (recorded, threads) = core.play_once(timeline, &context, false, Box::new(|_| {}));
-                (recorded.report, threads.census)
-            };
-            as_repeat(|| isolated(run))
-        };
         let (mut recorded, threads) = self.play_once(timeline, context, is_recorded, observe);
-        // An examination changes the course of a run.
-        if !context.is_examined() {
-            self.pools.judge(timeline, threads, &mut recorded.report, &repeat);
+        if let Some(threads) = threads {
+            threads.judge(self, timeline, context, &mut recorded.report);
         }
         recorded
+    }
+
+    /// [`Core::run_observed_in`] for the repeats that the check of threads makes, which are not checked in turn.
+    pub fn run_unchecked(
+        &self,
+        timeline: &CoreTimeline,
+        context: &RunContext,
+        observe: Box<dyn FnOnce(&mut World) + '_>,
+    ) -> RunReport {
+        self.play_once(timeline, context, false, observe).0.report
     }
 
     fn play_once(
@@ -243,7 +238,7 @@ impl Core {
         context: &RunContext,
         is_recorded: bool,
         observe: Box<dyn FnOnce(&mut World) + '_>,
-    ) -> (CoreRecorded, Counted) {
+    ) -> (CoreRecorded, Option<Rc<dyn ThreadsOfRun>>) {
         let table = self.custom_faults.table.clone();
         if let Err(why) = check::custom_faults(timeline, &table) {
             panic!("invalid timeline: {why}");
@@ -253,7 +248,7 @@ impl Core {
             self.build_world(timeline, context, is_recorded);
         observe(&mut world);
         self.pass_on_interim_reports(&world.handle(), context);
-        let threads = self.pools.watch(&world.handle());
+        let threads = self.thread_check.clone().map(|check| check.watch(&world.handle()));
 
         let operator = Rc::new(Operator::new(run.clone()));
         let plan = FullPlan::of(timeline);
@@ -293,7 +288,9 @@ impl Core {
         let scripted = Script::of(&world.handle()).struck(world.handle().now_ns());
         let sample = world.handle().device::<Net>().take_sample();
         let traffic = (sample.count, self.in_words().frequent(sample.messages.into()));
-        threads.note_nodes(&world.handle(), &run, self.is_test);
+        if let Some(threads) = &threads {
+            threads.note_end_of_run(&world.handle(), &run, self.is_test);
+        }
         let mut report = world.finish();
         report.findings.traffic = traffic;
         if self.premises_fail {
@@ -315,7 +312,7 @@ impl Core {
             all.built_in().faults
         };
         let tape = recording.map(|recording| recording.into_tape(faults())).unwrap_or_default();
-        (Recorded { timeline: timeline.clone(), report, tape, run, struck, cut_off }, threads.take())
+        (Recorded { timeline: timeline.clone(), report, tape, run, struck, cut_off }, threads)
     }
 
     /// Gives each interim report the verdict that the run would have if it ended then.

@@ -7,9 +7,9 @@ use std::rc::{Rc, Weak};
 use std::sync::{Arc, OnceLock};
 use std::task::Waker;
 
+use sim_diagnosis::pools::StartedThreads;
+use sim_diagnosis::pools::real_threads::Contact;
 use sim_io::moments::NodeTurns;
-use sim_io::simulation::pools::StartedThreads;
-use sim_io::simulation::pools::real_threads::Contact;
 use sim_runner::printed::Printer;
 use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::guest::WorldAccess;

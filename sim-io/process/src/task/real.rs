@@ -3,7 +3,7 @@
 //! A real thread may hold a lock of the node, or have to empty its channel. So a node beside such threads first waits in reality, and no
 //! virtual time passes. If that ends any other wait, the node has got an answer, and the run is undecided.
 //!
-//! Not here: the dependences that only a second run shows (`simulation/pools/real_threads.rs` in crate `sim-io`).
+//! Not here: the dependences that only a second run shows (`pools/real_threads` in crate `sim-diagnosis`).
 
 mod releases;
 
@@ -12,10 +12,10 @@ use std::ffi::c_int;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use sim_diagnosis::pools::Site;
+use sim_diagnosis::pools::real_threads::{note_answer, note_real_wake};
 use sim_guard::real_threads::{EndOfWait, await_work, pause, without_hold};
 use sim_guard::unwatched;
-use sim_io::simulation::pools::Site;
-use sim_io::simulation::pools::real_threads::{note_answer, note_real_wake};
 use sim_ordered::OrderedMap;
 use sim_runner::isolation;
 use sim_runtime::export::is_exporting;

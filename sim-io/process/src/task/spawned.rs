@@ -5,7 +5,7 @@
 //!
 //! Invariant: a thread that outlasts its run stays among the sleepers, and its stack stays mapped.
 //! Not here: the threads of a test's body, which is alone in its process (`threads`); the pools that only a second run shows
-//! (`simulation/pools.rs` in crate `sim-io`).
+//! (`pools` in crate `sim-diagnosis`).
 
 use std::cell::Cell;
 use std::ffi::c_int;
@@ -13,7 +13,7 @@ use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-use sim_io::simulation::pools::StartedThreads;
+use sim_diagnosis::pools::StartedThreads;
 use sim_ordered::OrderedSet;
 use sim_runtime::external::needs_own_threads;
 

@@ -15,7 +15,7 @@ use std::rc::{Rc, Weak};
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll, Waker};
 
-use sim_io::simulation::pools::{Site, StartedThreads};
+use sim_diagnosis::pools::{Site, StartedThreads};
 use sim_runtime::Handle;
 use sim_runtime::device::DeviceApi;
 use sim_runtime::external::{THREAD_OF_NODE, needs_process, needs_process_to_end, without_watchdog};

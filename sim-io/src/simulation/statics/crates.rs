@@ -11,11 +11,12 @@ use sim_ordered::OrderedSet;
 
 const STD: [&str; 7] = ["std", "core", "alloc", "test", "std_detect", "panic_unwind", "__rustc"];
 
-const SIMULATOR: [&str; 14] = [
+const SIMULATOR: [&str; 15] = [
     "sim_binary",
     "sim_calls",
     "sim_cli",
     "sim_debug",
+    "sim_diagnosis",
     "sim_engines",
     "sim_guard",
     "sim_images",

@@ -1,4 +1,4 @@
-//! Finds threads that a value of [`Run::shared`](crate::run::Run::shared) remembers, such as those of a pool that its first user creates.
+//! Finds threads that a value of [`Run::shared`](sim_io::simulation::Run::shared) remembers, such as those of a pool that its first user creates.
 //!
 //! Such a value lasts for one run, so a plain repeat starts the same threads. But only one start of a node, the *creator*, starts that
 //! thread, and leaves it running. So the run is repeated with separate values for the creator. If another start then takes its place,
@@ -8,16 +8,14 @@
 //! so further repeats separate one type of value each.
 
 use std::any::TypeId;
-use std::sync::Arc;
 
+use sim_io::simulation::Core;
 use sim_ordered::OrderedSet;
 use sim_runtime::device::{Device, DeviceApi};
 use sim_runtime::{Handle, NodeId, Owner};
+use sim_world::run::{CoreNode, CoreRun, Node, Separation};
 
 use super::{Site, StartedThreads};
-use crate::run::Separation;
-use crate::simulation::core::Program;
-use crate::simulation::{Core, CoreRun, Node};
 
 /// Which start of a node has started which threads in a run.
 #[derive(Clone, Default)]
@@ -134,29 +132,12 @@ fn describe(creator: NodeId, user: NodeId, line: Option<String>) -> String {
     )
 }
 
-impl Core {
-    /// The same simulation, in which `creator` has values of its own. Nodes may then wait in vain, so runs end at `end_ns`.
-    pub(in crate::simulation) fn with_separate_values(
-        &self,
-        creator: Owner,
-        separation: Separation,
-        end_ns: u64,
-    ) -> Self {
-        let separate = |program: Program| -> Program {
-            Arc::new(move |Node { id, incarnation, run }| {
-                let is_creator = Owner { node: id, incarnation } == creator;
-                program(Node {
-                    id,
-                    incarnation,
-                    run: if is_creator { run.with_separate_values(separation) } else { run },
-                })
-            })
-        };
-
-        let mut core = self.clone();
-        core.process = separate(core.process);
-        core.workload = separate(core.workload);
-        core.observers.push(Arc::new(move |_, world| _ = world.handle().at(end_ns, StartedThreads::ID, 0)));
-        core
-    }
+/// The same simulation, in which `creator` has values of its own. Nodes may then wait in vain, so runs end at `end_ns`.
+pub(super) fn with_separate_values(core: &Core, creator: Owner, separation: Separation, end_ns: u64) -> Core {
+    let separate = move |Node { id, incarnation, run }: CoreNode| {
+        let is_creator = Owner { node: id, incarnation } == creator;
+        Node { id, incarnation, run: if is_creator { run.with_separate_values(separation) } else { run } }
+    };
+    core.with_changed_nodes(separate)
+        .with_observer(move |world| _ = world.handle().at(end_ns, StartedThreads::ID, 0))
 }

@@ -18,35 +18,56 @@ use std::cell::{OnceCell, RefCell};
 use std::rc::Rc;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
+use sim_io::diagnoser::{ThreadCheck, ThreadsOfRun};
+use sim_io::simulation::{Core, CoreTimeline};
 use sim_ordered::{OrderedMap, OrderedSet};
-use sim_runner::isolation::awaiting_other_runs;
+use sim_runner::isolation::{as_repeat, awaiting_other_runs, isolated};
 use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::frames::Frames;
+use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure, NEEDS_PROCESS, RunReport};
-use sim_runtime::{Handle, Owner};
+use sim_runtime::{Handle, Owner, World};
+use sim_world::run::{CoreRun, Separation};
 
 use self::process::{Finder, Suspicion};
-use self::real_threads::{Contact, Pauses, RealThreads, Signs};
-use self::shared_values::{PossibleUser, Starters};
-use super::{CoreRun, CoreTimeline};
-use crate::run::Separation;
+use self::real_threads::{Contact, Pauses, RealThreads, Signs, with_pauses};
+use self::shared_values::{PossibleUser, Starters, with_separate_values};
 
 /// A hash of the stack with which a thread is started.
 pub type Site = u64;
 
 /// How a timeline runs again.
 #[derive(Copy, Clone)]
-pub(super) enum Repeat {
+enum Repeat {
     Unchanged,
     WithSeparateValues { creator: Owner, separation: Separation, end_ns: u64 },
     WithPauses(Pauses),
+}
+
+impl Repeat {
+    fn run(self, core: &Core, timeline: &CoreTimeline) -> (RunReport, Census) {
+        let core = match self {
+            Self::Unchanged => core,
+            Self::WithSeparateValues { creator, separation, end_ns } => {
+                &with_separate_values(core, creator, separation, end_ns)
+            }
+            Self::WithPauses(pauses) => &with_pauses(core, pauses),
+        };
+        let run = |context| {
+            let mut threads = None;
+            let observe = |world: &mut World| threads = Some(world.handle().device::<StartedThreads>());
+            let report = core.run_unchecked(timeline, &context, Box::new(observe));
+            (report, threads.expect("the function was called").take().census)
+        };
+        as_repeat(|| isolated(run))
+    }
 }
 
 type RunAgain<'a> = &'a dyn Fn(&CoreTimeline, Repeat) -> (RunReport, Census);
 
 /// What the runs of one simulation have found.
 #[derive(Default)]
-pub(super) struct Pools {
+pub(crate) struct Pools {
     state: Mutex<State>,
     suspicion: Suspicion,
     /// Describes the first thread that was not started again.
@@ -73,7 +94,7 @@ struct Witness {
 
 /// The threads of a run.
 #[derive(Clone, Default)]
-pub(super) struct Census {
+struct Census {
     starts: usize,
     /// How many of each site have not ended by themselves.
     living: OrderedMap<Site, usize>,
@@ -102,8 +123,8 @@ pub struct StartedThreads {
 }
 
 /// The threads of a run that is over.
-pub(super) struct Counted {
-    pub(super) census: Census,
+struct Counted {
+    census: Census,
     finder: Option<Finder>,
 }
 
@@ -154,17 +175,39 @@ impl StartedThreads {
         census.starters.note_end(site);
     }
 
-    /// At the end of the run.
-    pub(super) fn note_nodes(&self, world: &Handle, run: &CoreRun, is_test: bool) {
+    /// After the run. A thread that never ends keeps its world, and so this device.
+    fn take(&self) -> Counted {
+        Counted { census: self.census.take(), finder: self.finder.take() }
+    }
+}
+
+impl ThreadsOfRun for StartedThreads {
+    fn note_end_of_run(&self, world: &Handle, run: &CoreRun, is_test: bool) {
         self.contact.pause_at_end(world.now_ns());
         let mut census = self.census.borrow_mut();
         census.starters.note_nodes(world, run);
         census.signs = self.contact.signs(is_test);
     }
 
-    /// After the run. A thread that never ends keeps its world, and so this device.
-    pub(super) fn take(&self) -> Counted {
-        Counted { census: self.census.take(), finder: self.finder.take() }
+    fn judge(&self, core: &Core, timeline: &CoreTimeline, context: &RunContext, report: &mut RunReport) {
+        let counted = self.take();
+        // An examination changes the course of a run.
+        if !context.is_examined() {
+            let pools = self.pools.get().expect("the run was watched");
+            pools.judge(timeline, counted, report, &|timeline, how| how.run(core, timeline));
+        }
+    }
+}
+
+impl ThreadCheck for Pools {
+    fn note_threads_of_caller(&self) {
+        self.real_threads.add_those_of_caller();
+    }
+
+    fn watch(self: Arc<Self>, world: &Handle) -> Rc<dyn ThreadsOfRun> {
+        let threads = world.device::<StartedThreads>();
+        threads.pools.get_or_init(|| self);
+        threads
     }
 }
 
@@ -173,15 +216,8 @@ impl Pools {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Before a run begins.
-    pub(super) fn watch(self: &Arc<Self>, world: &Handle) -> Rc<StartedThreads> {
-        let threads = world.device::<StartedThreads>();
-        threads.pools.get_or_init(|| self.clone());
-        threads
-    }
-
     /// Makes `report` undecided if the program remembers a thread. `repeat` makes another run of a timeline.
-    pub(super) fn judge(
+    fn judge(
         &self,
         timeline: &CoreTimeline,
         Counted { census, finder }: Counted,

@@ -18,6 +18,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
+use sim_io::simulation::Core;
 use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runner::isolation::awaiting_other_runs;
 use sim_runtime::ambient::real_threads::{EndOfWait, await_rest, pause, with_hold};
@@ -26,10 +27,9 @@ use sim_runtime::frames::Frames;
 use sim_runtime::verdict::{Failure, RunReport};
 
 pub use self::contact::Contact;
-pub(in crate::simulation) use self::contact::Pauses;
+pub(super) use self::contact::Pauses;
 use self::known::Known;
 use super::{StartedThreads, note_of_failure};
-use crate::simulation::Core;
 
 /// The real time that a probe spends on keeping pace with virtual time.
 const LONGEST_PACE: Duration = Duration::from_secs(3);
@@ -186,6 +186,10 @@ impl Default for RealThreads {
 }
 
 impl RealThreads {
+    pub(super) fn add_those_of_caller(&self) {
+        self.known.add_those_of_caller();
+    }
+
     /// The first answer stays, so that runs agree.
     fn has_thread_of_test(&self) -> bool {
         *self.has_thread_of_test.get_or_init(|| {
@@ -298,18 +302,7 @@ fn differs_while_held(slow: &RunReport, probe: &dyn Fn(Pauses) -> RunReport) -> 
     first != course(slow) && (1..HELD_PROBES).all(|_| held() == first)
 }
 
-impl Core {
-    /// The test is about to run it, and may have started further threads since it gave it its nodes.
-    pub(in crate::simulation) fn note_threads_of_caller(&self) {
-        self.pools.real_threads.known.add_those_of_caller();
-    }
-
-    /// The same simulation, whose runs are probes.
-    pub(in crate::simulation) fn with_pauses(&self, pauses: Pauses) -> Self {
-        let mut core = self.clone();
-        core.observers.push(Arc::new(move |_, world| {
-            world.handle().device::<StartedThreads>().contact.make_probe(pauses);
-        }));
-        core
-    }
+/// The same simulation, whose runs are probes.
+pub(super) fn with_pauses(core: &Core, pauses: Pauses) -> Core {
+    core.with_observer(move |world| world.handle().device::<StartedThreads>().contact.make_probe(pauses))
 }

@@ -21,7 +21,7 @@ const SHORTEST_PAUSE: Duration = Duration::from_millis(1);
 
 /// The pauses of a probe.
 #[derive(Copy, Clone, Default)]
-pub(in crate::simulation) struct Pauses {
+pub(in crate::pools) struct Pauses {
     /// After a node has woken a real thread, and at the end.
     for_answer: Duration,
     after_poll: Duration,
@@ -81,7 +81,7 @@ impl Contact {
         self.probe.get_or_init(|| Probe { pauses, ..Probe::default() });
     }
 
-    pub(in crate::simulation::pools) fn note_task_node(&self, of_simulation: &RealThreads) {
+    pub(in crate::pools) fn note_task_node(&self, of_simulation: &RealThreads) {
         if self.counts_before.get().is_none() {
             self.counts_before.set(Some((WAKES.load(Ordering::Relaxed), sleeps())));
         }
@@ -131,7 +131,7 @@ impl Contact {
     }
 
     /// At the end of the run, while its nodes still wait.
-    pub(in crate::simulation::pools) fn pause_at_end(&self, now_ns: u64) {
+    pub(in crate::pools) fn pause_at_end(&self, now_ns: u64) {
         let Some(probe) = self.probe.get() else { return };
         self.keep_pace(now_ns);
         self.known.get().inspect(|known| probe.await_idle(known, probe.pauses.for_late_answer));
@@ -139,7 +139,7 @@ impl Contact {
     }
 
     /// Each run with a writer of logs gives it work. So that is a sign only in a test, which cannot count its runs afterwards.
-    pub(in crate::simulation::pools) fn signs(&self, is_test: bool) -> Signs {
+    pub(in crate::pools) fn signs(&self, is_test: bool) -> Signs {
         let Some((wakes_before, sleeps_before)) = self.counts_before.get() else { return Signs::default() };
         Signs {
             has_real_threads: self.has_real_threads(),

@@ -21,7 +21,7 @@ use sim_runtime::verdict::{Category, Failure, Findings};
 use sim_runtime::{Handle, NodeId};
 
 use crate::checks::Topic;
-use crate::facts::Fact;
+use crate::fact::Fact;
 use crate::judge::reported::{ELECTION_BEGUN, LEADER_APPENDED, Reported};
 use crate::property::{Names, Property, Report};
 use crate::writes::Writes;

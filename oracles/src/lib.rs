@@ -44,7 +44,7 @@
 //! | module | contents |
 //! |---|---|
 //! | [`records`], [`instrumented`], [`clients`] | trace records of the harness, the state machine wrapper and the clients |
-//! | [`facts`], `any_raft` | the reports of any other Raft, and their way into the same model |
+//! | `fact`, `any_raft` | the reports of any other Raft, and their way into the same model |
 //! | [`event`] | decoded records |
 //! | [`judge`], [`config`], [`observer`] | dispatch of events to the oracles |
 //! | [`disk_state`] | contents of the disks |
@@ -57,7 +57,7 @@
 //! | `operation_names` | names of sessions, operations and values |
 //! | `quorum` | which servers are a quorum |
 
-pub mod facts;
+mod fact;
 mod any_raft;
 pub mod records;
 pub mod instrumented;
@@ -104,6 +104,9 @@ pub mod quorum;
 
 /// The simulator, so that the tests of a Raft need only this crate.
 pub use sim_io;
+
+#[doc(inline)]
+pub use sim_hooks::facts;
 
 pub use any_raft::RaftOracles;
 pub use clients::{Call, Recorder};

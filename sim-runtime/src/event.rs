@@ -17,6 +17,7 @@ mod beside;
 use std::fmt::{self, Debug};
 
 use serde::{Deserialize, Serialize};
+use sim_hooks::backend::Field as FactField;
 pub use tracing_core::Level;
 use tracing_core::field::{Field, Visit};
 use tracing_core::span::{Attributes, Current, Id, Record as SpanRecord};
@@ -26,7 +27,7 @@ use crate::context;
 use crate::export::{Exported, export, interned, is_exporting};
 use crate::handle::Handle;
 use crate::node::{NodeId, Owner};
-use crate::rng::{hash_bytes, mix};
+use crate::rng::{hash_bytes, hash_name, mix};
 use crate::subscriptions::EventCoverage;
 use crate::trace::{EventCaptured, LibraryEvent};
 #[doc(hidden)]
@@ -410,7 +411,7 @@ fn read(event: &tracing_core::Event<'_>) -> (String, Fields<'static>) {
 }
 
 impl Handle {
-    /// Whether a node has called [`report_fact`].
+    /// Whether a node has reported a fact.
     #[doc(hidden)]
     pub fn has_facts(&self) -> bool {
         self.core.events.borrow().has_facts
@@ -470,13 +471,19 @@ impl Handle {
     }
 }
 
-/// The target of the events of [`report_fact`].
+/// The target of the events of `sim_hooks::facts`.
 #[doc(hidden)]
 pub const FACT: &str = "fact";
 
 /// Leaves an event of the program for a check. No subscriber of the program can take it away. Outside a simulation, nothing happens.
-#[doc(hidden)]
-pub fn report_fact(name: &str, fields: &dyn Fn() -> Vec<(&'static str, Value)>) {
+pub(crate) fn report_fact(name: &str, fields: &[(&'static str, FactField<'_>)]) {
+    let value_of = |field| match field {
+        FactField::Number(number) => Value::U64(number),
+        FactField::Text(value) => Value::Text(format!("{value:?}")),
+        FactField::Digest(value) => Value::U64(hash_name(&format!("{value:?}"))),
+    };
+    let fields = || Vec::from_iter(fields.iter().map(|&(name, field)| (name, value_of(field))));
+
     let (level, is_of_library) = (Level::INFO, false);
     match context::try_current() {
         Some(world) if world.is_real() || world.core.observing.get() => {}

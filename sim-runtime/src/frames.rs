@@ -65,6 +65,7 @@ const WRAPPERS: [&str; 2] = ["/getrandom-", "/rand_core-"];
 const SIMULATOR: [(&str, &str); 11] = [
     ("sim-runtime", "sim-runtime"),
     ("sim-guard", "sim-runtime/guard"),
+    ("sim-hooks", "sim-runtime/hooks"),
     ("sim-runner", "sim-runtime/runner"),
     ("sim-calls", "sim-runtime/calls"),
     ("sim-world", "sim-io/world"),

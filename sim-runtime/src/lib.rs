@@ -84,6 +84,7 @@
 // | `external` | shutdown and hangs of such code |
 // | `waiting_loops` | loops in which such code waits without a system call |
 // | `guest` | threads that run within a task, as those of a task node do |
+// | `hooks` | the calls of the crate `sim-hooks` arrive here |
 // | `check` | what a run has judged, and what it could not judge |
 // | `details` | a failure in parts |
 // | `notes` | the places of the notes and stacks in its evidence |
@@ -165,10 +166,10 @@ pub mod guest;
 mod forked;
 #[doc(hidden)]
 pub mod work;
-mod moment;
 pub mod probe;
 mod activity;
 pub mod assert;
+mod hooks;
 pub mod invariant;
 pub mod subscriptions;
 pub mod verdict;
@@ -218,5 +219,12 @@ pub use handle::Handle;
 pub use node::{NodeId, Owner};
 pub use options::Options;
 pub use rng::{rng, rng_named};
+pub use sim_hooks::{
+    assert_always, assert_always_greater_than, assert_always_greater_than_or_equal_to,
+    assert_always_less_than, assert_always_less_than_or_equal_to, assert_always_or_unreachable,
+    assert_reachable, assert_sometimes, assert_sometimes_all, assert_sometimes_each,
+    assert_sometimes_greater_than, assert_sometimes_greater_than_or_equal_to, assert_sometimes_less_than,
+    assert_sometimes_less_than_or_equal_to, assert_unreachable,
+};
 pub use task::{JoinError, JoinHandle, spawn, task, yield_now};
 pub use world::World;

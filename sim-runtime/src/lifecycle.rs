@@ -16,8 +16,8 @@ use std::task::{Context, Poll};
 use crate::device::DeviceApi;
 use crate::guest;
 use crate::handle::Handle;
-use crate::moment::Role;
 use crate::node::{NodeId, Owner};
+use crate::probe::Role;
 use crate::rng::{Stream, hash_name, mix};
 use crate::trace::{Down, NodeDown, NodePaused, NodeUp};
 

@@ -11,7 +11,6 @@
 //! and never goes down.
 //! Not here: dropping the tasks of a dead incarnation (`teardown.rs`), disks and sockets (sim-io).
 
-use std::fmt;
 use std::future::Future;
 use std::panic::Location;
 use std::rc::Rc;
@@ -19,7 +18,7 @@ use std::task::Waker;
 
 use futures::FutureExt;
 use futures::future::LocalBoxFuture;
-use serde::{Deserialize, Serialize};
+pub use sim_hooks::NodeId;
 
 use crate::condition::ConditionKey;
 use crate::context;
@@ -28,33 +27,6 @@ use crate::rng::Stream;
 use crate::task::Runnable;
 use crate::time::NodeClock;
 use crate::trace::NodeDown;
-
-/// Names a node. 0 is the host, which runs the scenario and is never faulted.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct NodeId(pub u16);
-
-impl NodeId {
-    /// The harness's own node.
-    pub const HOST: Self = Self(0);
-
-    /// As an index.
-    pub fn index(self) -> usize {
-        usize::from(self.0)
-    }
-}
-
-impl fmt::Display for NodeId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if *self == Self::HOST { f.write_str("host") } else { write!(f, "n{}", self.0) }
-    }
-}
-
-impl fmt::Debug for NodeId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
 
 /// One incarnation of a node: the owner of tasks and handles.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

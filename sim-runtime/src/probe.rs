@@ -14,8 +14,11 @@
 //! Not here: choosing faults (sim-io's nemesis).
 
 use std::future::Future;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+pub use sim_hooks::backend::Role;
+pub use sim_hooks::probe::{Moment, point};
 use sim_ordered::{CompactSort, OrderedSet};
 use slab::Slab;
 
@@ -25,7 +28,6 @@ use crate::context;
 use crate::counter::Counter;
 use crate::device::{Coverage, DeviceApi};
 use crate::handle::Handle;
-pub use crate::moment::{Moment, Role};
 use crate::node::{NodeId, Owner};
 use crate::query::{self, Topic};
 use crate::rng::{hash_name, mix};
@@ -44,6 +46,16 @@ pub const ACKNOWLEDGED_DURING_SYNC: Moment = Moment::new("write acknowledged dur
 #[doc(hidden)]
 pub fn is_unexpected(moment: &str) -> bool {
     [PREMISE_BROKEN, ACKNOWLEDGED_DURING_SYNC].iter().any(|known| known.name() == moment)
+}
+
+/// The moment whose name has this hash, if a run of this process has reached it. For reports only.
+pub fn moment_of_hash(hash: u64) -> Option<Moment> {
+    reached_names().iter().copied().find(|name| hash_name(name) == hash).map(Moment::new)
+}
+
+fn reached_names() -> MutexGuard<'static, OrderedSet<&'static str>> {
+    static NAMES: Mutex<OrderedSet<&'static str>> = Mutex::new(OrderedSet::new());
+    NAMES.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// A window or point, as one who waited for it gets to know it.
@@ -138,7 +150,7 @@ impl Windows {
         // There are a dozen names; a list in order of first use beats a map.
         let at = self.counts.iter().position(|count| count.name == name);
         let at = at.unwrap_or_else(|| {
-            Moment::new(name).note_use();
+            reached_names().insert(name);
             self.counts.push(Count { name, opened: 0, hit: 0, latest_ns: Vec::new() });
             self.counts.len() - 1
         });
@@ -353,9 +365,8 @@ pub fn window(moment: Moment, expected: Option<Duration>) -> WindowGuard {
     WindowGuard { handle, id }
 }
 
-/// A moment on the current node: a window that is closed at once. It counts as hit when a fault strikes the node
-/// within 2 ms. It works in tasks and in tokio nodes. Outside a run nothing happens.
-pub fn point(moment: Moment) {
+/// Handles each call of [`point`]. A point is a window that closes at once.
+pub(crate) fn pass(moment: Moment) {
     match context::try_current() {
         Some(handle) => handle.pass_point(moment.name(), handle.owner().node),
         None => point_of_process(moment),

@@ -8,7 +8,7 @@ use sim_runtime::verdict::{Category, Findings};
 
 use super::progress::{Lag, Standing, Step, Waited};
 use crate::checks::{self, Topic};
-use crate::facts::Function;
+use crate::fact::Function;
 use crate::judge::reported::Reported;
 use crate::property::{Names, Property};
 use crate::state_machine_safety::STATES_DIFFER;

@@ -16,7 +16,7 @@ use sim_io::simulation::LastingFault;
 use sim_io::time::{Instant, sleep};
 use sim_runtime::NodeId;
 
-use crate::facts::Function;
+use crate::fact::Function;
 use crate::judge::reported::Reported;
 use crate::quorum::Quorums;
 use crate::replica::Replica;

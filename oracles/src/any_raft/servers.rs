@@ -1,7 +1,7 @@
 //! The state of the servers in words, as far as they have reported it.
 
 use crate::cluster::Cluster;
-use crate::facts::Function;
+use crate::fact::Function;
 use crate::judge::reported::Reported;
 use crate::replica::Replica;
 

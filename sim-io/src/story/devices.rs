@@ -116,7 +116,7 @@ impl<'a> Devices<'a> {
                 ..Description::new(Weight::Cause, text).after(fault).by(origin)
             })
         } else if let Some(WindowHit { window, open_for_ns }) = record.get() {
-            let name = Moment::of_hash(window).map_or("a window", Moment::name);
+            let name = sim_runtime::probe::moment_of_hash(window).map_or("a window", Moment::name);
             let text = format!("is hit by a fault during: {name} (for {} us)", open_for_ns / 1_000);
             let down = self.down.get(&record.node).copied();
             Some(Description::new(Weight::Cause, text).after(down))

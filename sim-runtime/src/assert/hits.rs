@@ -2,51 +2,19 @@
 //!
 //! Invariants: merging is commutative and associative, but for which values are dropped at the limit: there the least
 //! stay.
-//! Not here: what is expected (`site.rs`).
+//! Not here: what is expected (crate `sim-hooks`).
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use sim_ordered::{OrderedMap, OrderedSet};
 
 use crate::rng::mix;
 use crate::words::counted;
 
-use super::site::{Duty, Shape, Site, catalogue};
+use super::{Duty, Shape, Site, catalogue};
 
 /// So many different values of one `assert_sometimes_each!` are told apart. More are counted, and said to be too many.
 pub const MOST_VALUES: usize = 4_096;
-
-/// What a number that an assertion looks at can be. Beyond 63 bits it is taken for the nearest that fits.
-pub trait Measure: Copy {
-    /// As a number.
-    fn measure(self) -> i64;
-}
-
-macro_rules! measures {
-    ($($type:ty),*) => {
-        $(impl Measure for $type {
-            fn measure(self) -> i64 {
-                i64::try_from(self).unwrap_or_else(|_| if self > 0 as $type { i64::MAX } else { i64::MIN })
-            }
-        })*
-    };
-}
-
-measures!(u8, u16, u32, u64, u128, usize, i8, i16, i32, i64, i128, isize);
-
-impl Measure for bool {
-    fn measure(self) -> i64 {
-        i64::from(self)
-    }
-}
-
-/// In nanoseconds.
-impl Measure for Duration {
-    fn measure(self) -> i64 {
-        self.as_nanos().measure()
-    }
-}
 
 /// What happened at one site.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

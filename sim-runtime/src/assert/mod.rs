@@ -5,19 +5,7 @@
 //!           └──run──► the world's Hits ──► RunReport ──merged by a campaign──► counts, values, extremes
 //! ```
 //!
-//! | macro | complains when | listed as a gap when |
-//! |---|---|---|
-//! | [`assert_always!`](crate::assert_always) | it is false | never reached |
-//! | [`assert_always_or_unreachable!`](crate::assert_always_or_unreachable) | it is false | |
-//! | [`assert_unreachable!`](crate::assert_unreachable) | reached | |
-//! | [`assert_reachable!`](crate::assert_reachable) | | never reached |
-//! | [`assert_sometimes!`](crate::assert_sometimes) | | never true |
-//! | [`assert_sometimes_all!`](crate::assert_sometimes_all) | | never all true at once |
-//! | [`assert_sometimes_each!`](crate::assert_sometimes_each) | | never reached |
-//! | [`assert_always_greater_than!`](crate::assert_always_greater_than) and its like | it is false | never reached |
-//! | [`assert_sometimes_greater_than!`](crate::assert_sometimes_greater_than) and its like | | never true |
-//!
-//! The names are those of the Antithesis SDK. What complains is a [`Failure`](crate::verdict::Failure) whose property
+//! The macros are those of the crate `sim-hooks`, which lists them. A failed assertion is a [`Failure`](crate::verdict::Failure) whose property
 //! is the message: run, campaign and exit status fail, and the run goes on. What an assertion holds of one run is in
 //! its [`RunReport`](crate::verdict::RunReport), and a search takes what is new there for progress: a site that is
 //! reached, a value, a watermark.
@@ -27,34 +15,27 @@
 //! that bound was met.
 //! Not here: properties of the trace (`invariant.rs`), many runs (crate `sim-runner`).
 
+mod catalogue;
 mod hits;
-mod macros;
-mod site;
 
+pub use catalogue::{catalogue, external_site};
 pub(crate) use hits::Sites;
-pub use hits::{Assertions, Hits, MOST_VALUES, Measure};
-pub use site::{Comparison, Duty, Listed, Shape, Site, catalogue, crate_of};
+pub use hits::{Assertions, Hits, MOST_VALUES};
+pub(crate) use sim_hooks::backend::Listed;
+pub use sim_hooks::backend::{Comparison, Duty, Shape, Site, crate_of};
 
 #[doc(hidden)]
 pub use inventory;
 
 use serde::{Deserialize, Serialize};
+use sim_hooks::backend::Hit;
 
 use crate::context;
 use crate::export::{Exported, export, is_exporting};
 use crate::handle::Handle;
 use crate::verdict::Category;
 
-/// What an assertion sees when it is reached.
-#[derive(Copy, Clone)]
-struct Hit<'a> {
-    is_so: bool,
-    /// The number that is looked at.
-    mark: Option<i64>,
-    values: Option<&'a [i64]>,
-}
-
-/// The same as data, for another process, with the place in the source.
+/// A hit as data, for another process, with its place in the source.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ExportedHit {
     file: String,
@@ -67,102 +48,61 @@ pub struct ExportedHit {
     evidence: Option<String>,
 }
 
-impl Site {
-    /// Something is looked at, and is so or not. For the macros.
-    #[doc(hidden)]
-    #[inline]
-    pub fn see(&'static self, is_so: bool, evidence: impl FnOnce() -> String) {
-        self.judge(Hit { is_so, mark: None, values: None }, evidence);
-    }
+/// Tells the run of an [external](external_site) site, so that it is listed if it is never reached.
+pub fn declare(site: &'static Site) {
+    context::with(|world| world.core.sites.borrow_mut().note(site, |_| {}));
+}
 
-    /// [`Site::see`] in a run, for a node that its failures call `host`.
-    #[doc(hidden)]
-    pub fn see_on(&'static self, host: &str, is_so: bool, evidence: impl FnOnce() -> String) {
-        let world = Handle::current();
-        world.note_hit(self, Hit { is_so, mark: None, values: None });
-        if !is_so && self.duty == Duty::Always {
-            world.complain_on(&host, self, self.with_evidence(&evidence()));
-        }
+/// Counts a hit of an [external](external_site) site, on a node that failures call `host`.
+///
+/// # Panics
+/// Outside a run.
+pub fn see_on(site: &'static Site, host: &str, is_so: bool, evidence: impl FnOnce() -> String) {
+    let world = Handle::current();
+    world.note_hit(site, &Hit { is_so, mark: None, values: None, failure: None });
+    if !is_so && site.duty == Duty::Always {
+        world.complain_on(&host, site, with_evidence(site, &evidence()));
     }
+}
 
-    /// Tells the run of an [external](Site::external) site, so that it is listed if it is never reached.
-    pub fn declare(&'static self) {
-        context::with(|world| world.core.sites.borrow_mut().note(self, |_| {}));
+/// Handles each assertion that the program reaches.
+pub(crate) fn judge(site: &'static Site, hit: Hit<'_>) {
+    let seen = context::with(|world| (!world.is_real()).then(|| world.note_hit(site, &hit))).flatten();
+    if hit.failure.is_some() || seen.is_none() {
+        judge_elsewhere(site, seen.is_some(), &hit);
     }
+}
 
-    /// Two numbers are compared. For the macros.
-    #[doc(hidden)]
-    pub fn compare(
-        &'static self,
-        left: impl Measure,
-        right: impl Measure,
-        evidence: impl FnOnce() -> String,
-    ) {
-        let Shape::Number(comparison) = self.shape else {
-            unreachable!("the macro of a comparison makes a site for numbers")
-        };
-        let (left, right) = (left.measure(), right.measure());
-        let is_so = comparison.holds(left, right);
-        self.judge(Hit { is_so, mark: Some(left), values: None }, || {
-            let text = evidence();
-            let rest = if text.is_empty() { text } else { format!(": {text}") };
-            format!("{left} is not {comparison} {right}{rest}")
-        });
+#[cold]
+fn judge_elsewhere(site: &'static Site, is_in_a_run: bool, hit: &Hit<'_>) {
+    let evidence = hit.failure.as_ref().map(|text| with_evidence(site, text));
+    match (context::try_current(), evidence) {
+        (Some(world), Some(evidence)) if is_in_a_run => world.complain(site, evidence),
+        (_, evidence) if is_exporting() => export(|| Exported::Hit(exported(site, hit, evidence))),
+        (_, Some(evidence)) => assert!(is_in_a_run, "{evidence}"),
+        (_, None) => {}
     }
+}
 
-    /// So many of several things are so. For the macros.
-    #[doc(hidden)]
-    pub fn see_together(&'static self, are_so: &[bool]) {
-        let so = are_so.iter().filter(|is_so| **is_so).count();
-        self.judge(Hit { is_so: so == are_so.len(), mark: Some(so as i64), values: None }, String::new);
-    }
+fn with_evidence(site: &Site, text: &str) -> String {
+    if text.is_empty() { site.to_string() } else { format!("{site}: {text}") }
+}
 
-    /// These values are taken. For the macros.
-    #[doc(hidden)]
-    pub fn see_values(&'static self, values: &[i64]) {
-        self.judge(Hit { is_so: true, mark: None, values: Some(values) }, String::new);
-    }
-
-    #[inline]
-    fn judge(&'static self, hit: Hit<'_>, evidence: impl FnOnce() -> String) {
-        let seen = context::with(|world| (!world.is_real()).then(|| world.note_hit(self, hit))).flatten();
-        let fails = !hit.is_so && self.duty == Duty::Always;
-        if fails || seen.is_none() {
-            self.judge_elsewhere(seen.is_some(), hit, fails.then(evidence));
-        }
-    }
-
-    #[cold]
-    fn judge_elsewhere(&'static self, is_in_a_run: bool, hit: Hit<'_>, evidence: Option<String>) {
-        let evidence = evidence.map(|text| self.with_evidence(&text));
-        match (context::try_current(), evidence) {
-            (Some(world), Some(evidence)) if is_in_a_run => world.complain(self, evidence),
-            (_, evidence) if is_exporting() => export(|| Exported::Hit(self.exported(hit, evidence))),
-            (_, Some(evidence)) => assert!(is_in_a_run, "{evidence}"),
-            (_, None) => {}
-        }
-    }
-
-    fn with_evidence(&self, text: &str) -> String {
-        if text.is_empty() { self.to_string() } else { format!("{self}: {text}") }
-    }
-
-    fn exported(&self, hit: Hit<'_>, evidence: Option<String>) -> ExportedHit {
-        ExportedHit {
-            file: self.file.to_owned(),
-            line: self.line,
-            column: self.column,
-            is_so: hit.is_so,
-            mark: hit.mark,
-            values: hit.values.map(<[i64]>::to_vec),
-            evidence,
-        }
+fn exported(site: &Site, hit: &Hit<'_>, evidence: Option<String>) -> ExportedHit {
+    ExportedHit {
+        file: site.file.to_owned(),
+        line: site.line,
+        column: site.column,
+        is_so: hit.is_so,
+        mark: hit.mark,
+        values: hit.values.map(<[i64]>::to_vec),
+        evidence,
     }
 }
 
 impl Handle {
     #[inline]
-    fn note_hit(&self, site: &'static Site, hit: Hit<'_>) {
+    fn note_hit(&self, site: &'static Site, hit: &Hit<'_>) {
         self.core.sites.borrow_mut().note(site, |hits| {
             hits.see(hit.is_so);
             if let Some(mark) = hit.mark {
@@ -181,7 +121,8 @@ impl Handle {
         let Some(site) = listed.into_iter().find(|site| (site.file, site.line, site.column) == place) else {
             return;
         };
-        self.note_hit(site, Hit { is_so: hit.is_so, mark: hit.mark, values: hit.values.as_deref() });
+        let values = hit.values.as_deref();
+        self.note_hit(site, &Hit { is_so: hit.is_so, mark: hit.mark, values, failure: None });
         if let Some(evidence) = &hit.evidence {
             self.complain(site, evidence.clone());
         }

@@ -13,7 +13,7 @@ use sim_runtime::NodeId;
 use super::Reported;
 use crate::acknowledgements::{MatchIndexes, NOT_SENT, NOT_VERIFIED};
 use crate::checks::Topic;
-use crate::facts::Function;
+use crate::fact::Function;
 use crate::property::{Premise, Report};
 
 #[derive(Debug, Default)]

@@ -14,7 +14,7 @@ use sim_runtime::NodeId;
 
 use super::Reported;
 use crate::checks::Topic;
-use crate::facts::Function;
+use crate::fact::Function;
 use crate::log_tree::Prefix;
 use crate::member_changes::{Change, has_same_voters};
 use crate::property::Report;

@@ -4,7 +4,8 @@ use raft_async::trace::RoleKind;
 use sim_runtime::NodeId;
 
 use super::Reported;
-use crate::facts::{Fact, Role};
+use crate::fact::Fact;
+use crate::facts::Role;
 use crate::replica::HardState;
 
 /// The model has room for every lower index.

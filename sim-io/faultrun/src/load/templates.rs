@@ -16,7 +16,7 @@ use std::time::Duration;
 use sim_io::test_results::TestLog;
 use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{Category, NodeId, Phase};
-use sim_runtime::assert::{Duty, Shape, Site};
+use sim_runtime::assert::{self, Duty, Shape, Site};
 use sim_runtime::check::{Need, Reason, Why};
 use sim_runtime::counter::Counter;
 use sim_runtime::details::Details;
@@ -133,7 +133,7 @@ impl<'a> Composer<'a> {
         templates
             .iter()
             .flat_map(|template| &template.commands)
-            .for_each(|command| success_of(command).declare());
+            .for_each(|command| assert::declare(success_of(command)));
         Self {
             context,
             selection: Selection::of_seed(templates, seed).expect("there are templates"),
@@ -359,7 +359,7 @@ async fn execute(context: Context, command: TestCommand, node: NodeId) -> End {
 
 /// A campaign lists the commands that never exit with 0 among the assertions that it has not reached.
 fn success_of(command: &TestCommand) -> &'static Site {
-    Site::external(
+    assert::external_site(
         ORIGIN,
         (&command.path, 1),
         "the test command exits with 0",

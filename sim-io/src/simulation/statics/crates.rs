@@ -19,6 +19,7 @@ const SIMULATOR: [&str; 15] = [
     "sim_diagnosis",
     "sim_engines",
     "sim_guard",
+    "sim_hooks",
     "sim_images",
     "sim_io",
     "sim_process",

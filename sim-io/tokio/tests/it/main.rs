@@ -8,6 +8,7 @@ mod calls_on_threads;
 mod copied_values;
 mod freedoms;
 mod hangs;
+mod hooks;
 mod known_panics;
 mod late_code;
 mod nestings;

@@ -1,7 +1,7 @@
 //! The meaning of one event of an SDK.
 
 use serde_json::Value;
-use sim_runtime::assert::{Duty, Shape, Site};
+use sim_runtime::assert::{self, Duty, Shape};
 
 use super::ORIGIN;
 use super::json::{Object, is_truthy, string};
@@ -51,14 +51,16 @@ impl<'a> Assertion<'a> {
     pub(super) fn count(self, host: &str) {
         let secrets = sim_runtime::secrets::current();
         let message = secrets.masked(&self.message);
-        let site = Site::external(ORIGIN, (&self.file, self.line), &message, self.kind, self.must_hit);
+        let site = assert::external_site(ORIGIN, (&self.file, self.line), &message, self.kind, self.must_hit);
         let compact = |text: &str| {
             let text = serde_json::from_str::<Value>(text).map_or(text.to_owned(), |value| value.to_string());
             secrets.masked(&text).into_owned()
         };
         match self.is_so {
-            Some(is_so) => site.see_on(host, is_so, || self.details.map(compact).unwrap_or_default()),
-            None => site.declare(),
+            Some(is_so) => {
+                assert::see_on(site, host, is_so, || self.details.map(compact).unwrap_or_default())
+            }
+            None => assert::declare(site),
         }
     }
 }

@@ -8,7 +8,7 @@ use std::ffi::CStr;
 use sim_binary::{Symbol, SymbolTable, find as find_text};
 
 /// As both of Rust's manglings write them.
-const CRATES: [&str; 14] = [
+const CRATES: [&str; 15] = [
     "3std",
     "4core",
     "10std_detect",
@@ -17,6 +17,7 @@ const CRATES: [&str; 14] = [
     "12tracing_core",
     "11sim_runtime",
     "9sim_guard",
+    "9sim_hooks",
     "10sim_runner",
     "9sim_world",
     "6sim_io",
@@ -94,6 +95,7 @@ mod tests {
             c"_ZN9sim_guard5watch9CALL_HOOK17h0123456789abcdefE",
             c"_RNvNtNtCsjrHSEGnQ3l9_3std9panicking11panic_count18GLOBAL_PANIC_COUNT",
             c"_ZN55_$LT$sim_io..Node$u20$as$u20$core..default..Default$GT$7default4NEXT17h0123456789abcdefE",
+            c"_ZN66_$LT$sim_hooks..backend..Backend$u20$as$u20$inventory..Collect$GT$8registry8REGISTRY17h0123456789abcdefE",
             c"_ZN4pool3get10__CALLSITE17h0123456789abcdefE",
         ] {
             assert!(is_shared(symbol), "{symbol:?}");

@@ -1,13 +1,13 @@
-//! The macros. Each makes a [`Site`](super::Site), lists it in the catalogue, and says what it sees.
+//! The macros. Each makes a [`Site`](crate::site::Site), lists it in the catalogue, and says what it sees.
 
 /// A site in the catalogue. For the other macros.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! assertion_site {
     ($duty:ident, $shape:expr, $must_be_reached:literal, $message:expr) => {{
-        static SITE: $crate::assert::Site = $crate::assert::Site {
+        static SITE: $crate::backend::Site = $crate::backend::Site {
             message: $message,
-            duty: $crate::assert::Duty::$duty,
+            duty: $crate::backend::Duty::$duty,
             shape: $shape,
             must_be_reached: $must_be_reached,
             module: ::std::module_path!(),
@@ -15,7 +15,7 @@ macro_rules! assertion_site {
             line: ::std::line!(),
             column: ::std::column!(),
         };
-        $crate::assert::inventory::submit! { $crate::assert::Listed(&SITE) }
+        $crate::backend::inventory::submit! { $crate::backend::Listed(&SITE) }
         &SITE
     }};
 }
@@ -30,17 +30,17 @@ macro_rules! assertion_evidence {
 
 /// `condition` is true each time. Evidence may follow the message, as in `format!`; it is made only on a failure.
 ///
-/// On a failure the run goes on and is an `invariant` failure with the message as its property. Outside a run it
-/// panics.
+/// On a failure the run goes on and is an `invariant` failure with the message as its property. See the crate `sim-hooks` for
+/// a failure outside a run.
 ///
 /// ```
 /// # let (term, seen) = (1, 1);
-/// sim_runtime::assert_always!(term >= seen, "terms do not go back", "{term} after {seen}");
+/// sim_hooks::assert_always!(term >= seen, "terms do not go back", "{term} after {seen}");
 /// ```
 #[macro_export]
 macro_rules! assert_always {
     ($condition:expr, $message:literal $(, $($evidence:tt)*)?) => {
-        $crate::assertion_site!(Always, $crate::assert::Shape::Fact, true, $message)
+        $crate::assertion_site!(Always, $crate::backend::Shape::Fact, true, $message)
             .see($condition, $crate::assertion_evidence!($($($evidence)*)?))
     };
 }
@@ -49,7 +49,7 @@ macro_rules! assert_always {
 #[macro_export]
 macro_rules! assert_always_or_unreachable {
     ($condition:expr, $message:literal $(, $($evidence:tt)*)?) => {
-        $crate::assertion_site!(Always, $crate::assert::Shape::Fact, false, $message)
+        $crate::assertion_site!(Always, $crate::backend::Shape::Fact, false, $message)
             .see($condition, $crate::assertion_evidence!($($($evidence)*)?))
     };
 }
@@ -58,7 +58,7 @@ macro_rules! assert_always_or_unreachable {
 #[macro_export]
 macro_rules! assert_unreachable {
     ($message:literal $(, $($evidence:tt)*)?) => {
-        $crate::assertion_site!(Always, $crate::assert::Shape::Place, false, $message)
+        $crate::assertion_site!(Always, $crate::backend::Shape::Place, false, $message)
             .see(false, $crate::assertion_evidence!($($($evidence)*)?))
     };
 }
@@ -67,7 +67,7 @@ macro_rules! assert_unreachable {
 #[macro_export]
 macro_rules! assert_reachable {
     ($message:literal) => {
-        $crate::assertion_site!(Sometimes, $crate::assert::Shape::Place, true, $message)
+        $crate::assertion_site!(Sometimes, $crate::backend::Shape::Place, true, $message)
             .see(true, $crate::assertion_evidence!())
     };
 }
@@ -76,7 +76,7 @@ macro_rules! assert_reachable {
 #[macro_export]
 macro_rules! assert_sometimes {
     ($condition:expr, $message:literal) => {
-        $crate::assertion_site!(Sometimes, $crate::assert::Shape::Fact, true, $message)
+        $crate::assertion_site!(Sometimes, $crate::backend::Shape::Fact, true, $message)
             .see($condition, $crate::assertion_evidence!())
     };
 }
@@ -85,29 +85,29 @@ macro_rules! assert_sometimes {
 ///
 /// ```
 /// # let (a, b) = (true, false);
-/// sim_runtime::assert_sometimes_all!("both are slow", [("disk", a), ("network", b)]);
+/// sim_hooks::assert_sometimes_all!("both are slow", [("disk", a), ("network", b)]);
 /// ```
 #[macro_export]
 macro_rules! assert_sometimes_all {
     ($message:literal, [$(($name:literal, $condition:expr)),+ $(,)?]) => {
-        $crate::assertion_site!(Sometimes, $crate::assert::Shape::All(&[$($name),+]), true, $message)
+        $crate::assertion_site!(Sometimes, $crate::backend::Shape::All(&[$($name),+]), true, $message)
             .see_together(&[$($condition),+])
     };
 }
 
 /// Each combination of these values that occurs is something new to a search, up to
-/// [`MOST_VALUES`](crate::assert::MOST_VALUES) of them. Values are integers, truth values and `Duration`s; take
+/// 4,096 of them. Values are integers, truth values and `Duration`s; take
 /// magnitudes of what is large.
 ///
 /// ```
 /// # let (retries, phase) = (3_u32, 1_u8);
-/// sim_runtime::assert_sometimes_each!("retries by phase", [("phase", phase), ("retries", retries.min(4))]);
+/// sim_hooks::assert_sometimes_each!("retries by phase", [("phase", phase), ("retries", retries.min(4))]);
 /// ```
 #[macro_export]
 macro_rules! assert_sometimes_each {
     ($message:literal, [$(($name:literal, $value:expr)),+ $(,)?]) => {
-        $crate::assertion_site!(Sometimes, $crate::assert::Shape::Each(&[$($name),+]), true, $message)
-            .see_values(&[$($crate::assert::Measure::measure($value)),+])
+        $crate::assertion_site!(Sometimes, $crate::backend::Shape::Each(&[$($name),+]), true, $message)
+            .see_values(&[$($crate::Measure::measure($value)),+])
     };
 }
 
@@ -118,7 +118,7 @@ macro_rules! assertion_of_numbers {
     ($duty:ident, $comparison:ident, $left:expr, $right:expr, $message:literal, [$($evidence:tt)*]) => {
         $crate::assertion_site!(
             $duty,
-            $crate::assert::Shape::Number($crate::assert::Comparison::$comparison),
+            $crate::backend::Shape::Number($crate::backend::Comparison::$comparison),
             true,
             $message
         )

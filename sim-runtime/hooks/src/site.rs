@@ -1,15 +1,10 @@
-//! Where an assertion stands, and the catalogue of all that were linked.
+//! The place of an assertion in the source, and its entry in the catalogue of all that were linked.
 //!
-//! Invariants: a site is one place in the source, whatever it is compiled for; the catalogue's order is that of crate,
-//! file and line, on every machine.
-//! Not here: what happened at it (`hits.rs`).
+//! Invariant: a site is one place in the source, whatever it is compiled for. Sites are ordered by crate, file and line, on every machine.
+//! Not here: what happened at a site (`assert/hits.rs` in crate `sim-runtime`).
 
 use std::cmp::Ordering;
 use std::fmt;
-use std::sync::{Mutex, PoisonError};
-
-use crate::frames::with_slashes;
-use sim_ordered::{CompactSort, OrderedMap};
 
 /// What is expected of what an assertion looks at.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -98,33 +93,6 @@ pub struct Site {
 }
 
 impl Site {
-    /// The site of an assertion in a program that is not linked with the simulator, and reports its assertions as data. The same
-    /// arguments give the same site. `origin` takes the place of its crate, and `shape` is [`Shape::Fact`] or [`Shape::Place`].
-    pub fn external(
-        origin: &'static str,
-        (file, line): (&str, u32),
-        message: &str,
-        (duty, shape): (Duty, Shape),
-        must_be_reached: bool,
-    ) -> &'static Self {
-        type Place = (&'static str, String, u32, String, Duty, Shape, bool);
-        static SITES: Mutex<OrderedMap<Place, &'static Site>> = Mutex::new(OrderedMap::new());
-        let place = (origin, file.to_owned(), line, message.to_owned(), duty, shape, must_be_reached);
-        SITES.lock().unwrap_or_else(PoisonError::into_inner).entry(place).or_insert_with(|| {
-            let (file, message) = (file.to_owned().leak(), message.to_owned().leak());
-            Box::leak(Box::new(Self {
-                message,
-                duty,
-                shape,
-                must_be_reached,
-                module: origin,
-                file,
-                line,
-                column: 0,
-            }))
-        })
-    }
-
     /// The crate in whose source it stands.
     pub fn crate_name(&self) -> &'static str {
         crate_of(self.module)
@@ -160,7 +128,9 @@ impl Site {
 /// Macro, message, place.
 impl fmt::Display for Site {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {:?} at {}:{}", self.macro_name(), self.message, with_slashes(self.file), self.line)
+        // The text is part of a failure, which must be the same on every system.
+        let file = if cfg!(windows) { &self.file.replace('\\', "/") } else { self.file };
+        write!(f, "{} {:?} at {file}:{}", self.macro_name(), self.message, self.line)
     }
 }
 
@@ -194,16 +164,3 @@ pub fn crate_of(path: &str) -> &str {
 pub struct Listed(pub &'static Site);
 
 inventory::collect!(Listed);
-
-/// Every site of these crates that was linked, reached or not, in the order of crate, file and line. Names are as in
-/// paths: `my_crate`.
-///
-/// The linker leaves out what nothing refers to: a module that no code of the program can reach has no sites.
-pub fn catalogue(crates: &[&str]) -> Vec<&'static Site> {
-    let listed = inventory::iter::<Listed>.into_iter().map(|Listed(site)| *site);
-    let mut sites: Vec<_> = listed.filter(|site| crates.contains(&site.crate_name())).collect();
-    sites.compact_sort();
-    // A generic function that is compiled twice has its site once all the same.
-    sites.dedup();
-    sites
-}

@@ -1,20 +1,38 @@
-//! Names of moments and roles that faults can aim at, as typed constants: a typo does not compile.
+//! Names of nodes, moments and roles.
 //!
-//! ```text
-//!   pub const VOTE_GRANTED: Moment ──► probe::point(VOTE_GRANTED) in the program
-//!                                  └─► aims of fault plans
-//! ```
-//!
-//! In files, hashes and reports they are their text.
-//! Not here: what happens at a moment (`probe.rs`).
+//! Moments and roles are typed constants, so that a typo does not compile. In files, hashes and reports they are their text.
 
 use std::fmt;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+#[cfg(feature = "serde")]
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use sim_ordered::OrderedSet;
 
-use crate::rng::hash_name;
+/// Names a node of a simulation. Its processes count from 1. Node 0 is the host, which runs the scenario and is never faulted.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[cfg_attr(feature = "serde", derive(Serialize, Deserialize), serde(transparent))]
+pub struct NodeId(pub u16);
+
+impl NodeId {
+    /// The harness's own node.
+    pub const HOST: Self = Self(0);
+
+    /// As an index.
+    pub fn index(self) -> usize {
+        usize::from(self.0)
+    }
+}
+
+impl fmt::Display for NodeId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if *self == Self::HOST { f.write_str("host") } else { write!(f, "n{}", self.0) }
+    }
+}
+
+impl fmt::Debug for NodeId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}
 
 macro_rules! names {
     ($( $(#[$doc:meta])* $name:ident )*) => { $(
@@ -41,12 +59,14 @@ macro_rules! names {
             }
         }
 
+        #[cfg(feature = "serde")]
         impl Serialize for $name {
             fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
                 self.0.serialize(serializer)
             }
         }
 
+        #[cfg(feature = "serde")]
         impl<'de> Deserialize<'de> for $name {
             fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
                 String::deserialize(deserializer).map(|name| Self(kept(name)))
@@ -59,7 +79,7 @@ names! {
     /// A moment at which a fault may do harm: a point in time, or a window that is open for a while.
     ///
     /// ```
-    /// use sim_runtime::probe::{self, Moment};
+    /// use sim_hooks::probe::{self, Moment};
     ///
     /// /// A request is on disk and not answered yet.
     /// pub const REQUEST_STORED: Moment = Moment::new("request stored");
@@ -81,29 +101,17 @@ impl Role {
     pub const NONE: Self = Self("");
 }
 
-impl Moment {
-    /// The moment whose name has this hash, if a run of this process has reached it. For reports only.
-    pub fn of_hash(hash: u64) -> Option<Self> {
-        names().iter().find(|name| hash_name(name) == hash).map(|name| Self(name))
-    }
+/// Keeps a name from a file for the rest of the process. There are few.
+#[cfg(feature = "serde")]
+fn kept(name: String) -> &'static str {
+    use std::sync::{Mutex, PoisonError};
 
-    pub(crate) fn note_use(self) {
-        names().insert(self.0);
-    }
-}
-
-/// Names that were used or read from files. There are few.
-fn names() -> MutexGuard<'static, OrderedSet<&'static str>> {
-    static NAMES: Mutex<OrderedSet<&'static str>> = Mutex::new(OrderedSet::new());
-    NAMES.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-pub(crate) fn kept(name: String) -> &'static str {
-    let mut names = names();
-    if let Some(known) = names.get(name.as_str()) {
+    static NAMES: Mutex<Vec<&'static str>> = Mutex::new(Vec::new());
+    let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(known) = names.iter().find(|known| **known == name) {
         return known;
     }
     let name: &'static str = name.leak();
-    names.insert(name);
+    names.push(name);
     name
 }

@@ -1,0 +1,9 @@
+//! The simulator's end of the crate `sim-hooks`, whose functions and macros production code calls.
+
+use sim_hooks::backend::Backend;
+
+use crate::{assert, event, probe};
+
+inventory::submit! {
+    Backend { assertion: assert::judge, point: probe::pass, fact: event::report_fact }
+}

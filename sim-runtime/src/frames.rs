@@ -62,7 +62,7 @@ const DEPENDENCIES: [&str; 3] = ["/registry/src/", "/git/checkouts/", "/vendor/"
 /// These pass a call on to the system: the crate that calls them says more.
 const WRAPPERS: [&str; 2] = ["/getrandom-", "/rand_core-"];
 /// The simulator's packages, each with its folder in a checkout.
-const SIMULATOR: [(&str, &str); 11] = [
+const SIMULATOR: [(&str, &str); 12] = [
     ("sim-runtime", "sim-runtime"),
     ("sim-guard", "sim-runtime/guard"),
     ("sim-hooks", "sim-runtime/hooks"),

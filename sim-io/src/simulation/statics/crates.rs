@@ -11,7 +11,7 @@ use sim_ordered::OrderedSet;
 
 const STD: [&str; 7] = ["std", "core", "alloc", "test", "std_detect", "panic_unwind", "__rustc"];
 
-const SIMULATOR: [&str; 15] = [
+const SIMULATOR: [&str; 16] = [
     "sim_binary",
     "sim_calls",
     "sim_cli",

@@ -11,7 +11,8 @@ use std::process::ExitCode;
 use clap::builder::PossibleValue;
 use clap::{Arg, Args, Command};
 use sim_cli::Program;
-use sim_cli::app::{App, Examples, OwnCommand, Selector, Subject};
+use sim_cli::internal::ProgramExt;
+use sim_cli::internal::app::{App, Examples, OwnCommand, Selector, Subject};
 use sim_io::Simulation;
 use sim_io::byzantine::{Behaviour, Traitors};
 

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use clap::builder::PossibleValuesParser;
 use clap::{Args, value_parser};
-use sim_cli::app::OwnCommand;
-use sim_cli::out::Out;
-use sim_cli::{Error, Flags, ResultFile, Status, Workers};
+use sim_cli::internal::app::OwnCommand;
+use sim_cli::internal::out::Out;
+use sim_cli::internal::{Error, Flags, ResultFile, Status, Workers};
 use sim_io::simulation::Core;
 use sim_runner::campaign::by_seed;
 
@@ -69,7 +69,7 @@ fn names(catalogue: &[Entry]) -> Vec<String> {
 impl<E: Example> ExampleMutants<E> {
     fn run(&self, out: &mut Out) -> Result<Status, Error> {
         let Self { options, flags: Flags { values: example, words } } = self;
-        example.check().map_err(Error::Other)?;
+        example.check().map_err(Error::of_program)?;
         let selected = catalogue::<E>().filter(|(entry, _)| options.selects(entry));
         let runners = selected.map(|(entry, mutant)| (entry, runner(example.simulation(mutant).into_core())));
         let measurement = Measurement {

@@ -24,10 +24,10 @@ mod cpu;
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use raft_async::mutant::Planted;
-use sim_cli::app::OwnCommand;
-use sim_cli::files::{Kind, Outputs, write_json};
-use sim_cli::out::{Out, print_error};
-use sim_cli::{Error, ResultFile, Status, Workers, say, signals};
+use sim_cli::internal::app::OwnCommand;
+use sim_cli::internal::files::{Kind, Outputs, write_json};
+use sim_cli::internal::out::{Out, print_error};
+use sim_cli::internal::{Error, ResultFile, Status, Workers, say, signals};
 
 use crate::catalogue::{CONTROL, Entry, Measurement, Runner};
 use crate::raft::{Profile, Raft};
@@ -136,7 +136,7 @@ fn mutants(text: &str) -> Mutants {
 /// Checks that defects can be planted, and returns settings that a signal stops.
 fn prepare(workers: Workers) -> Result<Settings, Error> {
     if !cfg!(feature = "mutants") {
-        return Err(Error::Other("this binary was built without the feature `mutants`".to_owned()));
+        return Err(Error::new("this binary was built without the feature `mutants`"));
     }
     let settings = Settings { jobs: workers.count(), ..Settings::default() };
     signals::install(&settings.stop)?;

@@ -9,9 +9,9 @@ use sim_runtime::verdict::Category;
 use sim_runtime::words::counted;
 
 use super::search::{Defect, Range};
-use sim_cli::out::Out;
-use sim_cli::tabular::{left, print, right, table};
-use sim_cli::{command_line, say};
+use sim_cli::internal::out::Out;
+use sim_cli::internal::tabular::{left, print, right, table};
+use sim_cli::internal::{command_line, say};
 
 use super::raft;
 use super::statistics::{Rate, Spread, wilson};

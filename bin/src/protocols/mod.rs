@@ -7,7 +7,7 @@ use std::fmt::Debug;
 
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use sim_cli::program::ProgramFlags;
+use sim_cli::ProgramFlags;
 use sim_io::simulation::{Parameters, Simulation};
 
 pub(crate) use self::hotstuff::HotStuff;

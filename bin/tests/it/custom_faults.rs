@@ -6,8 +6,8 @@ use std::process::{self, ExitCode};
 use std::{env, fs};
 
 use serde_json::{Value, json};
-use sim_cli::program::NoFlags;
-use sim_cli::{Command, Program, execute};
+use sim_cli::Program;
+use sim_cli::internal::{NoFlags, run_alone};
 use sim_io::runtime::Handle;
 use sim_io::time::{Duration, sleep};
 use sim_io::{Category, CustomFault, FaultName, Simulation};
@@ -32,7 +32,7 @@ fn run_as_program(line: &str) -> ! {
             .custom_fault(CustomFault::new(FaultName::new("unused")))
     });
     let words = ["reader"].into_iter().chain(line.split(' ')).map(Into::into);
-    let status = execute(words, Command::results, |command, out| command.run(&program, out));
+    let status = run_alone(&program, &Vec::from_iter(words));
     process::exit((0..=3).find(|code| ExitCode::from(*code) == status).expect("a documented status").into())
 }
 

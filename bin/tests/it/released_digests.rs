@@ -9,7 +9,7 @@ use std::{fs, io};
 
 use raft_sim::raft::{Profile, Raft};
 use serde_json::Value;
-use sim_cli::timeline_file::TimelineFile;
+use sim_cli::internal::files::TimelineFile;
 use sim_io::net::{UdpSocket, addr_of};
 use sim_io::simulation::{Parameters, Probe, Probes};
 use sim_io::time::{sleep, timeout};
@@ -26,7 +26,7 @@ fn timelines<P: Parameters>(
     seeds: RangeInclusive<u64>,
     parts: &[&str],
 ) -> String {
-    let file = |seed| TimelineFile::new(simulation, &[], simulation.timeline(seed)).to_text();
+    let file = |seed| TimelineFile::of(simulation.name(), &[], simulation.timeline(seed)).to_text();
     let files: String = seeds.map(file).collect();
     parts.iter().for_each(|part| assert!(files.contains(part), "no timeline has `{part}`"));
     checksum(&files)

@@ -10,7 +10,7 @@ use oracles::Recorder;
 use raft_sim::raft::format_1::migrate;
 use raft_sim::raft::{Raft, check};
 use serde_json::{Value, json};
-use sim_cli::timeline_file::TimelineFile;
+use sim_cli::internal::files::TimelineFile;
 use sim_runtime::rng::Stream;
 use test_released::Executable;
 

@@ -6,7 +6,7 @@
 //! ```
 //!
 //! Invariant: the flags of a run are part of its timeline file and of the command that reproduces it.
-//! Not here: the typed side (`frozen/program.rs`).
+//! Not here: the typed side (`program.rs`).
 
 use std::path::{Path, PathBuf};
 
@@ -28,7 +28,6 @@ use crate::seed_or_file::SeedOrFile;
 use crate::status::{Error, Unreadable};
 
 /// A [`Program`](crate::Program) of any type.
-#[doc(hidden)]
 pub trait AnyProgram {
     /// Adds the definitions of its flags.
     fn add_flags(&self, command: clap::Command) -> clap::Command;
@@ -41,7 +40,6 @@ pub trait AnyProgram {
 }
 
 /// A program with the values of its flags.
-#[doc(hidden)]
 pub trait Recipe {
     /// Builds the simulation, or says why it cannot.
     fn build(&self) -> Result<Core, String>;
@@ -85,7 +83,7 @@ impl Configured<'_> {
     /// Builds the simulation, whose inputs none of the `outputs` may replace.
     pub(crate) fn build(&self, outputs: &mut Outputs) -> Result<Core, Error> {
         self.spare_inputs(outputs)?;
-        self.recipe.build().map_err(Error::Other)
+        self.recipe.build().map_err(Error::of_program)
     }
 
     /// The same for a command that runs many seeds, which mean nothing if their preparation fails.
@@ -104,7 +102,7 @@ impl Configured<'_> {
     }
 
     fn check_preparation(&self) -> Result<(), Error> {
-        self.preparation.map_or(Ok(()), |prepare| prepare().map(drop).map_err(Error::Other))
+        self.preparation.map_or(Ok(()), |prepare| prepare().map(drop).map_err(Error::of_program))
     }
 
     pub(crate) fn spare_inputs(&self, outputs: &mut Outputs) -> Result<(), Error> {
@@ -174,12 +172,12 @@ impl Configured<'_> {
                 invalid(Unreadable::Arguments(saved.arguments.join(" "), error.kind().to_string()))
             })?;
         if let Some(combine) = self.conventions.combine_flags.filter(|_| !given.is_empty()) {
-            let words = combine(&program.words, given).map_err(Error::Other)?;
+            let words = combine(&program.words, given).map_err(Error::of_program)?;
             program = self.with_flags(&words).map_err(|_| Error::FlagsWithFile(given.join(" ")))?;
         }
         program.recipe.recall_images(saved.inputs.images());
         let simulation = (program.recipe.build())
-            .map_err(|why| Error::Other(format!("cannot run {}: {why}", file.display())))?;
+            .map_err(|why| Error::of_program(format!("cannot run {}: {why}", file.display())))?;
         if !saved.simulation.is_empty() && saved.simulation != simulation.name() {
             return Err(invalid(Unreadable::Program(saved.simulation, simulation.name())));
         }

@@ -13,9 +13,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use sim_runtime::{shell, status};
 
-/// The commands of the first release lack `logs`.
-static HAS_LOGS: AtomicBool = AtomicBool::new(false);
-
 static IS_NAMED_AS_STARTED: AtomicBool = AtomicBool::new(false);
 
 /// For the runner of another project's tests, where `cargo run` would not find this program.
@@ -23,16 +20,10 @@ pub(crate) fn name_as_started() {
     IS_NAMED_AS_STARTED.store(true, Ordering::Relaxed);
 }
 
-/// Notes that this program has the command `logs`.
-pub(crate) fn offer_logs() {
-    HAS_LOGS.store(true, Ordering::Relaxed);
-}
-
 /// The command that prints the log of the run that `reproduce` repeats, if the runs of this process have had node processes.
 pub(crate) fn logs_of(reproduce: &str) -> Option<String> {
     let run = reproduce.strip_prefix(&command_line(&["replay"], &[]))?;
-    (HAS_LOGS.load(Ordering::Relaxed) && status::has_run_programs())
-        .then(|| command_line(&["logs"], &[]) + run)
+    status::has_run_programs().then(|| command_line(&["logs"], &[]) + run)
 }
 
 /// The command that runs this program with `arguments` and then `flags`.

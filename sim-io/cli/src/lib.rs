@@ -36,7 +36,7 @@
 //! ```
 //!
 //! A program that reads files builds its simulation with [`Program::try_new`], names the files with [`Program::with_inputs`] and
-//! calls [`run_program`]. One with commands of its own flattens [`SimulationCommand`] into them and calls [`execute`].
+//! calls [`run_program`].
 //!
 //! # Modules
 //!
@@ -44,66 +44,57 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | [`out`], [`tabular`], `numbers`, `progress` | output for terminals and pipes |
-//! | `shard`, [`seeds`], `seed_or_file` | values of arguments |
+//! | `out`, `tabular`, `numbers`, `progress` | output for terminals and pipes |
+//! | `shard`, `seeds`, `seed_or_file` | values of arguments |
 //! | `invocation` | the command that reproduces a run |
 //! | `status` | exit statuses and errors |
-//! | [`signals`], `background` | ending a command early |
+//! | `signals`, `background` | ending a command early |
 //! | `native` | starting programs outside the simulation |
 //! | `watch` | the state of the nodes of a slow or interrupted run |
-//! | [`files`] | writing results; the formats of timelines, corpora and results |
+//! | `files` | writing results; the formats of timelines, corpora and results |
 //! | `conventions` | how a program marks failures, and changes the flags of a timeline |
 //! | `forecast` | what a program tells a campaign before the first seed |
 //! | `report` | what is printed of a run or a campaign |
 //! | `configured` | the program under test, without type parameters |
+//! | `program` | the same with its types, as users build it |
 //! | `command` | the commands for any program |
-//! | [`check_history`] | `check-history`, which a program may add to its commands |
+//! | `check_history` | `check-history`, which a program may add to its commands |
 //! | `app` | a command line for several programs; parsing, help and the pages of the manual |
-//! | `frozen` | the typed API: [`program`], [`commands`], [`timeline_file`], [`milestones`] |
+//! | `internal` | what `faultrun` and `raft-sim` use of all that |
 //!
 //! Not here: runs and searches (`sim_runner`), the simulated world and its faults (`sim_io`).
 
-pub mod out;
-pub mod tabular;
+mod out;
+mod tabular;
 mod numbers;
 mod progress;
 mod shard;
-pub mod seeds;
+mod seeds;
 mod seed_or_file;
 mod invocation;
 mod status;
-pub mod signals;
+mod signals;
 mod background;
-#[doc(hidden)]
-pub mod native;
-#[doc(hidden)]
-pub mod watch;
-pub mod files;
+mod native;
+mod watch;
+mod files;
 mod conventions;
 mod forecast;
 mod report;
 mod configured;
+mod program;
 mod command;
-pub mod check_history;
+mod check_history;
+mod app;
 #[doc(hidden)]
-pub mod app;
-mod frozen;
+pub mod internal;
 
 use std::process::ExitCode;
 
-use clap::Subcommand;
 use sim_io::simulation::{Parameters, Simulation};
 
-pub use commands::{Command, Error, ResultFile, Status, Workers, execute};
-pub use frozen::simulation_command::SimulationCommand;
-pub use frozen::{commands, milestones, program, timeline_file};
-pub use invocation::command_line;
-pub use program::{Flags, Program, ProgramFlags};
-#[doc(hidden)]
-pub use report::notes::planned;
-pub use report::summary::NOTE_COUNTER;
+pub use program::{Program, ProgramFlags};
 
-use commands::{conflicting_flag, definition};
 use program::NoFlags;
 
 /// Runs the command line of this process for the simulation that `simulation` builds, and returns the exit status.
@@ -120,10 +111,5 @@ pub fn run_with_flags<F: ProgramFlags, P: Parameters>(
 
 /// The same for a [`Program`].
 pub fn run_program<F: ProgramFlags, P: Parameters>(program: &Program<F, P>) -> ExitCode {
-    let args = std::env::args_os();
-    // A program whose flag has the name of a newer option keeps the commands that it was written for.
-    if conflicting_flag(&definition(SimulationCommand::<F>::augment_subcommands)).is_some() {
-        return execute(args, Command::results, |command, out| command.run(program, out));
-    }
-    execute(args, SimulationCommand::results, |command, out| command.run(program, out))
+    app::run_alone(program, &Vec::from_iter(std::env::args_os()))
 }

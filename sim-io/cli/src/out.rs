@@ -63,7 +63,6 @@ impl Out {
     }
 
     /// The same for a line that ends with a command. It continues after a backslash, so that it can be pasted into a shell.
-    #[doc(hidden)]
     pub fn command(&mut self, text: Arguments<'_>) {
         self.print(&Line::Command(text.to_string()));
     }
@@ -228,6 +227,7 @@ fn broken(line: &str, room: usize, line_break: &str) -> String {
 }
 
 /// Writes a line to an [`Out`].
+#[doc(hidden)]
 #[macro_export]
 macro_rules! say {
     ($out:expr) => { $out.line(format_args!("")) };

@@ -91,7 +91,6 @@ fn ticks() -> u32 {
 }
 
 /// A command whose process is killed when the calling thread ends, also by a signal. Only Linux can do that.
-#[doc(hidden)]
 pub fn child(program: impl AsRef<OsStr>) -> Command {
     #[cfg_attr(not(target_os = "linux"), expect(unused_mut, reason = "nothing is set"))]
     let mut command = Command::new(program);

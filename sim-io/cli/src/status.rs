@@ -1,9 +1,9 @@
 //! How a command ends: with an exit status, or with an error that makes it impossible.
 
-use std::io;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::{fmt, io};
 
 use sim_runner::conclusion::Ending;
 use sim_runtime::marks;
@@ -42,7 +42,6 @@ pub enum Status {
     NotAPass = 3,
 }
 
-#[doc(hidden)]
 impl From<Status> for ExitCode {
     fn from(status: Status) -> Self {
         Self::from(status as u8)
@@ -59,7 +58,6 @@ impl Status {
     }
 
     /// Keeps the status 1 of a failure even if the results cannot be written. A command calls this before it writes them.
-    #[doc(hidden)]
     pub fn note(self) {
         if self == Self::Failed {
             note_find();
@@ -67,7 +65,7 @@ impl Status {
     }
 }
 
-/// An error that ends a command, in one line.
+/// An error that ends a command.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// A file could not be written.
@@ -108,38 +106,85 @@ pub enum Error {
     System(&'static str, io::Error),
     /// Anything else that makes a command impossible.
     #[error("{0}")]
-    Other(String),
+    Other(Diagnostic),
 }
 
-/// An error as the user sees it: a line with the cause, then advice.
+impl Error {
+    /// An error with this cause, which is shown in one line.
+    pub fn new(cause: impl Into<String>) -> Self {
+        Self::Other(Diagnostic::new(cause))
+    }
+
+    /// The error of a program under test, in the form that [`Program::try_new`](crate::Program::try_new) documents.
+    pub fn of_program(message: impl AsRef<str>) -> Self {
+        let (text, help) = marks::cause_and_help(message.as_ref());
+        Self::Other(Diagnostic { help, ..Diagnostic::with_details(&text) })
+    }
+
+    /// Adds a piece of advice.
+    #[must_use]
+    pub fn with_help(self, help: impl Into<String>) -> Self {
+        let mut diagnostic = Diagnostic::from(self);
+        diagnostic.help.push(help.into());
+        Self::Other(diagnostic)
+    }
+}
+
+/// Begins each detail in the message of a program.
+const DETAIL: &str = "\n  ";
+
+/// An error as the user sees it: a line with the cause, then details and advice.
 #[derive(PartialEq, Eq, Debug)]
-pub(crate) struct Diagnostic {
+pub struct Diagnostic {
     pub(crate) cause: String,
+    /// Such as the lines that a program has printed.
+    pub(crate) details: Vec<String>,
     pub(crate) help: Vec<String>,
 }
 
 impl Diagnostic {
+    pub(crate) fn new(cause: impl Into<String>) -> Self {
+        Self { cause: cause.into(), details: Vec::new(), help: Vec::new() }
+    }
+
+    /// For a text that a program has written, whose indented lines are details.
+    pub(crate) fn with_details(text: &str) -> Self {
+        let mut lines = text.split(DETAIL).map(str::to_owned);
+        Self { cause: lines.next().unwrap_or_default(), details: lines.collect(), help: Vec::new() }
+    }
+
+    /// The cause and the details.
+    pub(crate) fn without_help(&self) -> String {
+        self.details.iter().fold(self.cause.clone(), |text, line| text + DETAIL + line)
+    }
+
     /// Prints it to standard error, and returns the exit status.
     pub(crate) fn report(&self) -> ExitCode {
-        // Indented lines are details, such as the output of a program.
-        let lines: Vec<_> = self.cause.split("\n  ").map(escaped).collect();
-        print_error(&format!("error: {}", lines.join("\n  ")));
+        print_error(&format!("error: {}", escaped(&self.cause)));
+        self.details.iter().for_each(|line| print_error(&format!("  {}", escaped(line))));
         self.help.iter().for_each(|help| print_help(&escaped(&format!("help: {help}"))));
         Status::Unusable.into()
     }
 }
 
+impl fmt::Display for Diagnostic {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.without_help())?;
+        self.help.iter().try_for_each(|help| write!(f, "{}{help}", marks::HELP))
+    }
+}
+
 impl From<Error> for Diagnostic {
     fn from(error: Error) -> Self {
-        let Error::Other(message) = error else { return Self { cause: error.to_string(), help: Vec::new() } };
-        // `Error` cannot gain a variant, so programs put their advice into the message, as `Program::try_new` documents.
-        let (cause, help) = marks::cause_and_help(&message);
-        Self { cause, help }
+        match error {
+            Error::Other(diagnostic) => diagnostic,
+            error => Self::new(error.to_string()),
+        }
     }
 }
 
 /// The format of timeline files that is written, and read by every program. Only Raft has files of format 1: see
-/// [`Program::with_migration`](crate::Program::with_migration).
+/// `ProgramExt::with_migration`.
 pub(crate) const TIMELINE_FORMAT: u32 = 2;
 
 /// Why a file cannot be run.
@@ -171,8 +216,12 @@ mod tests {
 
     #[test]
     fn only_the_message_of_a_program_can_contain_advice() {
-        let of_program = Diagnostic::from(Error::Other("no file\nhelp: write it".to_owned()));
-        assert_eq!(of_program, Diagnostic { cause: "no file".to_owned(), help: vec!["write it".to_owned()] });
+        let of_program = Diagnostic::from(Error::of_program("no file\n  in /etc\nhelp: write it"));
+        assert_eq!(of_program.cause, "no file");
+        assert_eq!(of_program.details, ["in /etc"]);
+        assert_eq!(of_program.help, ["write it"]);
+
+        assert_eq!(Diagnostic::from(Error::new("a\nhelp: b").with_help("c")).help, ["c"]);
         let of_file = Diagnostic::from(Error::Read("a\nhelp: b".into(), io::ErrorKind::NotFound.into()));
         assert_eq!(of_file.help, [""; 0]);
     }

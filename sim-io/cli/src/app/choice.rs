@@ -70,11 +70,14 @@ fn lenient(definitions: impl Iterator<Item = clap::Command>) -> clap::Command {
         .subcommands(commands)
 }
 
-/// An argument that is spelt as `arg` is. Its id is its long name.
+/// An argument that is spelt as `arg` is. Its id is its long name, or else its short one.
 fn unchecked(arg: &Arg) -> Arg {
-    let Some(long) = arg.get_long() else { return Arg::new(RUN).value_parser(value_parser!(OsString)) };
+    let long = arg.get_long().map(str::to_owned);
+    let Some(id) = long.clone().or(arg.get_short().map(String::from)) else {
+        return Arg::new(RUN).value_parser(value_parser!(OsString));
+    };
     let aliases = arg.get_all_aliases().into_iter().flatten().map(str::to_owned);
-    let flag = Arg::new(long.to_owned()).long(long.to_owned()).short(arg.get_short()).aliases(aliases);
+    let flag = long.into_iter().fold(Arg::new(id), Arg::long).short(arg.get_short()).aliases(aliases);
     if arg.get_action().takes_values() {
         flag.action(ArgAction::Append).num_args(0..=1).value_parser(value_parser!(OsString))
     } else {

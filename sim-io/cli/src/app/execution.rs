@@ -42,7 +42,7 @@ pub(crate) fn finish(results: &[&Path], run: impl FnOnce(&mut Out) -> Result<Exi
     sim_runtime::status::announce_with(crate::watch::announce);
     forget_find();
     let ended = messages(results).and_then(|mut out| {
-        variables::check_for_runs().map_err(Error::Other)?;
+        variables::check_for_runs().map_err(Error::of_program)?;
         // Also for a program's own commands, of which nothing else is known.
         let mut outputs = Outputs::default();
         results.iter().try_for_each(|result| outputs.reserve(result))?;

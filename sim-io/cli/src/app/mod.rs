@@ -1,4 +1,4 @@
-//! The command line of an executable that tests several programs, such as `faultrun` and `raft-sim`.
+//! The command line of an executable. `faultrun` and `raft-sim` test several programs, and that of a user tests one.
 //!
 //! ```text
 //!   arguments ──choice──► Subject ──its definition, clap──► a command for any program, or an OwnCommand
@@ -14,8 +14,8 @@
 //! | `groups` | the order and the headings of the commands in the help |
 //! | `manual` | the definitions as a page of the manual |
 
-pub(crate) mod usage;
-pub(crate) mod execution;
+mod usage;
+mod execution;
 mod own_command;
 mod subject;
 mod choice;
@@ -23,17 +23,19 @@ mod groups;
 mod manual;
 
 use std::ffi::OsString;
+use std::path::Path;
 use std::process::ExitCode;
 
 use clap::{Arg, ArgMatches};
+use sim_io::simulation::Parameters;
 
-pub use crate::command::campaign::repetition::{Kept, KeptFlags, OwnLine, Repetition, Roster};
-pub use crate::conventions::Conventions;
-pub use crate::forecast::Forecast;
 pub use own_command::OwnCommand;
 pub use subject::{Selector, Subject};
 
 use crate::command::report_files;
+use crate::conventions::Conventions;
+use crate::program::{Program, ProgramFlags};
+use crate::status::Diagnostic;
 use choice::Choice;
 use execution::EXIT_STATUS;
 
@@ -41,6 +43,27 @@ const MANUAL: &str = "The manual is in the folder sim-io/docs of the source code
 
 /// For each command, lines of a shell script that show its use. The name of the executable stands for the whole.
 pub type Examples = &'static [(&'static str, &'static str)];
+
+/// Runs the command line `args` of an executable that tests only `program`, and returns the exit status.
+pub fn run_alone<F: ProgramFlags, P: Parameters>(program: &Program<F, P>, args: &[OsString]) -> ExitCode {
+    let subject = Subject::new("Program", Selector::Default, Box::new(program.clone()));
+    run_subject(subject.with_conventions(Conventions::RUST), args)
+}
+
+/// It has no type parameters, so it is not compiled again for each program.
+fn run_subject(subject: Subject, args: &[OsString]) -> ExitCode {
+    const ABOUT: &str =
+        "Tests a program in a simulated cluster: finds, replays, shrinks and explains its failures";
+
+    if let Some(conflict) = args.get(1).and_then(|command| subject.conflict_in(command.to_str()?)) {
+        return Diagnostic::new(conflict).report();
+    }
+
+    // The help names the program as it was started.
+    let name = args.first().and_then(|path| Path::new(path).file_stem()).unwrap_or_default();
+    let root = clap::Command::new(name.display().to_string()).version(env!("CARGO_PKG_VERSION")).about(ABOUT);
+    App { names_manual: false, ..App::new(root, &[], vec![subject]) }.run(args)
+}
 
 /// An executable with its subjects and commands.
 pub struct App {
@@ -51,6 +74,8 @@ pub struct App {
     /// The flag that chooses a subject by name.
     choice: Option<Arg>,
     commands: Vec<OwnCommand>,
+    /// Whether the help says where the manual is.
+    names_manual: bool,
 }
 
 impl App {
@@ -60,7 +85,14 @@ impl App {
     /// If there is no subject.
     pub fn new(root: clap::Command, examples: Examples, subjects: Vec<Subject>) -> Self {
         assert!(!subjects.is_empty(), "a command line needs a subject");
-        Self { root, examples, subjects, choice: None, commands: vec![OwnCommand::merge()] }
+        Self {
+            root,
+            examples,
+            subjects,
+            choice: None,
+            commands: vec![OwnCommand::merge()],
+            names_manual: true,
+        }
     }
 
     /// Adds the flag whose values are the names of the subjects.
@@ -145,12 +177,14 @@ impl App {
     fn definition_for(&self, subject: &Subject) -> clap::Command {
         let own = self.commands.iter().map(|own| own.definition.clone());
         let commands = subject.definitions(self.choice.as_ref()).into_iter().chain(own).map(subject.adjust);
-        let commands =
-            commands.chain(self.subjects.iter().filter_map(Subject::quick_definition)).map(|command| {
-                let help = self.example_help(command.get_name()) + MANUAL;
-                command.after_help(help)
-            });
-        let help = format!("{}{EXIT_STATUS}\n\n{MANUAL}", self.example_help(self.root.get_name()));
+        let commands = commands.chain(self.subjects.iter().filter_map(Subject::quick_definition));
+        let commands = commands.map(|command| {
+            let help = self.example_help(command.get_name()) + MANUAL;
+            if self.names_manual { command.after_help(help) } else { command }
+        });
+
+        let manual = if self.names_manual { format!("\n\n{MANUAL}") } else { String::new() };
+        let help = format!("{}{EXIT_STATUS}{manual}", self.example_help(self.root.get_name()));
         groups::add(self.root.clone(), commands.collect()).subcommand_required(true).after_help(help)
     }
 

@@ -7,7 +7,6 @@ use clap::{ArgMatches, Args};
 
 use super::execution::finish;
 use crate::check_history::{self, CheckHistoryArgs};
-use crate::command::about;
 use crate::command::merge::MergeArgs;
 use crate::out::Out;
 use crate::status::Error;
@@ -43,7 +42,8 @@ impl OwnCommand {
     }
 
     pub(super) fn merge() -> Self {
-        Self::new("merge", about::MERGE, MergeArgs::results, MergeArgs::run)
+        let about = "Combine the JSON results of all shards of a campaign or a sweep";
+        Self::new("merge", about, MergeArgs::results, MergeArgs::run)
     }
 
     /// Changes the definition, for example to hide the command.

@@ -9,10 +9,10 @@ use clap::{Arg, ArgMatches, Args, FromArgMatches, Subcommand};
 use super::execution::finish;
 use super::own_command::OwnCommand;
 use crate::command::Command;
+use crate::command::campaign::CampaignOptions;
 use crate::command::campaign::repetition::Repetition;
-use crate::command::campaign::{CampaignOptions, ShrinkTime, Verbosity};
 use crate::command::debug::{self, DebugOptions};
-use crate::command::report_files::ReportFiles;
+use crate::command::options::yield_to;
 use crate::command::time_limit::Deadline;
 use crate::configured::{AnyProgram, Configured, GivenDefaults, given};
 use crate::conventions::Conventions;
@@ -133,15 +133,21 @@ impl Subject {
         usual.chain(self.commands.iter().map(|own| own.definition.clone().args(choice))).collect()
     }
 
+    /// Says which flag of the program is also an option of `command`, if any.
+    pub(super) fn conflict_in(&self, command: &str) -> Option<String> {
+        let usual = Command::augment_subcommands(clap::Command::new("usual"));
+        let flags = self.flags(None);
+        let flag = shared_flag(&yield_to(&flags, usual.find_subcommand(command)?.clone()), &flags)?;
+        Some(format!("the program's flag `{flag}` is also an option of `{command}`: rename the flag"))
+    }
+
     pub(super) fn quick_definition(&self) -> Option<clap::Command> {
         let described = self.quick_command.as_ref()?;
         if self.repetition.is_some() {
             return Some(Repetition::with_options(described.clone()));
         }
-        let campaign = ShrinkTime::augment_args(CampaignOptions::augment_args(described.clone()));
-        let campaign = Verbosity::augment_args(campaign);
-        let campaign =
-            ReportFiles::augment_args(campaign).mut_args(|option| match option.get_id().as_str() {
+        let campaign = CampaignOptions::augment_args(described.clone()).mut_args(|option| {
+            match option.get_id().as_str() {
                 "fail_fast" | "shrink" => option.default_value("true").hide(true),
                 "shrink_seeds" => option
                     .default_value("1")
@@ -150,7 +156,8 @@ impl Subject {
                     .requires(Resettable::Reset)
                     .help("The time for shrinking; after it, the smallest run so far is kept"),
                 _ => option,
-            });
+            }
+        });
         let text = |text: Option<&clap::builder::StyledStr>| Resettable::from(text.cloned());
         let campaign =
             campaign.about(text(described.get_about())).long_about(text(described.get_long_about()));
@@ -182,31 +189,20 @@ impl Subject {
         if let Some(repetition) = self.repetition {
             return self.repeat(repetition, matches);
         }
-        let (options, limit) =
-            (CampaignOptions::from_arg_matches(matches)?, ShrinkTime::from_arg_matches(matches)?);
+        let options = CampaignOptions::from_arg_matches(matches)?;
         let words = [self.choice_words(choice), given(&self.flags(None), matches)].concat();
-        let reports = ReportFiles::from_arg_matches(matches)?;
-        let verbosity = Verbosity::from_arg_matches(matches)?;
-        self.run(Command::Campaign { options, limit, reports, verbosity }, choice, words, matches)
+        self.run(Command::Campaign(options), choice, words, matches)
     }
 
     fn repeat(&self, repetition: Repetition, matches: &ArgMatches) -> Result<ExitCode, clap::Error> {
         let options = Repetition::options(matches)?;
-        let reports = ReportFiles::from_arg_matches(matches)?;
-        Ok(finish(&options.results(&reports), |out| {
+        Ok(finish(&options.results(), |out| {
             let deadline = Deadline::begin(options.time)?;
-            let words = (repetition.record)(matches).map_err(Error::Other)?;
+            let words = (repetition.record)(matches).map_err(Error::of_program)?;
             let flags = self.flags(None).no_binary_name(true).try_get_matches_from(&words);
             let program = flags.and_then(|flags| self.configured(None, words, &flags));
             repetition
-                .run(
-                    &options,
-                    &reports,
-                    matches,
-                    &program.expect("`record` returns valid flags"),
-                    deadline,
-                    out,
-                )
+                .run(&options, matches, &program.expect("`record` returns valid flags"), deadline, out)
                 .map(ExitCode::from)
         }))
     }
@@ -226,7 +222,7 @@ impl Subject {
         words: Vec<String>,
         matches: &ArgMatches,
     ) -> Result<ExitCode, clap::Error> {
-        if let Command::Campaign { options, .. } = &mut command {
+        if let Command::Campaign(options) = &mut command {
             let has_seeds = matches.value_source("seeds") == Some(ValueSource::CommandLine);
             let has_end = has_seeds || options.time.is_some() || options.shard.is_some();
             options.stops_by_default = self.stops_at_first_failure && !has_end;
@@ -263,6 +259,70 @@ impl Subject {
 }
 
 /// Copies only the arguments: the struct of the flags would replace the description of the command by its own.
+///
+/// A command that conflicts with the flags gets none, so that the other commands and the help still work.
 fn with_flags(command: clap::Command, flags: &clap::Command) -> clap::Command {
+    let command = yield_to(flags, command);
+    if shared_flag(&command, flags).is_some() {
+        return command;
+    }
     command.args(flags.get_arguments()).groups(flags.get_groups())
+}
+
+/// A flag that is spelt as an option of `command` is.
+fn shared_flag(command: &clap::Command, flags: &clap::Command) -> Option<String> {
+    let is_option = |name: &&str| command.get_arguments().any(|option| option.get_long() == Some(name));
+    flags.get_arguments().filter_map(Arg::get_long).find(is_option).map(|name| format!("--{name}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use sim_io::Simulation;
+
+    use super::*;
+    use crate::program::{NoFlags, Program, ProgramFlags};
+
+    fn subject<F: ProgramFlags>() -> Subject {
+        let subject = Subject::new(
+            "Program",
+            Selector::Default,
+            Box::new(Program::new(|_: &F| Simulation::new("any"))),
+        );
+        clap::Command::new("program").subcommands(subject.definitions(None)).debug_assert();
+        subject
+    }
+
+    #[test]
+    fn a_flag_with_the_name_of_an_option_is_refused_by_the_commands_that_have_that() {
+        #[derive(Args, Clone, Debug)]
+        struct Own {
+            #[arg(long)]
+            quiet: bool,
+        }
+        assert_eq!(subject::<NoFlags>().conflict_in("campaign"), None);
+        assert_eq!(subject::<Own>().conflict_in("shrink"), None);
+        let conflict = subject::<Own>().conflict_in("campaign").expect("`campaign` has it, too");
+        assert!(conflict.contains("`--quiet` is also an option of `campaign`"), "{conflict}");
+    }
+
+    #[test]
+    fn a_program_keeps_its_own_flags_junit_and_verbose() {
+        #[derive(Args, Clone, Debug)]
+        struct Own {
+            #[arg(long)]
+            junit: bool,
+            #[arg(long)]
+            verbose: bool,
+        }
+        let commands = clap::Command::new("program").subcommands(subject::<Own>().definitions(None));
+        let line = "program campaign --junit --verbose --html r.html --sim-junit r.xml";
+        let matches = commands.try_get_matches_from(line.split(' ')).unwrap();
+
+        let own = Own::from_arg_matches(matches.subcommand().unwrap().1).unwrap();
+        assert!(own.junit && own.verbose);
+        assert_eq!(
+            Command::from_arg_matches(&matches).unwrap().results(),
+            ["r.html", "r.xml"].map(std::path::Path::new)
+        );
+    }
 }

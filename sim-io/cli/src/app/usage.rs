@@ -53,9 +53,10 @@ fn diagnose(error: &clap::Error, commands: &clap::Command) -> Diagnostic {
         let visible = commands.get_subcommands().filter(|command| !command.is_hide_set());
         let names: Vec<_> = visible.map(clap::Command::get_name).collect();
         let cause = format!("missing command: expected one of {}", names.join(", "));
-        return Diagnostic { cause, help: Vec::new() };
+        return Diagnostic::new(cause);
     }
-    Diagnostic { cause: cause(error), help: advice(error) }
+    // The cause can quote the error of a program's own parser.
+    Diagnostic { help: advice(error), ..Diagnostic::with_details(&cause(error)) }
 }
 
 /// Advice for an option whose optional value stands apart, and so is taken for another argument.
@@ -206,7 +207,7 @@ mod tests {
             ("replay x", "invalid value 'x' for '<SEED|FILE.json>': expected a whole number"),
             ("replay 18446744073709551615", "invalid value '18446744073709551615' for '<SEED|FILE.json>'"),
         ] {
-            let Diagnostic { cause: found, help } = refusal(line);
+            let Diagnostic { cause: found, help, .. } = refusal(line);
             assert!(found.starts_with(cause) && !found.contains('\n'), "{line}: {found}");
             assert_eq!(help, [""; 0], "{line}");
         }

@@ -31,7 +31,7 @@ pub fn judge(
     args: &CheckHistoryArgs,
 ) -> Result<Judgement, Error> {
     History { events, source, args }.judge().map_err(|refusal| {
-        Error::Other(match refusal {
+        Error::new(match refusal {
             Refusal::Malformed(error) => {
                 format!("{}:{}: {error}", name(path), events[error.event].line().unwrap_or_default())
             }

@@ -53,7 +53,7 @@ pub fn read(path: &Path, args: &CheckHistoryArgs) -> Result<(Vec<Event>, Source)
             None => text(bytes).and_then(|text| parse(&text)),
         },
     };
-    parsed.map_err(|Malformed { line, what }| Error::Other(format!("{}:{line}: {what}", name(path))))
+    parsed.map_err(|Malformed { line, what }| Error::new(format!("{}:{line}: {what}", name(path))))
 }
 
 #[expect(clippy::disallowed_methods, reason = "histories are real files")]

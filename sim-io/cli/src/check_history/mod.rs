@@ -21,7 +21,7 @@ use std::time::Instant;
 use serde_json::{Value, json};
 use sim_runtime::words::counted;
 
-pub use args::{CheckHistoryArgs, Initial, ModelName};
+pub use args::CheckHistoryArgs;
 use judgement::Judgement;
 
 use crate::files::{Kind, Outputs, write_json, write_text};
@@ -41,7 +41,7 @@ pub fn run(args: &CheckHistoryArgs, out: &mut Out) -> Result<Status, Error> {
     let output = outputs.open(args.result.json.as_deref(), Kind::Result)?;
     let page = outputs.open(args.html.as_deref(), Kind::Page)?;
     if args.files.iter().filter(|path| input::is_stdin(path)).count() > 1 {
-        return Err(Error::Other("standard input (`-`) can be read only once".to_owned()));
+        return Err(Error::new("standard input (`-`) can be read only once"));
     }
     let mut files = Vec::new();
     // The page of the first file that is not linearizable, or else of the first file.
@@ -60,7 +60,7 @@ pub fn run(args: &CheckHistoryArgs, out: &mut Out) -> Result<Status, Error> {
     }
     if let (Some(_), None, Some((_, judgement, _))) = (&page, &drawn, files.first()) {
         let model = judgement.model;
-        return Err(Error::Other(format!("`--html` draws only models of linearizability, not {model}")));
+        return Err(Error::new(format!("`--html` draws only models of linearizability, not {model}")));
     }
     for (path, judgement, wall_ms) in &files {
         judgement.status.note();

@@ -38,7 +38,7 @@ pub(crate) struct CheckDeterminismOptions {
     #[arg(long, value_name = "CAUSE")]
     pub(crate) accept: Vec<KnownCause>,
     /// Only run each seed twice, and compare the runs. By default, each is run 14 times under different conditions.
-    #[arg(id = "later:twice", long = "twice")]
+    #[arg(id = "yielding:twice", long = "twice")]
     is_twice: bool,
     #[command(flatten)]
     hung_after: HungAfter,

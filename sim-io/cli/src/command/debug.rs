@@ -61,7 +61,7 @@ impl DebugOptions {
             _ => Action::Command(self.command),
         };
         let request = Request { host: self.host, process: self.process, at: self.at, action };
-        match simulation.debug(&saved.timeline(), &request).map_err(Error::Other)? {
+        match simulation.debug(&saved.timeline(), &request).map_err(Error::of_program)? {
             Debugged::Left(status) => Ok(status),
             Debugged::Finished(report) => {
                 report::run::print(&self.what, &report, out);

@@ -6,7 +6,6 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, ValueEnum};
 use sim_io::story::{LineKind, LogBound, LogFilter};
 use sim_runner::conclusion::{Ending, Evidence};
-use sim_runtime::marks::HELP;
 use sim_runtime::words::{counted, millis};
 
 use super::options::{Waiting, heading};
@@ -31,31 +30,31 @@ pub(crate) struct LogsOptions {
     #[arg(value_name = "SEED|FILE.json")]
     what: SeedOrFile,
     /// Only the lines of these hosts or services, such as `db-2,client`; faults and the failure stay. May be repeated.
-    #[arg(id = "later:host", long = "host", value_name = "NAME", value_delimiter = ',', help_heading = FILTERS)]
+    #[arg(id = "yielding:host", long = "host", value_name = "NAME", value_delimiter = ',', help_heading = FILTERS)]
     hosts: Vec<String>,
     /// Begin at this virtual time or record, such as 4006.630ms or '#52'.
-    #[arg(id = "later:from", long = "from", value_name = "TIME", value_parser = bound, help_heading = FILTERS)]
+    #[arg(id = "yielding:from", long = "from", value_name = "TIME", value_parser = bound, help_heading = FILTERS)]
     from: Option<LogBound>,
     /// End at this virtual time or record [default: the failure]
-    #[arg(id = "later:until", long = "until", value_name = "TIME", value_parser = bound, help_heading = FILTERS)]
+    #[arg(id = "yielding:until", long = "until", value_name = "TIME", value_parser = bound, help_heading = FILTERS)]
     until: Option<LogBound>,
     /// Begin so long before the failure, or before the end of a run that passes, such as 500ms.
-    #[arg(id = "later:last", long = "last", value_name = "DURATION", value_parser = virtual_time_ns, conflicts_with = "later:from", help_heading = FILTERS)]
+    #[arg(id = "yielding:last", long = "last", value_name = "DURATION", value_parser = virtual_time_ns, conflicts_with = "yielding:from", help_heading = FILTERS)]
     last_ns: Option<u64>,
     /// Go on after the failure, to the end of the run.
-    #[arg(id = "later:all", long = "all", conflicts_with = "later:until", help_heading = FILTERS)]
+    #[arg(id = "yielding:all", long = "all", conflicts_with = "yielding:until", help_heading = FILTERS)]
     is_whole_run: bool,
     /// Only the lines that contain this text, in any case. May be repeated; a line needs one of the texts.
-    #[arg(id = "later:grep", long = "grep", value_name = "TEXT", help_heading = FILTERS)]
+    #[arg(id = "yielding:grep", long = "grep", value_name = "TEXT", help_heading = FILTERS)]
     texts: Vec<String>,
     /// Only these kinds of lines, such as `stderr,exit`. May be repeated.
-    #[arg(id = "later:kind", long = "kind", value_name = "KIND", value_delimiter = ',', value_parser = PossibleValuesParser::new(LineKind::NAMES), help_heading = FILTERS)]
+    #[arg(id = "yielding:kind", long = "kind", value_name = "KIND", value_delimiter = ',', value_parser = PossibleValuesParser::new(LineKind::NAMES), help_heading = FILTERS)]
     kinds: Vec<String>,
     /// Also print the system calls of node processes; the run stays the same.
-    #[arg(id = "later:strace", long = "strace", help_heading = heading::OUTPUT)]
+    #[arg(id = "yielding:strace", long = "strace", help_heading = heading::OUTPUT)]
     has_calls: bool,
     /// Output format.
-    #[arg(id = "later:format", long = "format", value_name = "FORMAT", value_enum, default_value_t, help_heading = heading::OUTPUT)]
+    #[arg(id = "yielding:format", long = "format", value_name = "FORMAT", value_enum, default_value_t, help_heading = heading::OUTPUT)]
     format: LogFormat,
     #[command(flatten)]
     waiting: Waiting,
@@ -90,7 +89,7 @@ impl LogsOptions {
         self.check_bounds()?;
         let (simulation, saved, _) = program.timeline_of(&self.what, &mut Outputs::default())?;
         let timeline = saved.timeline();
-        let filter = self.filter(simulation.nodes_named(&timeline, &self.hosts).map_err(Error::Other)?);
+        let filter = self.filter(simulation.nodes_named(&timeline, &self.hosts).map_err(Error::of_program)?);
         let calls_of = filter.kinds.iter().any(|kind| kind == LineKind::Call.name()) || self.has_calls;
         let (ending, log) = watch::during("logs", || {
             let calls_of = calls_of.then_some(&filter.nodes[..]);
@@ -134,7 +133,7 @@ impl LogsOptions {
             | (Some(LogBound::Record(from)), Some(LogBound::Record(until)))
                 if from > until =>
             {
-                Err(Error::Other(format!("`--from` is after `--until`{HELP}exchange their values")))
+                Err(Error::new("`--from` is after `--until`").with_help("exchange their values"))
             }
             _ => Ok(()),
         }

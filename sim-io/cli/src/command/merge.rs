@@ -193,10 +193,10 @@ impl MergeArgs {
                     "it is a folder: name the results in it, or add `--corpus FOLDER` if it is a corpus";
                 Err(Error::Parts(folder.to_path_buf(), why.to_owned()))
             }
-            (None, Some(_)) => Err(Error::Other(
-                "`--corpus` needs the corpus folders of the shards after their results".to_owned(),
-            )),
-            _ if files.is_empty() => Err(Error::Other("missing results: only folders were given".to_owned())),
+            (None, Some(_)) => {
+                Err(Error::new("`--corpus` needs the corpus folders of the shards after their results"))
+            }
+            _ if files.is_empty() => Err(Error::new("missing results: only folders were given")),
             _ => Ok((folders, files)),
         }
     }

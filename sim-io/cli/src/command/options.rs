@@ -6,11 +6,10 @@ use clap::Args;
 use sim_runner::campaign::Settings;
 use sim_runner::isolation;
 
-/// Begins the id of an option that came after a release, in a command that released programs have. Where such a program has a flag
-/// `--NAME` of its own, the option is spelt `--sim-NAME`.
-const LATER: &str = "later:";
+/// Begins the id of an option whose name a program may well want for a flag of its own. The option is then spelt `--sim-NAME`.
+const YIELDING: &str = "yielding:";
 
-/// Renames the [later](LATER) options of `command` that have the name of one of the program's `flags`.
+/// Renames the [yielding](YIELDING) options of `command` that have the name of one of the program's `flags`.
 pub(crate) fn yield_to(flags: &clap::Command, command: clap::Command) -> clap::Command {
     let is_taken = |name: &str| {
         flags.get_arguments().any(|flag| {
@@ -18,7 +17,7 @@ pub(crate) fn yield_to(flags: &clap::Command, command: clap::Command) -> clap::C
         })
     };
     command.mut_args(|option| match option.get_long() {
-        Some(name) if option.get_id().as_str().starts_with(LATER) && is_taken(name) => {
+        Some(name) if option.get_id().as_str().starts_with(YIELDING) && is_taken(name) => {
             let name = format!("sim-{name}");
             option.long(name)
         }
@@ -31,7 +30,7 @@ pub(crate) fn yield_to(flags: &clap::Command, command: clap::Command) -> clap::C
 #[group(skip)]
 pub(crate) struct HungAfter {
     /// Report a run as hung after this many seconds of real time without progress [default: 20]
-    #[arg(id = "later:hung-after-s", long = "hung-after-s", value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    #[arg(id = "yielding:hung-after-s", long = "hung-after-s", value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub(crate) seconds: Option<u64>,
 }
 
@@ -49,7 +48,7 @@ pub(crate) struct Waiting {
     #[command(flatten)]
     hung_after: HungAfter,
     /// Do not show the state of the nodes while a run takes long.
-    #[arg(id = "later:quiet", long = "quiet", help_heading = heading::OUTPUT)]
+    #[arg(id = "yielding:quiet", long = "quiet", help_heading = heading::OUTPUT)]
     pub(crate) quiet: bool,
 }
 

@@ -4,15 +4,14 @@
 //!   command line ──expect──► "no result" replaces earlier reports ──► the result, or the error that ends the command
 //! ```
 //!
-//! Invariants: however a command ends, no earlier report can be taken for its own. A program that has a flag of one of these names
-//! keeps it, and its commands lack that option.
+//! Invariant: however a command ends, no earlier report can be taken for its own.
 //! Not here: the contents (`report/page.rs`, `report/junit.rs`).
 
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-use clap::{Arg, ArgMatches, Args, FromArgMatches, value_parser};
+use clap::{ArgMatches, Args};
 use sim_io::test_results::NamedResult;
 
 use super::options::heading;
@@ -22,9 +21,8 @@ use crate::files::{Destination, Kind, Outputs, write_text};
 use crate::report::{junit, page};
 use crate::status::{Diagnostic, Error};
 
-/// Ids that no field of a program's flags can have.
-pub(super) const HTML: &str = "report-html";
-pub(super) const JUNIT: &str = "report-junit";
+pub(super) const HTML: &str = "yielding:html";
+pub(super) const JUNIT: &str = "yielding:junit";
 
 const UNFINISHED: &str = "no result: the command was interrupted or killed, or is still running";
 
@@ -50,7 +48,7 @@ pub(crate) fn expect(commands: &clap::Command, args: &[OsString]) {
 /// Puts the error that ends the command into the reports that it has not written.
 pub(crate) fn note_error(error: &Diagnostic) {
     if let Some(files) = take_expected() {
-        files.mark(&format!("no result: {}", error.cause), Destination::has_earlier_output);
+        files.mark(&format!("no result: {}", error.without_help()), Destination::has_earlier_output);
     }
 }
 
@@ -69,53 +67,23 @@ fn value_of<'a>(option: &str, args: &'a [OsString]) -> Option<&'a OsStr> {
 }
 
 /// The paths of the reports.
-#[derive(Clone, Default, Debug)]
+#[derive(Args, Clone, Debug)]
+#[group(skip)]
 pub(crate) struct ReportFiles {
+    /// Write a report as one HTML page: each kind of failure with its seeds and its cause, the checks, and what was not tested.
+    #[arg(id = HTML, long = "html", value_name = "FILE", help_heading = heading::OUTPUT)]
     html: Option<PathBuf>,
+    /// Write the result as JUnit XML, for the test reports of a CI system.
+    #[arg(id = JUNIT, long = "junit", value_name = "FILE", help_heading = heading::OUTPUT)]
     junit: Option<PathBuf>,
 }
 
-/// It is flattened after the flags of the program.
-impl Args for ReportFiles {
-    fn augment_args(mut command: clap::Command) -> clap::Command {
-        for (id, long, help) in [
-            (
-                HTML,
-                "html",
-                "Write a report as one HTML page: each kind of failure with its seeds and its cause, the checks, and what was not tested",
-            ),
-            (JUNIT, "junit", "Write the result as JUnit XML, for the test reports of a CI system"),
-        ] {
-            let is_taken = |flag: &Arg| {
-                flag.get_long() == Some(long) || flag.get_all_aliases().is_some_and(|all| all.contains(&long))
-            };
-            if !command.get_arguments().any(is_taken) {
-                let option = Arg::new(id).long(long).value_name("FILE").value_parser(value_parser!(PathBuf));
-                command = command.arg(option.help(help).help_heading(heading::OUTPUT));
-            }
-        }
-        command
-    }
-
-    fn augment_args_for_update(command: clap::Command) -> clap::Command {
-        Self::augment_args(command)
-    }
-}
-
-impl FromArgMatches for ReportFiles {
-    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let path = |id| matches.try_get_one::<PathBuf>(id).ok().flatten().cloned();
-        Ok(Self { html: path(HTML), junit: path(JUNIT) })
-    }
-
-    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        let Self { html, junit } = Self::from_arg_matches(matches)?;
-        *self = Self { html: html.or(self.html.take()), junit: junit.or(self.junit.take()) };
-        Ok(())
-    }
-}
-
 impl ReportFiles {
+    /// For a command that has only `--junit`.
+    pub(crate) fn of_junit(matches: &ArgMatches) -> Self {
+        Self { html: None, junit: matches.get_one(JUNIT).cloned() }
+    }
+
     /// Those that were given.
     pub(crate) fn paths(&self) -> impl Iterator<Item = &Path> {
         self.html.iter().chain(&self.junit).map(PathBuf::as_path)

@@ -49,12 +49,6 @@ pub(crate) struct ShrinkOptions {
     pub(crate) workers: Workers,
     #[command(flatten)]
     pub(crate) result: ResultFile,
-}
-
-/// A later option of `shrink`. By default there is no limit.
-#[derive(Args, Copy, Clone, Default, Debug)]
-#[group(skip)]
-pub(crate) struct TimeLimit {
     /// End the whole command after about this time, and keep the smallest run so far.
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = USUAL_TIME)]
     time: Option<Duration>,
@@ -75,12 +69,8 @@ impl ShrinkOptions {
     /// # Errors
     /// When the timeline passes, or a file cannot be read or written.
     #[expect(clippy::disallowed_methods, reason = "the duration is real time")]
-    pub(crate) fn run(
-        &self,
-        TimeLimit { time }: TimeLimit,
-        program: &Configured<'_>,
-        out: &mut Out,
-    ) -> Result<Status, Error> {
+    pub(crate) fn run(&self, program: &Configured<'_>, out: &mut Out) -> Result<Status, Error> {
+        let time = self.time;
         let mut deadline = Deadline::begin(time.filter(|time| *time >= SHORTEST_LIMIT))?;
         // An interrupt keeps the best so far, from the beginning.
         let settings = settings(self.workers.jobs, None);
@@ -183,9 +173,9 @@ impl ShrinkOptions {
 
         let what = &self.what;
         let report = report
-            .ok_or_else(|| Error::Other(format!("nothing to shrink: {what} has ended without a verdict")))?;
+            .ok_or_else(|| Error::new(format!("nothing to shrink: {what} has ended without a verdict")))?;
         if start.is_failure() && start.simulator_changed() {
-            return Err(Error::Other(format!(
+            return Err(Error::new(format!(
                 "nothing to shrink: {what} does not fail, but {SIMULATOR_CHANGED}"
             )));
         }

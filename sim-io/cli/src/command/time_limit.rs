@@ -87,6 +87,6 @@ fn end_process() -> ! {
         (cause, Status::NotAPass)
     };
 
-    report_files::note_error(&Diagnostic { cause, help: Vec::new() });
+    report_files::note_error(&Diagnostic::new(cause));
     std::process::exit(status as i32)
 }

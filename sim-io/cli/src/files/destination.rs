@@ -8,11 +8,9 @@ use std::os::windows::io::AsHandle;
 use std::os::{fd::AsFd, unix::fs::MetadataExt};
 use std::path::{Path, PathBuf};
 
-use sim_runtime::marks::HELP;
-
 use super::identity::Identity;
 use super::kind::Kind;
-use crate::out::{data, escaped};
+use crate::out::data;
 use crate::status::Error;
 
 /// Names the summary of a job in GitHub Actions and its relatives. Other commands add to that file.
@@ -94,7 +92,7 @@ impl Destination {
 
 /// The error for an output by which something would be lost.
 pub(super) fn refusal(path: &Path, why: &str, help: &str) -> Error {
-    Error::Other(escaped(&format!("cannot write {}: {why}", path.display())) + HELP + help)
+    Error::new(format!("cannot write {}: {why}", path.display())).with_help(help)
 }
 
 impl Sink {

@@ -38,8 +38,7 @@ pub(crate) mod resume;
 pub(crate) mod corpus_join;
 
 pub(crate) use destination::is_stdout;
-pub use destination::{Destination, check_folder, create, write_json, write_text};
-#[doc(hidden)]
+pub use destination::{Destination, check_folder, write_json, write_text};
 pub use {
     files_read::Tracer,
     identity::resolved,

@@ -97,7 +97,7 @@ impl<P: Part> Parts<P> {
     }
 
     fn advice(&self) -> Option<String> {
-        self.scheduler().map(|scheduler| format!("help: {}", scheduler.advice(&self.remaining(), self.of)))
+        self.scheduler().map(|scheduler| scheduler.advice(&self.remaining(), self.of))
     }
 
     pub(crate) fn check_none_is_missing(&self) -> Result<(), Error> {
@@ -106,10 +106,10 @@ impl<P: Part> Parts<P> {
         let error = match missing.only() {
             Some(number) => Error::Missing(Shard { number, of }),
             None if missing.is_empty() => return Ok(()),
-            None => Error::Other(format!("missing results of shards {} of {of}", missing.notation(None))),
+            None => Error::new(format!("missing results of shards {} of {of}", missing.notation(None))),
         };
         Err(match self.advice() {
-            Some(advice) => Error::Other(format!("{error}\n{advice}")),
+            Some(advice) => error.with_help(advice),
             None => error,
         })
     }
@@ -123,7 +123,7 @@ impl<P: Part> Parts<P> {
                 print_error(&format!("shard {} was stopped after {progress}", part.shard()));
             }
         }
-        print_help(&self.advice().unwrap_or_else(|| format!("help: {}", P::HOW_TO_FINISH)));
+        print_help(&format!("help: {}", self.advice().as_deref().unwrap_or(P::HOW_TO_FINISH)));
     }
 
     pub(crate) fn sum(self) -> P {

@@ -34,7 +34,7 @@ pub(crate) fn earlier(file: &Path, start: &Outcome, direction: Direction) -> Res
             None => "it is the result of `merge`: resume each unfinished shard instead".to_owned(),
         }
     };
-    Err(Error::Other(format!("cannot resume from {}: {why}", file.display())))
+    Err(Error::new(format!("cannot resume from {}: {why}", file.display())))
 }
 
 /// The result of an earlier part and of the seeds that followed it.

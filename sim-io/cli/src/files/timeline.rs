@@ -156,7 +156,7 @@ impl<P> TimelineFile<P> {
 
 impl<P: Parameters> TimelineFile<P> {
     /// A timeline without a result, of the simulation with this name and these flags.
-    pub(crate) fn of(simulation: &str, arguments: &[String], mut timeline: SimulationTimeline<P>) -> Self {
+    pub fn of(simulation: &str, arguments: &[String], mut timeline: SimulationTimeline<P>) -> Self {
         let custom_faults = PlannedCustomFault::take_from(&mut timeline);
         let Timeline { seed, config, plan, overrides } = timeline;
         Self {
@@ -382,9 +382,11 @@ mod tests {
 
     use serde_json::{Value, json};
     use sim_io::Simulation;
+    use sim_io::simulation::erase_timeline;
     use sim_runner::scenario::Scenario;
 
     use super::*;
+    use crate::files::milestones::survey;
 
     fn simulation() -> Simulation {
         let node = |_| async { sim_runtime::time::sleep(Duration::from_millis(5)).await };
@@ -393,8 +395,10 @@ mod tests {
 
     fn saved(seed: u64) -> TimelineFile<()> {
         let simulation = simulation();
-        TimelineFile::new(&simulation, &["--lying".to_owned()], simulation.timeline(seed))
-            .with_outcome(&simulation)
+        let timeline = simulation.timeline(seed);
+        let survey = survey(simulation.core(), &erase_timeline(&timeline));
+        TimelineFile::of(simulation.name(), &["--lying".to_owned()], timeline)
+            .with_report(&survey.report, survey.milestones)
     }
 
     #[test]

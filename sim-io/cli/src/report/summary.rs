@@ -10,7 +10,6 @@ use sim_io::FaultKind;
 use sim_io::checks::OPERATIONS_OK;
 use sim_runner::conclusion::why_open;
 use sim_runtime::check::{CheckRow, Reason};
-use sim_runtime::counter;
 
 use super::checks::{self, Gap};
 use super::{Detail, notes, table};
@@ -21,10 +20,6 @@ use crate::out::{Out, escaped};
 use crate::say;
 use crate::seeds::Seeds;
 use crate::status::Status;
-
-/// A campaign and a replay print the counters whose names begin with this, unless they are 0. They are for events that a user should
-/// know of, and that are no failure.
-pub const NOTE_COUNTER: &str = counter::NOTE;
 
 /// Kinds of faults on one line, unless the user has chosen them by name.
 const FAULTS: usize = 6;

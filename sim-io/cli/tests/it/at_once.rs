@@ -63,7 +63,7 @@ fn command_line() {
             let run = *RUNS.lock().unwrap().entry(seed).and_modify(|runs| *runs += 1).or_insert(1);
             thread::sleep(Duration::from_secs((slow && seed == 1).into()));
             if seed == endless_seed && run >= endless_run {
-                sim_cli::out::print_error("the endless run begins");
+                sim_cli::internal::out::print_error("the endless run begins");
                 thread::sleep(Duration::from_secs(120));
             }
         })
@@ -84,7 +84,7 @@ async fn fail_and_go_on(world: &Handle) {
 
     sim_io::time::sleep(Duration::from_millis(200)).await;
     sim_runtime::status::unwatched(|| {
-        sim_cli::out::print_error("the endless run begins");
+        sim_cli::internal::out::print_error("the endless run begins");
         thread::sleep(Duration::from_secs(120));
     });
 }
@@ -313,7 +313,7 @@ fn with_random_addresses_a_failure_that_repeats_keeps_its_verdict() {
 #[cfg(target_os = "linux")]
 #[test]
 fn a_helper_program_does_not_outlive_its_caller() {
-    let caller = thread::spawn(|| sim_cli::signals::child("sleep").arg("30").spawn());
+    let caller = thread::spawn(|| sim_cli::internal::signals::child("sleep").arg("30").spawn());
     assert_eq!(caller.join().unwrap().unwrap().wait().unwrap().code(), None);
 }
 

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 use std::{env, fs};
 
-use sim_cli::{Program, ProgramFlags, SimulationCommand};
+use sim_cli::{Program, ProgramFlags};
 use sim_io::Simulation;
 use tempfile::tempdir;
 
@@ -30,8 +30,7 @@ fn command_line() {
 pub(crate) fn serve<F: ProgramFlags>(program: &Program<F, ()>) {
     let line = env::var("COMMAND_LINE").unwrap();
     let arguments = line.split(' ').map(Into::into);
-    let status =
-        sim_cli::execute(arguments, SimulationCommand::results, |command, out| command.run(program, out));
+    let status = sim_cli::internal::run_alone(program, &Vec::from_iter(arguments));
     std::process::exit((0..=3).find(|code| ExitCode::from(*code) == status).unwrap().into());
 }
 

@@ -44,7 +44,7 @@ fn simulation(&Flags { fails_once }: &Flags) -> Simulation {
 fn command_line() -> std::process::ExitCode {
     let (line, program) = (env::var("COMMAND_LINE").unwrap(), Program::new(simulation));
     let arguments = line.split(' ').map(Into::into);
-    sim_cli::execute(arguments, sim_cli::Command::results, |command, out| command.run(&program, out))
+    sim_cli::internal::run_alone(&program, &Vec::from_iter(arguments))
 }
 
 /// The output of a command, and the JSON that it writes to `file`.

@@ -159,19 +159,3 @@ fn the_report_of_another_program_is_not_replaced() {
     let text = output("reports", temporary.path(), "campaign --seeds 1 --junit r.xml", 2);
     assert!(text.contains("is not a report of `--junit`"), "{text}");
 }
-
-#[test]
-fn a_program_keeps_its_own_flag_junit_and_all_commands() {
-    use clap::{FromArgMatches, Subcommand};
-    #[derive(clap::Args, Clone, Debug)]
-    struct Own {
-        #[arg(long)]
-        junit: bool,
-    }
-    type Commands = sim_cli::SimulationCommand<Own>;
-    let commands = Commands::augment_subcommands(clap::Command::new("program"));
-    let matches =
-        commands.try_get_matches_from(["program", "campaign", "--junit", "--html", "r.html"]).unwrap();
-    assert!(matches.subcommand().unwrap().1.get_flag("junit"));
-    assert_eq!(Commands::from_arg_matches(&matches).unwrap().results(), [Path::new("r.html")]);
-}

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use sim_cli::app::Forecast;
+use sim_cli::internal::app::Forecast;
 use sim_process::time_shares::{self, Share, cpu_seconds};
 
 use crate::faults;

@@ -8,9 +8,9 @@ use std::time::Duration;
 use clap::Args;
 use faultrun_common::status::explained;
 use faultrun_common::{Programs, assignment};
-use sim_cli::Error;
-use sim_cli::out::{escaped, print_error};
-use sim_cli::seeds::duration;
+use sim_cli::internal::Error;
+use sim_cli::internal::out::{escaped, print_error};
+use sim_cli::internal::seeds::duration;
 use sim_debug::relay;
 use sim_io::fs::DiskConfig;
 use sim_io::time::timeout;
@@ -66,7 +66,7 @@ impl ExecArgs {
     pub(crate) fn run(mut self) -> Result<u8, Error> {
         let folder =
             std::env::current_dir().map_err(|error| Error::System("read the current folder", error))?;
-        let mut programs = Programs::new(&folder, &self.path).map_err(Error::Other)?;
+        let mut programs = Programs::new(&folder, &self.path).map_err(Error::of_program)?;
         let mut environment: Environment = self.env.iter().cloned().collect();
         programs.set_path(&mut environment);
         let working_dir = Path::new(if self.home { HOME } else { CLUSTER_FOLDER });
@@ -147,7 +147,7 @@ fn read_input() -> Result<Vec<u8>, Error> {
         .read_to_end(&mut input)
         .map_err(|error| Error::System("read standard input", error))?;
     if input.len() as u64 > MAX_INPUT_BYTES {
-        return Err(Error::Other(format!("standard input is larger than {} MiB", MAX_INPUT_BYTES >> 20)));
+        return Err(Error::new(format!("standard input is larger than {} MiB", MAX_INPUT_BYTES >> 20)));
     }
     Ok(input)
 }

@@ -5,10 +5,9 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
-use sim_cli::files::resolved;
-use sim_cli::out::{Out, escaped};
-use sim_cli::{Error, Status, say};
-use sim_runtime::marks::HELP;
+use sim_cli::internal::files::resolved;
+use sim_cli::internal::out::{Out, escaped};
+use sim_cli::internal::{Error, Status, say};
 use sim_runtime::words::counted;
 
 use super::scaffold::{self, Language, Learned, Scaffold};
@@ -72,16 +71,16 @@ impl InitArgs {
     pub(crate) fn run(&self, out: &mut Out) -> Result<Status, Error> {
         let outline = match self.example {
             Some(_) => None,
-            None => Outline::of_folder(&resolved(&self.folder)).map_err(Error::Other)?,
+            None => Outline::of_folder(&resolved(&self.folder)).map_err(Error::of_program)?,
         };
         match outline {
             Some(outline) => self.write_scaffold(&outline, out)?,
             None if self.language.is_some() || self.workload.is_some() => {
-                return Err(Error::Other(format!(
-                    "`--language` and `--workload` need a Compose file, and {} has none\
-                     {HELP}name the folder of your compose.yaml, or leave them out to get an example",
+                return Err(Error::new(format!(
+                    "`--language` and `--workload` need a Compose file, and {} has none",
                     self.folder.display()
-                )));
+                ))
+                .with_help("name the folder of your compose.yaml, or leave them out to get an example"));
             }
             None => {
                 let files = self.example.unwrap_or(Example::Store).files();
@@ -94,7 +93,7 @@ impl InitArgs {
 
     fn write_scaffold(&self, outline: &Outline, out: &mut Out) -> Result<(), Error> {
         let scaffold =
-            Scaffold::new(outline, self.language, self.workload.as_deref()).map_err(Error::Other)?;
+            Scaffold::new(outline, self.language, self.workload.as_deref()).map_err(Error::of_program)?;
         if self.language.is_none() && self.workload.is_none() {
             return self.write_requests(&scaffold, out);
         }
@@ -170,10 +169,9 @@ impl InitArgs {
         // A file in a folder of its own needs a new one.
         let mut entries = files.iter().filter_map(|(name, _)| name.split('/').next());
         if let Some(taken) = entries.find(|entry| folder.join(entry).symlink_metadata().is_ok()) {
-            return Err(Error::Other(format!(
-                "{} exists already{HELP}{help}",
-                self.folder.join(taken).display()
-            )));
+            return Err(
+                Error::new(format!("{} exists already", self.folder.join(taken).display())).with_help(help)
+            );
         }
         for (name, text) in files {
             let path = self.folder.join(name);

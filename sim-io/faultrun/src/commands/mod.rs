@@ -15,9 +15,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use clap::Command;
 use faultrun_common::{combine_flags, opened_by};
 use sim_cli::Program;
-use sim_cli::app::{self, App, Conventions, Examples, Forecast, OwnCommand, Selector};
-use sim_cli::files::{Digests, Tracer};
-use sim_cli::out::{escaped, print_error};
+use sim_cli::internal::ProgramExt;
+use sim_cli::internal::app::{self, App, Conventions, Examples, Forecast, OwnCommand, Selector};
+use sim_cli::internal::files::{Digests, Tracer};
+use sim_cli::internal::out::{escaped, print_error};
 use sim_engines::EngineFlags;
 use sim_runtime::marks::HELP;
 use sim_runtime::words::listed;
@@ -158,7 +159,7 @@ const EXAMPLES: Examples = &[
 
 /// Runs the command line and returns the exit status.
 pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
-    sim_cli::watch::describe_steps(&[
+    sim_cli::internal::watch::describe_steps(&[
         ("`prepare`", "running the `prepare` commands"),
         ("first start", "starting the services on empty disks"),
         ("first start of the new version", "starting the new version on empty disks"),

@@ -16,7 +16,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
-use sim_cli::out::escaped;
+use sim_cli::internal::out::escaped;
 use sim_images::{Digest, ImageName, Kind};
 use sim_runtime::marks::HELP;
 

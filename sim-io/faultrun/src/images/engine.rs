@@ -2,8 +2,8 @@
 
 use std::io::ErrorKind;
 
-use sim_cli::native::{Tool, TrustedFolder};
-use sim_cli::out::escaped;
+use sim_cli::internal::native::{Tool, TrustedFolder};
+use sim_cli::internal::out::escaped;
 use sim_images::{Digest, Image, ImageName, Saved};
 
 use super::Fallible;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
-use sim_cli::out::{Out, escaped};
-use sim_cli::{Error, Status, say};
+use sim_cli::internal::out::{Out, escaped};
+use sim_cli::internal::{Error, Status, say};
 use sim_images::{Cache, ImageName};
 use sim_runtime::marks::HELP;
 

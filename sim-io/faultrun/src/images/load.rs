@@ -4,8 +4,8 @@ use std::io::{IsTerminal, stdin};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use sim_cli::out::{Out, escaped};
-use sim_cli::{Error, Status, say};
+use sim_cli::internal::out::{Out, escaped};
+use sim_cli::internal::{Error, Status, say};
 use sim_images::{Cache, ImageName};
 use sim_runtime::marks::HELP;
 

@@ -3,7 +3,7 @@
 use std::io::Read;
 
 use serde_json::Value;
-use sim_cli::out::escaped;
+use sim_cli::internal::out::escaped;
 use sim_images::Digest;
 use sim_runtime::marks::HELP;
 

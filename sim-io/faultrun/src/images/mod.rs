@@ -40,8 +40,8 @@ pub(crate) use stale::warn_of_stale_images;
 /// Text from archives and servers is escaped before it becomes part of an error, so that it cannot pose as advice.
 type Fallible<T> = Result<T, Box<dyn std::error::Error + Send + Sync>>;
 
-fn command_error(error: impl ToString) -> sim_cli::Error {
-    sim_cli::Error::Other(error.to_string())
+fn command_error(error: impl ToString) -> sim_cli::internal::Error {
+    sim_cli::internal::Error::of_program(error.to_string())
 }
 
 /// The first digits of a digest, as Docker shows them.

@@ -3,7 +3,7 @@
 use std::io::Read;
 
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
-use sim_cli::out::print_error;
+use sim_cli::internal::out::print_error;
 
 use super::size::Size;
 

@@ -5,8 +5,8 @@
 use std::env::consts::ARCH;
 
 use clap::Args;
-use sim_cli::out::{Out, escaped, print_error};
-use sim_cli::{Error, Status, say};
+use sim_cli::internal::out::{Out, escaped, print_error};
+use sim_cli::internal::{Error, Status, say};
 use sim_images::{Cache, Image, ImageName};
 
 use super::engine::{self, Local};

@@ -11,8 +11,8 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use sim_cli::files::is_output;
-use sim_cli::out::{escaped, print_error};
+use sim_cli::internal::files::is_output;
+use sim_cli::internal::out::{escaped, print_error};
 use sim_images::{Cache, Digest, Image};
 
 use super::build_context::BuildContext;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use sim_cli::planned;
+use sim_cli::internal::planned;
 use sim_io::{Category, Phase};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;

@@ -44,7 +44,7 @@ pub(super) fn run(main: Paced, explored: &Plan, steps: &Steps) -> Paced {
 
     // A campaign may be under way, and must keep its own handling of signals.
     let completed = steps.unwatched_result(&main.cluster, "pilot run with all collections", |runs| {
-        sim_cli::watch::mention("trying the further collections without faults");
+        sim_cli::internal::watch::mention("trying the further collections without faults");
         pilot(&with(explored.clone()), runs)
     });
 

@@ -14,7 +14,7 @@ use std::time::Duration;
 use faultrun_http::context::study::{Lessons, Study};
 use serde::Deserialize;
 use serde_json::Value;
-use sim_cli::out::print_error;
+use sim_cli::internal::out::print_error;
 use sim_images::{Cache, Tree};
 use sim_io::moments::{ChangeCounts, FileChange, MomentKind, count_changes};
 use sim_io::time::{Instant, sleep, timeout};

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use faultrun_common::status::{last_lines, refused_calls};
 use serde_json::{Value, json};
-use sim_cli::out::print_error;
+use sim_cli::internal::out::print_error;
 use sim_images::{Cache, Tree};
 use sim_io::fs::Side;
 use sim_io::time::timeout;

@@ -16,7 +16,7 @@ use faultrun_http::plan::gaps::{Gap, Topic};
 use faultrun_http::plan::learned::Plan;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use sim_cli::watch;
+use sim_cli::internal::watch;
 use sim_images::{Cache, Tree};
 use sim_runtime::check::Reason;
 

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use serde::{Deserialize, Serialize};
-use sim_cli::app::Repetition;
+use sim_cli::internal::app::Repetition;
 use sim_io::{Category, Scenario};
 use sim_process::tokio_tasks::Test;
 use sim_runner::hang::{Examiner, View};

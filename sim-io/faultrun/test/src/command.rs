@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use sim_cli::native;
+use sim_cli::internal::native;
 use sim_io::Scenario;
 use sim_io::fs::Side;
 use sim_runtime::verdict::{Category, Failure, RunReport};
@@ -139,7 +139,7 @@ fn suite_of(typed: &Step, command: &dyn Fn() -> TestCommand) -> Suite {
     }
 
     let mut busy = BusyTests::default();
-    let suite = sim_cli::watch::renamed("listing the tests", || {
+    let suite = sim_cli::internal::watch::renamed("listing the tests", || {
         loop {
             let survey = Arc::<Mutex<Survey>>::default();
             let suite = Suite::default().with_busy(busy.clone());

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use serde::{Deserialize, Serialize};
-use sim_cli::native::{Tool, TrustedFolder};
+use sim_cli::internal::native::{Tool, TrustedFolder};
 use sim_runtime::rng::hash_name;
 
 const SWITCHES: [&str; 2] = ["race", "trimpath"];

@@ -6,8 +6,8 @@
 
 use std::io;
 
-use sim_cli::app::Repetition;
-use sim_cli::files::read_text;
+use sim_cli::internal::app::Repetition;
+use sim_cli::internal::files::read_text;
 
 use super::recording::Recording;
 use faultrun_common::test_output::has_stopped_early;

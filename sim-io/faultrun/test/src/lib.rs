@@ -38,7 +38,7 @@
 //! | `command` | makes a command ready for its runs |
 //! | `subject` | the flags, and the subject of the command line |
 //!
-//! Not here: counting and printing the failures (`sim_cli::app::Repetition`).
+//! Not here: counting and printing the failures (`sim_cli::internal::app::Repetition`).
 #![expect(clippy::disallowed_methods, reason = "the folder and the environment are real")]
 
 mod variables;

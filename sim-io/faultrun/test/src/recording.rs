@@ -8,10 +8,10 @@ use std::time::SystemTime;
 use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
-use sim_cli::app::Repetition;
-use sim_cli::files::is_output;
-use sim_cli::native::{self, TrustedFolder};
-use sim_cli::out::print_error;
+use sim_cli::internal::app::Repetition;
+use sim_cli::internal::files::is_output;
+use sim_cli::internal::native::{self, TrustedFolder};
+use sim_cli::internal::out::print_error;
 use sim_runtime::rng::hash_bytes;
 
 use super::checkout::root_of;

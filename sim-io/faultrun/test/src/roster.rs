@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use sim_cli::app::Roster;
-use sim_cli::out::print_error;
+use sim_cli::internal::app::Roster;
+use sim_cli::internal::out::print_error;
 use sim_io::test_results::NamedResult;
 use sim_runtime::device::Coverage;
 use sim_runtime::secrets::Secrets;

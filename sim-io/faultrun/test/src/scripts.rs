@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::Path;
 use std::rc::Rc;
 
-use sim_cli::files::read_text;
+use sim_cli::internal::files::read_text;
 use sim_io::Category;
 use sim_process::Process;
 use sim_process::program_tree::{ProgramTree, StartedProgram};
@@ -324,7 +324,7 @@ pub(super) fn report(stopped_script: Option<String>, world: &Handle) {
     let help = format!(
         "give each runner a `faultrun test` of its own; if the script leaves out nothing, add the line `{}` to {}",
         acceptance(CHECK),
-        sim_cli::app::Repetition::KNOWN_FILE,
+        sim_cli::internal::app::Repetition::KNOWN_FILE,
     );
     check.undecided(Reason::Incomplete, Why::with_help(text, help));
 }

@@ -13,7 +13,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use sim_cli::app::OwnLine;
+use sim_cli::internal::app::OwnLine;
 use sim_runtime::secrets::Secrets;
 use sim_runtime::status;
 use sim_runtime::words::{escaped, without_numbers};

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use sim_cli::app::Repetition;
+use sim_cli::internal::app::Repetition;
 use sim_io::circumstances::{Current, Selection};
 use sim_io::fs::DiskConfig;
 use sim_io::time::sleep;

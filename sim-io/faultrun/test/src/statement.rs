@@ -5,7 +5,7 @@
 use std::fs;
 use std::path::{Component, Path};
 
-use sim_cli::app::OwnLine;
+use sim_cli::internal::app::OwnLine;
 use sim_runtime::status;
 
 /// A signature quotes so much of a statement, and of a message.

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use sim_cli::Program;
-use sim_cli::app::{Conventions, Kept, KeptFlags, Repetition, Roster, Selector, Subject};
-use sim_cli::files::Tracer;
-use sim_cli::out::{escaped, print_error};
+use sim_cli::internal::ProgramExt;
+use sim_cli::internal::app::{Conventions, Kept, KeptFlags, Repetition, Roster, Selector, Subject};
+use sim_cli::internal::files::Tracer;
+use sim_cli::internal::out::{escaped, print_error};
 use sim_io::Simulation;
 use sim_io::circumstances::LONGEST_DELAY;
 use sim_io::holds::HOLD_THREADS;
@@ -48,7 +49,7 @@ struct Settings {
 }
 
 fn max_delay(text: &str) -> Result<Duration, String> {
-    let delay = sim_cli::seeds::duration(text)?;
+    let delay = sim_cli::internal::seeds::duration(text)?;
     if delay > LONGEST_DELAY { Err(format!("must be at most {LONGEST_DELAY:?}")) } else { Ok(delay) }
 }
 

@@ -7,7 +7,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use sim_binary::Elf;
-use sim_cli::out::escaped;
+use sim_cli::internal::out::escaped;
 use sim_process::tokio_tasks::is_tool;
 use sim_runtime::marks::HELP;
 use sim_runtime::words::counted;

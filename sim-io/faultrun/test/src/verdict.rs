@@ -1,6 +1,6 @@
 //! The failures of a command, from its exit and its output.
 
-use sim_cli::app::Repetition;
+use sim_cli::internal::app::Repetition;
 use sim_io::Category;
 use sim_process::ProcessError;
 use sim_runtime::details::{Details, UNKNOWN_CAUSE};

@@ -1,4 +1,4 @@
-//! A lint: the product starts programs outside the simulation only through `sim_cli::native`.
+//! A lint: the product starts programs outside the simulation only through `sim_cli::internal::native`.
 //!
 //! Clippy's `disallowed_methods` cannot do this. The modules that read real files switch it off as a whole.
 
@@ -62,7 +62,7 @@ fn only_one_function_starts_tools() {
     }
 
     starting.sort();
-    assert_eq!(starting, MAY_START, "start a program with `sim_cli::native::Tool`");
+    assert_eq!(starting, MAY_START, "start a program with `sim_cli::internal::native::Tool`");
 }
 
 #[test]

@@ -29,11 +29,10 @@ use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 use sim_runtime::waiting_loops;
 
-pub(crate) use options::{CampaignOptions, ShrinkTime, Verbosity};
+pub(crate) use options::CampaignOptions;
 
 use super::finds::Finds;
 use super::options::HungAfter;
-use super::report_files::ReportFiles;
 use super::shrinking;
 use super::time_limit::Deadline;
 use crate::configured::Configured;
@@ -65,25 +64,22 @@ use stop::StopCondition;
 /// When a file cannot be written, or signal handlers cannot be installed.
 pub(crate) fn run(
     options: &CampaignOptions,
-    ShrinkTime { shrink_time }: ShrinkTime,
-    report_files: &ReportFiles,
-    verbosity: Verbosity,
     program: &Configured<'_>,
     out: &mut Out,
 ) -> Result<Status, Error> {
     // For all runs, also those that prepare the simulation. The default leaves the limit to `SIM_HUNG_AFTER`.
     HungAfter { seconds: Some(options.hung_after_s).filter(|seconds| *seconds != 20) }.apply();
     watch::set_quiet(options.quiet);
-    watch::set_verbose(verbosity.is_verbose);
+    watch::set_verbose(options.is_verbose);
     let mut outputs = Outputs::default();
     // It may be the file of `--resume-from`, since the new result contains the earlier one.
     let file = outputs.open(options.result.json.as_deref(), Kind::Result)?;
     let summary_file = outputs.open(options.summary.as_deref(), Kind::Summary)?;
-    let reports = report_files.open(&mut outputs)?;
+    let reports = options.reports.open(&mut outputs)?;
     if options.shrink || options.corpus.is_some() {
         outputs.reserve(&failure_folder(options))?;
     }
-    report_files.create_unfinished();
+    options.reports.create_unfinished();
     let mut deadline = Deadline::begin(options.time)?;
     // Each of the two may make whole runs.
     let prepared = watch::before_seeds(|| {
@@ -102,7 +98,6 @@ pub(crate) fn run(
         project: forecast.project.clone(),
         first_lap: forecast.first_lap,
         first_seeds: forecast.first_seeds.clone(),
-        shrink_time,
         ..campaign
     };
     let earlier = campaign.earlier()?;
@@ -112,7 +107,7 @@ pub(crate) fn run(
     if options.shrink {
         check_folder(&failure_folder(options))?;
     }
-    let detail = Detail::new(options.quiet, verbosity.is_verbose || options.coverage);
+    let detail = Detail::new(options.quiet, options.is_verbose || options.coverage);
     let announced = match detail {
         Detail::Quiet => Announced::default(),
         _ => watch::before_seeds(|| campaign.announce(&forecast, done, detail)),
@@ -140,7 +135,7 @@ pub(crate) fn run(
     if options.shrink {
         campaign.shrink_failures(&summary, &mut outcome, out)?;
     }
-    if let Some(account) = forecast.account.take().filter(|_| verbosity.is_verbose) {
+    if let Some(account) = forecast.account.take().filter(|_| options.is_verbose) {
         account().iter().for_each(|line| print_error(&escaped(line)));
     }
     if options.coverage {
@@ -185,8 +180,6 @@ struct Campaign<'a> {
     project: Option<String>,
     first_lap: u64,
     first_seeds: Vec<u64>,
-    /// The time for each kind of failure.
-    shrink_time: Option<Duration>,
     /// False if the announcement has said that it cannot.
     can_pass: bool,
     /// The arguments of `test`, if the campaign is that command.
@@ -216,7 +209,6 @@ impl<'a> Campaign<'a> {
             project: None,
             first_lap: 0,
             first_seeds: Vec::new(),
-            shrink_time: None,
             can_pass: true,
             test_arguments: None,
             failures_so_far: |_| Vec::new(),
@@ -301,7 +293,7 @@ impl<'a> Campaign<'a> {
         let time = self.options.time.unwrap_or_default();
 
         if self.options.shrink {
-            (time / 2).min(self.shrink_time.unwrap_or(time).saturating_mul(USUAL_KINDS))
+            (time / 2).min(self.options.shrink_time.unwrap_or(time).saturating_mul(USUAL_KINDS))
         } else if self.options.corpus.is_some() || self.test_arguments.is_some() {
             (time / 4).min(LONGEST_SAVING)
         } else {
@@ -465,7 +457,7 @@ impl<'a> Campaign<'a> {
                 simulation,
                 (origin, &simulation.timeline(run.seed)),
                 &settings,
-                self.shrink_time,
+                self.options.shrink_time,
                 shrinking::Target::Beside(&file),
                 options.quiet,
                 out,

@@ -68,29 +68,25 @@ pub(crate) struct CampaignOptions {
     /// report all of them. `--json` may name the same file.
     #[arg(long, value_name = "FILE", help_heading = heading::MACHINES)]
     pub(super) resume_from: Option<PathBuf>,
+    /// With `--shrink`: the time for each kind of failure; after it, the smallest run so far is kept.
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = USUAL_TIME, requires = "shrink", help_heading = heading::FAILURES)]
+    pub(super) shrink_time: Option<Duration>,
+    #[command(flatten)]
+    pub(crate) reports: ReportFiles,
+    /// Also print what each check requires, the totals of faults and operations, where the CPU time went, and the processes of a slow run.
+    #[arg(id = "yielding:verbose", long = "verbose", conflicts_with = "quiet", help_heading = heading::OUTPUT)]
+    pub(super) is_verbose: bool,
 }
 
 impl CampaignOptions {
     /// The files for its results.
-    pub(crate) fn results<'a>(&'a self, reports: &'a ReportFiles) -> Vec<&'a Path> {
-        self.result.json.iter().chain(&self.summary).map(PathBuf::as_path).chain(reports.paths()).collect()
+    pub(crate) fn results(&self) -> Vec<&Path> {
+        self.result
+            .json
+            .iter()
+            .chain(&self.summary)
+            .map(PathBuf::as_path)
+            .chain(self.reports.paths())
+            .collect()
     }
-}
-
-/// A later option of `campaign`. By default there is no limit.
-#[derive(Args, Copy, Clone, Default, Debug)]
-#[group(skip)]
-pub(crate) struct ShrinkTime {
-    /// With `--shrink`: the time for each kind of failure; after it, the smallest run so far is kept.
-    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = USUAL_TIME, requires = "shrink", help_heading = heading::FAILURES)]
-    pub(super) shrink_time: Option<Duration>,
-}
-
-/// An option of our own commands only, since many programs have a `--verbose` of their own.
-#[derive(Args, Copy, Clone, Default, Debug)]
-#[group(skip)]
-pub(crate) struct Verbosity {
-    /// Also print what each check requires, the totals of faults and operations, where the CPU time went, and the processes of a slow run.
-    #[arg(long = "verbose", conflicts_with = "quiet", help_heading = heading::OUTPUT)]
-    pub(super) is_verbose: bool,
 }

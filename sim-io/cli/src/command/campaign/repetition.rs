@@ -127,7 +127,6 @@ impl Repetition {
     /// The property of a run whose command does not start.
     pub const START: &str = "start";
     /// The property of a test that has used up its work before the search, and that no seed runs. It has no timeline.
-    #[doc(hidden)]
     pub const LEFT_OUT: &str = "work limit in the first run";
 
     /// Adds the options to `command`.
@@ -148,14 +147,14 @@ impl Repetition {
         let words = given(&Self::with_search_options(clap::Command::new("options")), matches);
         let all = CampaignOptions::augment_args(clap::Command::new("campaign").no_binary_name(true));
         let options = CampaignOptions::from_arg_matches(&all.try_get_matches_from(words)?)?;
-        Ok(CampaignOptions { seeds: matches.get_one("seeds").cloned().expect("it has a default"), ..options })
+        let seeds = matches.get_one("seeds").cloned().expect("it has a default");
+        Ok(CampaignOptions { seeds, reports: ReportFiles::of_junit(matches), ..options })
     }
 
     /// `program` has the flags from `record`.
     pub(crate) fn run(
         self,
         options: &CampaignOptions,
-        report_files: &ReportFiles,
         matches: &ArgMatches,
         program: &Configured<'_>,
         mut deadline: Deadline,
@@ -166,7 +165,7 @@ impl Repetition {
         watch::set_quiet(options.quiet);
         let mut outputs = Outputs::default();
         let file = outputs.open(options.result.json.as_deref(), Kind::Result)?;
-        let reports = report_files.open(&mut outputs)?;
+        let reports = options.reports.open(&mut outputs)?;
         let running_tests = self.running_tests;
         time_limit::explain_late_start(Box::new(move || {
             closing::running_tests_note(&[UNDISTURBED_SEED], running_tests)
@@ -177,7 +176,7 @@ impl Repetition {
         campaign.failures_so_far = self.failures_so_far;
         campaign.finished_run = self.finished_run;
         let corpus = campaign.read_corpus(program)?;
-        report_files.create_unfinished();
+        options.reports.create_unfinished();
         // They are long, and each failed run would repeat them.
         campaign.origin.arguments.clear();
         signals::install(&campaign.settings.stop)?;
@@ -190,7 +189,7 @@ impl Repetition {
         };
         deadline.end_preparation();
         let corpus = campaign.run_corpus(corpus)?;
-        (self.begin_roster)(report_files.paths().next().is_some());
+        (self.begin_roster)(options.reports.paths().next().is_some());
         let (summary, outcome) = campaign.run_seeds(0, &[], None, Some(&mut is_enough));
         let roster =
             (self.finish_roster)(matches, &Vec::from_iter(tally.seeds.iter().copied()), &outcome.coverage);

@@ -23,7 +23,6 @@ use sim_io::simulation::{Core, CoreTimeline};
 use sim_io::story::{LineKind, Log, Tape};
 use sim_runner::isolation::as_repeat;
 use sim_runtime::NodeId;
-use sim_runtime::marks::HELP;
 use sim_runtime::trace::{Down, NodeDown, NodeUp, Record};
 use sim_runtime::words::millis;
 
@@ -71,9 +70,7 @@ impl ExportArgs {
         match fs::read_dir(resolved(folder)).map(|mut entries| entries.next().is_some()) {
             Ok(true) => {
                 let cause = format!("cannot export to {}: the folder is not empty", folder.display());
-                return Err(Error::Other(
-                    escaped(&cause) + HELP + "name a new folder, or remove this one first",
-                ));
+                return Err(Error::new(cause).with_help("name a new folder, or remove this one first"));
             }
             Err(error) if error.kind() != ErrorKind::NotFound => {
                 return Err(Error::Write(folder.clone(), error));

@@ -21,8 +21,8 @@ use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
 pub(super) use export::virtual_time_ns;
-pub use options::StoryFormat;
-pub(crate) use options::{ReplayExtras, ReplayOptions};
+pub(crate) use options::ReplayOptions;
+pub(crate) use options::StoryFormat;
 
 use super::finds;
 use super::recurrence::Stored;
@@ -44,12 +44,8 @@ use crate::{native, say, watch};
 ///
 /// # Errors
 /// When a file cannot be read or written, or flags contradict a file.
-pub(crate) fn run(
-    options: &ReplayOptions,
-    ReplayExtras { export, nearby, waiting }: &ReplayExtras,
-    program: &Configured<'_>,
-    out: &mut Out,
-) -> Result<Status, Error> {
+pub(crate) fn run(options: &ReplayOptions, program: &Configured<'_>, out: &mut Out) -> Result<Status, Error> {
+    let ReplayOptions { export, nearby, waiting, .. } = options;
     waiting.apply();
     let (what, mut outputs) = (&options.what, Outputs::default());
     let file = outputs.open(options.result.json.as_deref(), Kind::Result)?;

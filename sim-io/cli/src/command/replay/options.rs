@@ -45,12 +45,6 @@ pub(crate) struct ReplayOptions {
     pub(crate) plan: bool,
     #[command(flatten)]
     pub(crate) result: ResultFile,
-}
-
-/// The later options of `replay`.
-#[derive(Args, Clone, Default, Debug)]
-#[group(skip)]
-pub(crate) struct ReplayExtras {
     #[command(flatten)]
     pub(super) export: ExportArgs,
     #[command(flatten)]

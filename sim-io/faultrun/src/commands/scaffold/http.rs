@@ -6,7 +6,7 @@ use faultrun_http::openapi;
 use faultrun_http::plan::request::{Body, ID, MARKER, Method, NUMBER, Request, UUID, VALUE};
 use faultrun_http::plan::{Api, Candidate, ProjectDocument};
 use serde_json::{Value, json};
-use sim_cli::out::escaped;
+use sim_cli::internal::out::escaped;
 
 use super::learned::Learned;
 use crate::file::{ServiceOutline, yaml_text};

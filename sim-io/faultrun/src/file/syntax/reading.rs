@@ -105,7 +105,7 @@ impl Reading {
         }
         self.inputs.borrow_mut().insert(file.to_owned());
         // The caller reports other encodings.
-        let bytes = sim_cli::files::decode(&bytes).map_or(bytes, String::into_bytes);
+        let bytes = sim_cli::internal::files::decode(&bytes).map_or(bytes, String::into_bytes);
         if bytes.contains(&0) { Err(error(&NOT_TEXT)) } else { Ok(bytes) }
     }
 

@@ -8,8 +8,8 @@ use std::{env, fs};
 
 use docker_credential::{CredentialRetrievalError as Error, DockerCredential};
 use serde_json::{Value, json};
-use sim_cli::native::{Tool, TrustedFolder};
-use sim_cli::out::escaped;
+use sim_cli::internal::native::{Tool, TrustedFolder};
+use sim_cli::internal::out::escaped;
 use sim_images::ImageName;
 
 /// The key under which Docker stores the credentials of its default registry.

@@ -10,7 +10,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 use std::{env, thread};
 
-use sim_cli::out::{escaped, print_error};
+use sim_cli::internal::out::{escaped, print_error};
 use sim_runtime::marks::HELP;
 use ureq::http::{Response, Uri};
 use ureq::unversioned::resolver::DefaultResolver;

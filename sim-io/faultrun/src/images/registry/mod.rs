@@ -12,7 +12,7 @@ mod tests;
 use std::cell::{OnceCell, RefCell};
 use std::io::{self, ErrorKind, Read};
 
-use sim_cli::out::escaped;
+use sim_cli::internal::out::escaped;
 use sim_images::ImageName;
 use ureq::http::{Response, StatusCode};
 use ureq::{Body, BodyReader};

@@ -15,7 +15,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
-use sim_cli::out::{escaped, print_error};
+use sim_cli::internal::out::{escaped, print_error};
 
 /// The bundles of Debian and Alpine, Fedora, and SUSE, and that of macOS and the BSDs.
 const SYSTEM_BUNDLES: [&str; 4] = [

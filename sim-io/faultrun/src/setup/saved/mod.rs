@@ -21,7 +21,7 @@ use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
 use serde_json::{Value, json};
-use sim_cli::watch;
+use sim_cli::internal::watch;
 use sim_images::{Cache, Digest, Saved, Tree};
 use sim_runtime::rng::{hash_name, mix};
 use sim_runtime::verdict::{Category, RunReport};

@@ -16,7 +16,7 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
-use sim_cli::native::{Tool, TrustedFolder};
+use sim_cli::internal::native::{Tool, TrustedFolder};
 use sim_runtime::marks::HELP;
 
 use super::Step;

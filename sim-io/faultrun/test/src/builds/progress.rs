@@ -45,7 +45,9 @@ pub(super) fn wait_for(mut tool: Child, step: &str) -> io::Result<Output> {
 
             if Instant::now() >= due {
                 let seconds = began.elapsed().as_secs();
-                sim_cli::watch::mention(&format!("{step}: still running after {seconds} s{latest}"));
+                sim_cli::internal::watch::mention(&format!(
+                    "{step}: still running after {seconds} s{latest}"
+                ));
                 pause = (pause * 2).clamp(SHORTEST_PAUSE, LONGEST_PAUSE.max(pause));
                 due = Instant::now() + pause;
             }

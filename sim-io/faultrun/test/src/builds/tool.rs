@@ -3,7 +3,7 @@
 use std::io::IsTerminal;
 use std::process::Stdio;
 
-use sim_cli::native::{Tool, TrustedFolder};
+use sim_cli::internal::native::{Tool, TrustedFolder};
 
 use super::progress;
 
@@ -28,7 +28,7 @@ pub(super) fn capture(command: &mut Tool, folder: &TrustedFolder) -> Result<Prin
     const STEP: &str = "building the tests";
     let name = command.name();
 
-    let output = sim_cli::watch::renamed(STEP, || progress::wait_for(command.start(folder)?, STEP))
+    let output = sim_cli::internal::watch::renamed(STEP, || progress::wait_for(command.start(folder)?, STEP))
         .map_err(|error| format!("cannot start `{name}` to build the tests: {error}"))?;
     let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
     let stderr = String::from_utf8_lossy(&output.stderr).into_owned();

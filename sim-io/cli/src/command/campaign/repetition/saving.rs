@@ -116,7 +116,7 @@ impl<'a> Saver<'a> {
     fn kept(&self, failure: &Failure) -> Result<Kept, Error> {
         let Configured { definition, words, .. } = self.program;
         let matches = definition.clone().no_binary_name(true).try_get_matches_from(words);
-        (self.keep)(&matches.expect("they were parsed"), failure).map_err(Error::Other)
+        (self.keep)(&matches.expect("they were parsed"), failure).map_err(Error::of_program)
     }
 
     fn save(&mut self, source: Source<'_>, failure: &Failure, has_ended: bool) -> Result<PathBuf, Error> {
@@ -147,7 +147,7 @@ impl<'a> Saver<'a> {
     fn simulation(&mut self, flags: &Words) -> Result<Core, Error> {
         if !self.simulations.contains_key(flags) {
             let program = self.program.with_flags(flags).expect("`keep` returns valid flags");
-            self.simulations.insert(flags.clone(), program.recipe.build().map_err(Error::Other)?);
+            self.simulations.insert(flags.clone(), program.recipe.build().map_err(Error::of_program)?);
         }
         Ok(self.simulations[flags].clone())
     }

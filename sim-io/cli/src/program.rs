@@ -9,16 +9,16 @@
 
 use std::fmt::{self, Debug};
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use clap::{ArgMatches, Args, FromArgMatches};
 use sim_io::simulation::{Core, Parameters, Simulation, erase_timeline};
 
-use crate::configured::{AnyProgram, Configured, GivenDefaults, Recipe, given};
-use crate::conventions::Conventions;
+use crate::configured::{AnyProgram, Recipe, given};
 use crate::files::files_read::Tracer;
 use crate::files::inputs::Digests;
 use crate::files::timeline::{CoreFile, TimelineFile};
-use crate::status::{Error, Unreadable};
+use crate::status::Unreadable;
 
 /// Flags of a program: any struct with `#[derive(clap::Args, Clone, Debug)]`.
 pub trait ProgramFlags: Args + Clone + Debug + Send + Sync + 'static {}
@@ -64,26 +64,28 @@ impl<F: Args> Args for Flags<F> {
 }
 
 /// Builds the simulation for some flags, or says why it cannot.
-type Build<F, P> = Box<dyn Fn(&F) -> Result<Simulation<P>, String> + Send + Sync>;
+type Build<F, P> = Arc<dyn Fn(&F) -> Result<Simulation<P>, String> + Send + Sync>;
 
 /// Names the files that the simulation for some flags depends on.
-type InputPaths<F> = Box<dyn Fn(&F) -> Vec<PathBuf> + Send + Sync>;
+type InputPaths<F> = Arc<dyn Fn(&F) -> Vec<PathBuf> + Send + Sync>;
 
-/// See [`Program::running_executables`].
+/// See [`ProgramExt::running_executables`].
+#[derive(Clone)]
 struct Executables<F> {
     images: ImageDigests<F>,
     recall_images: fn(&mut F, Digests),
     tracer: TracerOf<F>,
 }
 
-type ImageDigests<F> = Box<dyn Fn(&F) -> Digests + Send + Sync>;
+type ImageDigests<F> = Arc<dyn Fn(&F) -> Digests + Send + Sync>;
 
-type TracerOf<F> = Box<dyn Fn(&F) -> Option<Tracer> + Send + Sync>;
+type TracerOf<F> = Arc<dyn Fn(&F) -> Option<Tracer> + Send + Sync>;
 
 /// Reads the text of a timeline file of format 1.
 type Migration<P> = fn(&str) -> Result<TimelineFile<P>, Unreadable>;
 
-/// A program under test.
+/// A program under test, for [`run_program`](crate::run_program).
+#[derive(Clone)]
 pub struct Program<F, P> {
     build: Build<F, P>,
     inputs: InputPaths<F>,
@@ -109,9 +111,9 @@ impl<F: ProgramFlags, P: Parameters> Program<F, P> {
     /// that begin with `help: `.
     pub fn try_new(simulation: impl Fn(&F) -> Result<Simulation<P>, String> + Send + Sync + 'static) -> Self {
         Self {
-            build: Box::new(simulation),
-            inputs: Box::new(|_| Vec::new()),
-            secrets: Box::new(|_| Vec::new()),
+            build: Arc::new(simulation),
+            inputs: Arc::new(|_| Vec::new()),
+            secrets: Arc::new(|_| Vec::new()),
             executables: None,
             migration: None,
         }
@@ -121,69 +123,52 @@ impl<F: ProgramFlags, P: Parameters> Program<F, P> {
     /// checksums, and `replay` says which have changed. `paths` is called after the simulation was built.
     #[must_use]
     pub fn with_inputs(self, paths: impl Fn(&F) -> Vec<PathBuf> + Send + Sync + 'static) -> Self {
-        Self { inputs: Box::new(paths), ..self }
+        Self { inputs: Arc::new(paths), ..self }
     }
+}
 
+/// The settings of a [`Program`] that only `faultrun` and `raft-sim` need.
+pub trait ProgramExt<F, P> {
     /// Names the inputs that may hold secrets: files, or anything else by a name such as `$PASSWORD`. Timeline files then record
     /// neither their checksums nor the evidence of a failure, which can quote them.
-    #[doc(hidden)]
     #[must_use]
-    pub fn with_secrets(self, names: impl Fn(&F) -> Vec<PathBuf> + Send + Sync + 'static) -> Self {
-        Self { secrets: Box::new(names), ..self }
-    }
+    fn with_secrets(self, names: impl Fn(&F) -> Vec<PathBuf> + Send + Sync + 'static) -> Self;
 
     /// Says that the nodes run executables. Timeline files then record the processor, the names and digests of `images`, and
     /// the files that the `tracer` sees. `recall_images` adds the images of a timeline file to its flags.
-    #[doc(hidden)]
     #[must_use]
-    pub fn running_executables(
+    fn running_executables(
+        self,
+        images: impl Fn(&F) -> Digests + Send + Sync + 'static,
+        recall_images: fn(&mut F, Digests),
+        tracer: impl Fn(&F) -> Option<Tracer> + Send + Sync + 'static,
+    ) -> Self;
+
+    /// Reads timeline files of format 1, whose configuration belongs to one program, with `migration`.
+    #[must_use]
+    fn with_migration(self, migration: Migration<P>) -> Self;
+}
+
+impl<F, P> ProgramExt<F, P> for Program<F, P> {
+    fn with_secrets(self, names: impl Fn(&F) -> Vec<PathBuf> + Send + Sync + 'static) -> Self {
+        Self { secrets: Arc::new(names), ..self }
+    }
+
+    fn running_executables(
         self,
         images: impl Fn(&F) -> Digests + Send + Sync + 'static,
         recall_images: fn(&mut F, Digests),
         tracer: impl Fn(&F) -> Option<Tracer> + Send + Sync + 'static,
     ) -> Self {
-        let executables = Executables { images: Box::new(images), recall_images, tracer: Box::new(tracer) };
+        let executables = Executables { images: Arc::new(images), recall_images, tracer: Arc::new(tracer) };
         Self { executables: Some(executables), ..self }
     }
 
-    /// Reads timeline files of format 1, whose configuration belongs to one program, with `migration`.
-    #[must_use]
-    pub fn with_migration(self, migration: Migration<P>) -> Self {
+    fn with_migration(self, migration: Migration<P>) -> Self {
         Self { migration: Some(migration), ..self }
-    }
-
-    /// The simulation with these flags.
-    ///
-    /// # Panics
-    /// If the function given to [`Program::try_new`] fails; [`Program::try_simulation`] returns its error.
-    pub fn simulation(&self, flags: &Flags<F>) -> Simulation<P> {
-        self.try_simulation(flags).unwrap_or_else(|error| panic!("{error}"))
-    }
-
-    /// The simulation with these flags.
-    ///
-    /// # Errors
-    /// [`Error::Other`] with the message of the function given to [`Program::try_new`].
-    pub fn try_simulation(&self, flags: &Flags<F>) -> Result<Simulation<P>, Error> {
-        (self.build)(&flags.values).map_err(Error::Other)
-    }
-
-    /// The program with these flags, for a command.
-    pub(super) fn configured(&self, flags: &Flags<F>) -> Configured<'_> {
-        Configured {
-            program: self,
-            definition: definition::<F>(),
-            recipe: Box::new(TypedRecipe { program: self, values: flags.values.clone() }),
-            words: flags.words.clone(),
-            // `Flags` is released without them.
-            defaults: GivenDefaults::default(),
-            preparation: None,
-            conventions: Conventions::RUST,
-        }
     }
 }
 
-#[doc(hidden)]
 impl<F: ProgramFlags, P: Parameters> AnyProgram for Program<F, P> {
     fn add_flags(&self, command: clap::Command) -> clap::Command {
         F::augment_args(command)

@@ -2,7 +2,6 @@
 //!
 //! ```text
 //!   --protocol, or that of a timeline file ──► Raft, Paxos, HotStuff ──► commands for any program, `mutants`
-//!                                          └──► engine ──► commands for any program
 //! ```
 
 use std::ffi::OsString;
@@ -11,8 +10,9 @@ use std::process::ExitCode;
 use clap::builder::PossibleValue;
 use clap::{Arg, Args, Command};
 use sim_cli::Program;
-use sim_cli::internal::ProgramExt;
 use sim_cli::internal::app::{App, Examples, OwnCommand, Selector, Subject};
+use sim_cli::internal::out::print_error;
+use sim_cli::internal::{ProgramExt, Status};
 use sim_io::Simulation;
 use sim_io::byzantine::{Behaviour, Traitors};
 
@@ -101,12 +101,25 @@ const EXAMPLES: Examples = &[
         "check-history",
         "# Check a history that Jepsen has recorded\nraft-sim check-history history.edn --model set",
     ),
-    ("engine", "# Test SQLite with 200 seeds\nraft-sim engine --driver sqlite --seeds 200"),
 ];
 
 /// Runs the command line and returns the exit status.
 pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
-    app().run(&args.into_iter().collect::<Vec<_>>())
+    let args = Vec::from_iter(args);
+    if asks_for_engine(&args) {
+        print_error(
+            "error: raft-sim does not test storage engines: `faultrun engine` does, with the same options",
+        );
+        return Status::Unusable.into();
+    }
+    app().run(&args)
+}
+
+/// Stored results and users' scripts have such command lines.
+fn asks_for_engine(args: &[OsString]) -> bool {
+    let has_flag =
+        args.windows(2).any(|pair| pair == ["--protocol", "engine"] || pair[1] == "--protocol=engine");
+    has_flag || args.get(1).is_some_and(|command| command == "engine")
 }
 
 /// The command line, for the test that writes its page of the manual.
@@ -118,8 +131,6 @@ pub fn app() -> App {
         raft(),
         example::<Paxos>("Paxos", "Multi-decree Paxos"),
         example::<HotStuff>("HotStuff", "Two-chain HotStuff, with replicas that lie"),
-        #[cfg(feature = "guard")]
-        engine(),
     ];
     let help =
         "Protocol to test; each has its own options, such as --traitors in `--protocol hotstuff --help`";
@@ -143,13 +154,4 @@ fn example<E: Example>(title: &'static str, help: &'static str) -> Subject {
         example.check().map(|()| premises.apply(example.simulation(*mutant)))
     });
     Subject::new(title, named(E::NAME, help), Box::new(program)).command(example::command::<E>())
-}
-
-#[cfg(feature = "guard")]
-fn engine() -> Subject {
-    let about = "Test a storage engine with power losses, up to the first failure, and explain that";
-    let details = "The other commands test an engine, too, if they have `--protocol engine`.";
-    let program = Program::new(sim_engines::EngineFlags::simulation);
-    Subject::new("Storage engines", named("engine", "A storage engine behind a driver"), Box::new(program))
-        .quick_command(Command::new("engine").about(about).long_about(format!("{about}.\n\n{details}")))
 }

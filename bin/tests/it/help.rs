@@ -59,8 +59,6 @@ fn the_examples_are_valid_command_lines_that_fit_a_terminal() {
     app.definition().debug_assert();
     for line in app.examples().iter().flat_map(|(_, lines)| lines.lines()) {
         assert!(line.len() <= 78, "{line}");
-        // A known engine would be compiled.
-        let line = line.replace("--driver sqlite", "--driver /bin/false");
         if !line.starts_with("# ") {
             app.check(&line.split(' ').map(OsString::from).collect::<Vec<_>>()).expect(&line);
         }

@@ -149,13 +149,13 @@ fn timelines_since_48ba09c_keep_their_bytes() {
     }
 }
 
-/// Through the library, because the command would compile the driver.
-#[cfg(feature = "guard")]
 #[test]
-fn a_timeline_of_an_engine_keeps_every_value() {
-    let old = stored("0502f30/engine-sqlite-shrunk.json");
-    let file = TimelineFile::<sim_engines::Workload>::parse(&old).expect("valid");
-    assert_eq!(parse(&file.to_text()), parse(&old));
+fn a_timeline_with_switched_off_features_keeps_every_value_but_that_flag() {
+    const NAME: &str = "3337ca0a/raft-without.json";
+    let mut old = parse(&stored(NAME));
+    old["arguments"] = json!(["--nodes", "3", "--clients", "1", "--duration-ms", "100"]);
+    assert_eq!(json_of(&["replay", text(&released(NAME)), "--plan"]), old);
+    assert_eq!(json_of(&["replay", text(&released(NAME)), "--json", "-"])["failures"], json!([]));
 }
 
 #[test]

@@ -31,13 +31,23 @@ fn the_protocol_is_that_of_the_flag_or_of_the_file_to_run() {
 }
 
 #[test]
-fn the_command_for_engines_stops_at_the_first_failure_and_shrinks_it() {
-    let folder = folder("engine command");
-    let campaign = result(&folder, "engine --driver /bin/false --jobs 1 --shrink-time 1m --json -");
-    assert_eq!((&campaign["runs"], &campaign["stopped"]), (&json!(1), &json!("failure")));
-    assert_eq!(campaign["flags"], "--protocol engine --driver /bin/false");
-    let shrunk =
-        fs::read_dir(folder.join("shrunk")).expect("a folder").next().expect("a file").expect("readable");
-    let again = result(&folder, &format!("replay shrunk/{} --json -", shrunk.file_name().display()));
-    assert_eq!(again["verdict"], campaign["failures"][0]["verdict"]);
+fn engines_are_left_to_faultrun() {
+    let folder = folder("engines");
+    let mut timeline = result(&folder, "replay 1 --plan");
+    timeline["simulation"] = json!("engine");
+    timeline["arguments"] = json!(["--protocol", "engine", "--driver", "sqlite"]);
+    fs::write(folder.join("engine.json"), timeline.to_string()).expect("written");
+
+    for line in [
+        "engine --driver sqlite",
+        "campaign --protocol engine --driver sqlite",
+        "shrink 1 --protocol=engine",
+        "replay engine.json",
+    ] {
+        let ended =
+            command(&Vec::from_iter(line.split(' '))).current_dir(&folder).output().expect("it starts");
+        let error = stderr(&ended);
+        assert_eq!((ended.status.code(), error.lines().count()), (Some(2), 1), "{line}: {error}");
+        assert!(error.contains("`faultrun"), "{line}: {error}");
+    }
 }

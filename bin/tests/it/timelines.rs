@@ -246,19 +246,3 @@ fn who_interrupts_it_keeps_the_best_so_far() {
     assert!(stdout(&output).contains("(interrupted)"), "{}", stdout(&output));
     assert_eq!(bin(&["replay", text(&file)]).status.code(), Some(1));
 }
-
-/// `--driver` is required on the command line, and in the file.
-#[cfg(feature = "guard")]
-#[test]
-fn a_file_has_the_flags_that_its_program_requires() {
-    let folder = folder("required");
-    let file = folder.join("small.json");
-    let shrunk =
-        bin(&["shrink", "1", "--protocol", "engine", "--driver", "/bin/false", "--out", text(&file)]);
-    assert_eq!(shrunk.status.code(), Some(1), "{shrunk:?}");
-    let replayed = bin(&["replay", text(&file)]);
-    assert!(stdout(&replayed).contains("returned exit status 1"), "{replayed:?}");
-    let campaign = ["campaign", "--protocol", "engine", "--driver", "/bin/false", "--seeds", "1", "--corpus"];
-    let campaign = bin(&[&campaign[..], &[text(&folder)]].concat());
-    assert!(!stdout(&campaign).contains("invalid"), "{campaign:?}");
-}

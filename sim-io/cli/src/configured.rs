@@ -26,6 +26,7 @@ use crate::forecast::Forecast;
 use crate::out::{escaped, print_error};
 use crate::seed_or_file::SeedOrFile;
 use crate::status::{Error, Unreadable};
+use crate::stored;
 
 /// A [`Program`](crate::Program) of any type.
 pub trait AnyProgram {
@@ -165,10 +166,16 @@ impl Configured<'_> {
             Err(Unreadable::Format(1)) => self.program.migrate(&text),
             parsed => parsed,
         };
-        let saved = saved.map_err(invalid)?;
+        let mut saved = saved.map_err(invalid)?;
+        saved.arguments = stored::flags_of_timeline(&saved.simulation, &saved.arguments);
         let relocated = self.conventions.relocate.map(|relocate| relocate(&saved.arguments, file));
         let mut program =
             self.with_flags(relocated.as_ref().unwrap_or(&saved.arguments)).map_err(|error| {
+                let has_engines =
+                    self.definition.get_arguments().any(|flag| flag.get_long() == Some("driver"));
+                if saved.simulation == stored::ENGINE && !has_engines {
+                    return invalid(Unreadable::Engine);
+                }
                 invalid(Unreadable::Arguments(saved.arguments.join(" "), error.kind().to_string()))
             })?;
         if let Some(combine) = self.conventions.combine_flags.filter(|_| !given.is_empty()) {

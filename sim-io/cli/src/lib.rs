@@ -51,6 +51,7 @@
 //! | `signals`, `background` | ending a command early |
 //! | `native` | starting programs outside the simulation |
 //! | `watch` | the state of the nodes of a slow or interrupted run |
+//! | `stored` | the flags that only stored files still have |
 //! | `files` | writing results; the formats of timelines, corpora and results |
 //! | `conventions` | how a program marks failures, and changes the flags of a timeline |
 //! | `forecast` | what a program tells a campaign before the first seed |
@@ -77,6 +78,7 @@ mod signals;
 mod background;
 mod native;
 mod watch;
+mod stored;
 mod files;
 mod conventions;
 mod forecast;

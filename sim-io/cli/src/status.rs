@@ -202,6 +202,9 @@ pub enum Unreadable {
     /// It is of another program.
     #[error("it is a timeline of `{0}`, not of `{1}`")]
     Program(String, &'static str),
+    /// It is of a storage engine, and the program is none.
+    #[error("it is a timeline of a storage engine: `faultrun replay` runs it")]
+    Engine,
     /// It is of a program with other flags.
     #[error("unknown arguments `{0}`: {1}")]
     Arguments(String, String),

@@ -29,9 +29,6 @@ pub struct EngineFlags {
 }
 
 impl EngineFlags {
-    /// The command and options that the command `engine` is short for.
-    pub const CAMPAIGN: [&str; 5] = ["campaign", "--fail-fast", "--shrink", "--shrink-seeds", "1"];
-
     /// The engine as a program under test.
     pub fn simulation(&self) -> Simulation<Workload> {
         let Self { clients, creation, disk_errors, .. } = *self;

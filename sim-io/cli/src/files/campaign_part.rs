@@ -9,6 +9,25 @@ use super::parts::{Builds, Part};
 use crate::numbers::{counted, grouped};
 use crate::shard::{Scheduler, Shard};
 use crate::status::Error;
+use crate::stored;
+
+/// Makes a result of `raft-sim engine` one of `faultrun engine`.
+fn migrate_flags(outcome: &mut Outcome) {
+    let flags = Vec::from_iter(outcome.flags.split(' ').map(str::to_owned));
+    let current = stored::flags_of_result(&outcome.simulation, &flags);
+    if current == flags {
+        return;
+    }
+    outcome.flags = current.join(" ");
+
+    let of_seeds = outcome.failures.iter_mut().map(|failed| &mut failed.reproduce);
+    let of_files =
+        outcome.corpus.iter_mut().flat_map(|corpus| &mut corpus.failures).map(|failed| &mut failed.reproduce);
+    of_seeds
+        .chain(of_files)
+        .chain(outcome.suspicious_runs.values_mut())
+        .for_each(stored::replay_with_faultrun);
+}
 
 impl Part for Outcome {
     const HOW_TO_FINISH: &str = "`campaign --resume-from FILE` runs the remaining seeds of a shard";
@@ -30,6 +49,7 @@ impl Part for Outcome {
             return Err(invalid("it has more abandoned seeds than seeds without a run".to_owned()));
         }
         outcome.failures.iter_mut().for_each(super::outcome::Failed::migrate);
+        migrate_flags(&mut outcome);
         Ok(outcome)
     }
 

@@ -23,6 +23,7 @@ use crate::out::{Out, escaped, escaped_lines};
 use crate::say;
 use crate::shard::{Scheduler, Shard};
 use crate::status::{Error, Status};
+use crate::stored;
 
 /// More strikes than any sweep has, and few enough that their sums cannot overflow.
 const MOST_STRIKES: u64 = u32::MAX as u64;
@@ -103,8 +104,18 @@ impl Failure {
 }
 
 impl SweepResult {
+    fn migrate_flags(&mut self) {
+        let current = stored::flags_of_result(&self.simulation, &self.setup.flags);
+        if current != self.setup.flags {
+            self.setup.flags = current;
+            self.findings.iter_mut().for_each(|finding| stored::replay_with_faultrun(&mut finding.reproduce));
+        }
+    }
+
     fn parse(text: &str) -> Result<Self, String> {
-        let result: Self = serde_json::from_str(text).map_err(|error| error.to_string())?;
+        let mut result: Self = serde_json::from_str(text).map_err(|error| error.to_string())?;
+        result.migrate_flags();
+
         let (mut sum, mut failed) = (StrikeCounts::default(), 0_u64);
         for counts in result.classes.iter().flat_map(|class| class.faults.values()) {
             let runs = counts.tried.saturating_add(counts.missed);

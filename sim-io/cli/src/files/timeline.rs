@@ -350,15 +350,25 @@ pub(crate) fn free_path(simulation: &Core, path: &Path, may_replace: &dyn Fn(&Co
     std::iter::once(path.to_owned()).chain(numbered).find(is_free).expect("there are more numbers than files")
 }
 
-/// The flags of the program in a timeline file; none if it cannot be read.
+/// The flags with which a timeline file runs; none if it cannot be read.
 pub(crate) fn arguments_of(file: &Path) -> Vec<String> {
-    #[derive(Deserialize)]
-    struct Any {
-        #[serde(default)]
-        arguments: Vec<String>,
+    let Header { simulation, arguments } = Header::of(file);
+    crate::stored::flags_of_timeline(&simulation, &arguments)
+}
+
+/// What a timeline file of any program says about that program.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Header {
+    simulation: String,
+    pub(super) arguments: Vec<String>,
+}
+
+impl Header {
+    /// It is empty if the file cannot be read.
+    pub(super) fn of(file: &Path) -> Self {
+        serde_json::from_str(&read_text(file).unwrap_or_default()).unwrap_or_default()
     }
-    let text = read_text(file).unwrap_or_default();
-    serde_json::from_str(&text).map(|Any { arguments }| arguments).unwrap_or_default()
 }
 
 /// Digests as text: JSON numbers of 64 bits do not survive every tool.

@@ -15,6 +15,7 @@ mod clientless;
 mod commands;
 mod debug;
 mod ending;
+mod engines;
 mod explanations;
 mod exports;
 mod compose_files;

@@ -5,6 +5,8 @@
 //!
 //! Invariant: a run has the same digest with and without them. They judge and read finished runs, and make further ones.
 
+pub mod causes;
+
 use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -46,6 +48,8 @@ pub struct Diagnoser {
     pub shrink_holds: ShrinkHolds,
     /// Repeats a failing run, and returns the lines that tell the race of its threads.
     pub explain_race: ExplainRace,
+    /// See [`causes::shrink_to_causes`].
+    pub shrink_to_causes: causes::ShrinkToCauses,
 }
 
 inventory::collect!(Diagnoser);

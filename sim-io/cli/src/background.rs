@@ -14,7 +14,7 @@ use sim_runtime::ambient::real_threads::unlisted;
 use crate::status::Error;
 
 /// The result of `work`, or `None` if a signal or `--time` leaves no time for it.
-pub(crate) fn unless_interrupted<T: Send + 'static>(
+pub fn unless_interrupted<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<Option<T>, Error> {
     if is_overdue() {
@@ -25,7 +25,7 @@ pub(crate) fn unless_interrupted<T: Send + 'static>(
 }
 
 /// Work in progress.
-pub(crate) struct Background<T> {
+pub struct Background<T> {
     thread: JoinHandle<T>,
     /// Closed when the work ends, also by a panic.
     ended: Receiver<()>,
@@ -34,7 +34,9 @@ pub(crate) struct Background<T> {
 impl<T: Send + 'static> Background<T> {
     /// # Errors
     /// If no thread can be started.
-    pub(crate) fn start(work: impl FnOnce() -> T + Send + 'static) -> Result<Self, Error> {
+    /// Starts `work` on a new thread.
+    ///
+    pub fn start(work: impl FnOnce() -> T + Send + 'static) -> Result<Self, Error> {
         let (running, ended) = channel();
         let work = move || {
             let _running = running;
@@ -46,7 +48,7 @@ impl<T: Send + 'static> Background<T> {
 
     /// Waits while `goes_on` says so, which is asked ten times a second, and `--time` allows it.
     /// Returns whether the work has ended.
-    pub(crate) fn wait_while(&self, mut goes_on: impl FnMut() -> bool) -> bool {
+    pub fn wait_while(&self, mut goes_on: impl FnMut() -> bool) -> bool {
         while self.ended.recv_timeout(Duration::from_millis(100)) == Err(RecvTimeoutError::Timeout) {
             if !goes_on() || overrun::is_past(Cutoff::Saving) {
                 return false;
@@ -56,7 +58,7 @@ impl<T: Send + 'static> Background<T> {
     }
 
     /// Waits for the result.
-    pub(crate) fn finish(self) -> T {
+    pub fn finish(self) -> T {
         self.thread.join().unwrap_or_else(|payload| resume_unwind(payload))
     }
 }

@@ -67,13 +67,14 @@ pub trait Recipe {
 type Prepare<'a> = dyn Fn() -> Result<Forecast, String> + 'a;
 
 /// A program with the flags of the command line.
-pub(crate) struct Configured<'a> {
+pub struct Configured<'a> {
     pub(crate) program: &'a dyn AnyProgram,
     /// The flags that a timeline file may contain.
-    pub(crate) definition: clap::Command,
-    pub(crate) recipe: Box<dyn Recipe + 'a>,
+    pub definition: clap::Command,
+    /// The program with the values of its flags.
+    pub recipe: Box<dyn Recipe + 'a>,
     /// The flags that were given and differ from their defaults, without secrets.
-    pub(crate) words: Vec<String>,
+    pub words: Vec<String>,
     pub(crate) defaults: GivenDefaults,
     /// Called before a campaign, once its files are checked. Its error ends the command.
     pub(crate) preparation: Option<&'a Prepare<'a>>,
@@ -82,7 +83,7 @@ pub(crate) struct Configured<'a> {
 
 impl Configured<'_> {
     /// Builds the simulation, whose inputs none of the `outputs` may replace.
-    pub(crate) fn build(&self, outputs: &mut Outputs) -> Result<Core, Error> {
+    pub fn build(&self, outputs: &mut Outputs) -> Result<Core, Error> {
         self.spare_inputs(outputs)?;
         self.recipe.build().map_err(Error::of_program)
     }
@@ -111,7 +112,7 @@ impl Configured<'_> {
     }
 
     /// The flags, with the inputs as they are now.
-    pub(crate) fn origin(&self) -> Origin {
+    pub fn origin(&self) -> Origin {
         let (inputs, secrets) = (self.recipe.inputs(), self.recipe.secrets());
         Origin {
             lead: None,
@@ -123,7 +124,7 @@ impl Configured<'_> {
     }
 
     /// The timeline of a seed, or of a file; its simulation, and the flags and inputs as they are now.
-    pub(crate) fn timeline_of(
+    pub fn timeline_of(
         &self,
         what: &SeedOrFile,
         outputs: &mut Outputs,
@@ -197,7 +198,8 @@ impl Configured<'_> {
         Ok((simulation, saved, program))
     }
 
-    pub(crate) fn with_flags(&self, words: &[String]) -> Result<Self, clap::Error> {
+    /// The same program with other flags.
+    pub fn with_flags(&self, words: &[String]) -> Result<Self, clap::Error> {
         let matches = self.definition.clone().no_binary_name(true).try_get_matches_from(words)?;
         Ok(Self {
             program: self.program,
@@ -240,7 +242,7 @@ impl GivenDefaults {
 }
 
 /// The flags of `program` on the command line, in the order of their declaration and in their long form, if they have one.
-pub(crate) fn given(program: &clap::Command, matches: &ArgMatches) -> Vec<String> {
+pub fn given(program: &clap::Command, matches: &ArgMatches) -> Vec<String> {
     let mut words = Vec::new();
     for flag in program.get_arguments() {
         let id = flag.get_id().as_str();

@@ -5,6 +5,8 @@ use std::path::Path;
 use sim_runner::known;
 use sim_runtime::verdict::Failure;
 
+use crate::shortcut::Shortcut;
+
 /// Takes the flags in a timeline file and those of the command line, and returns the flags of the run.
 type CombineFlags = fn(&[String], &[String]) -> Result<Vec<String>, String>;
 
@@ -26,6 +28,8 @@ pub struct Conventions {
     pub inspect_with: &'static [&'static str],
     /// Names the kind of a failure in plain words, if its property does not.
     pub title: Option<fn(&Failure) -> Option<String>>,
+    /// Shrinks some failures without a search.
+    pub shortcut: Option<Shortcut>,
 }
 
 impl Conventions {
@@ -37,6 +41,7 @@ impl Conventions {
         remove_secrets: None,
         inspect_with: &[],
         title: None,
+        shortcut: None,
     };
 
     /// The form of the flags that may be stored.

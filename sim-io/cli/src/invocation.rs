@@ -16,7 +16,7 @@ use sim_runtime::{shell, status};
 static IS_NAMED_AS_STARTED: AtomicBool = AtomicBool::new(false);
 
 /// For the runner of another project's tests, where `cargo run` would not find this program.
-pub(crate) fn name_as_started() {
+pub fn name_as_started() {
     IS_NAMED_AS_STARTED.store(true, Ordering::Relaxed);
 }
 
@@ -41,7 +41,7 @@ pub(crate) fn reproduce(seed: u64, flags: &[String]) -> String {
 }
 
 /// The command that reproduces the run of a timeline file.
-pub(crate) fn reproduce_file(file: &Path) -> String {
+pub fn reproduce_file(file: &Path) -> String {
     reproduce_file_with(file, &[])
 }
 

@@ -49,10 +49,11 @@
 //! | `invocation` | the command that reproduces a run |
 //! | `status` | exit statuses and errors |
 //! | `signals`, `background` | ending a command early |
-//! | `native` | starting programs outside the simulation |
+//! | `reading` | whether a timeline is only read, or also run |
 //! | `watch` | the state of the nodes of a slow or interrupted run |
 //! | `stored` | the flags that only stored files still have |
 //! | `files` | writing results; the formats of timelines, corpora and results |
+//! | `shortcut` | how a program shrinks some failures without a search |
 //! | `conventions` | how a program marks failures, and changes the flags of a timeline |
 //! | `forecast` | what a program tells a campaign before the first seed |
 //! | `report` | what is printed of a run or a campaign |
@@ -76,10 +77,11 @@ mod invocation;
 mod status;
 mod signals;
 mod background;
-mod native;
+mod reading;
 mod watch;
 mod stored;
 mod files;
+mod shortcut;
 mod conventions;
 mod forecast;
 mod report;

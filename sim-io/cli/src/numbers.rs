@@ -5,7 +5,7 @@ use std::time::Duration;
 pub(crate) use sim_runtime::words::grouped;
 
 /// `0 runs`, `1 run`, `2,000 runs`: `noun` is one that takes an s.
-pub(crate) fn counted(n: u64, noun: &str) -> String {
+pub fn counted(n: u64, noun: &str) -> String {
     format!("{} {noun}{}", grouped(n), if n == 1 { "" } else { "s" })
 }
 
@@ -16,7 +16,7 @@ pub(crate) fn per_second(runs: u64, elapsed: Duration) -> u64 {
 }
 
 /// A length of real time, roughly: `4.1 s`, `75 s`, `2 min`, `3 h`.
-pub(crate) fn rounded(time: Duration) -> String {
+pub fn rounded(time: Duration) -> String {
     match time.as_secs_f64() {
         seconds @ ..10.0 => format!("{seconds:.1} s"),
         seconds @ ..90.0 => format!("{seconds:.0} s"),
@@ -26,7 +26,7 @@ pub(crate) fn rounded(time: Duration) -> String {
 }
 
 /// "seed 3, seed 7".
-pub(crate) fn seed_list(seeds: &[u64]) -> String {
+pub fn seed_list(seeds: &[u64]) -> String {
     seeds.iter().map(|seed| format!("seed {seed}")).collect::<Vec<_>>().join(", ")
 }
 

@@ -67,7 +67,8 @@ impl Out {
         self.print(&Line::Command(text.to_string()));
     }
 
-    pub(crate) fn print(&mut self, line: &Line) {
+    /// Writes a line of a report.
+    pub fn print(&mut self, line: &Line) {
         self.write(&line.fitted(self.columns));
     }
 
@@ -112,7 +113,8 @@ impl Out {
 
 /// A line of a report. Its kind says how it is broken on a narrow terminal.
 #[derive(Clone, Debug)]
-pub(crate) enum Line {
+pub enum Line {
+    /// Sentences.
     Prose(String),
     /// A label, and a command for a shell.
     Command(String),
@@ -241,7 +243,7 @@ pub fn escaped(text: &str) -> String {
 }
 
 /// The same for evidence, which can have several lines. The later ones are indented, so none looks like a line of the report.
-pub(crate) fn escaped_lines(text: &str) -> String {
+pub fn escaped_lines(text: &str) -> String {
     printable(text).replace('\n', "\n    ")
 }
 

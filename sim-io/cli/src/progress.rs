@@ -16,7 +16,7 @@ pub(crate) fn plain_every() -> Duration {
 }
 
 /// Calls `work`, which prints nothing. Meanwhile, a terminal shows `step`.
-pub(crate) fn during<T>(step: &str, quiet: bool, work: impl FnOnce() -> T) -> T {
+pub fn during<T>(step: &str, quiet: bool, work: impl FnOnce() -> T) -> T {
     let mut progress = Progress::endless(quiet);
     progress.show(0, || step.to_owned(), || step.to_owned());
 

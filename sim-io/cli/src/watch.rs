@@ -112,7 +112,8 @@ pub(crate) fn set_quiet(quiet: bool) {
     IS_QUIET.store(quiet, Ordering::Relaxed);
 }
 
-pub(crate) fn is_quiet() -> bool {
+/// Whether the command prints no progress.
+pub fn is_quiet() -> bool {
     IS_QUIET.load(Ordering::Relaxed)
 }
 
@@ -155,7 +156,7 @@ pub fn mention(step: &str) {
 }
 
 /// As [`during`], for the steps before the first seed of a campaign. After a signal, the exit status is that of an interrupted campaign.
-pub(crate) fn before_seeds<T>(work: impl FnOnce() -> T) -> T {
+pub fn before_seeds<T>(work: impl FnOnce() -> T) -> T {
     signals::set_before_seeds(true);
     let result = during(PREPARING, work);
     signals::set_before_seeds(false);

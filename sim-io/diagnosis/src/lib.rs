@@ -32,5 +32,6 @@ inventory::submit! {
         find_overlap: overlap::find_overlap,
         shrink_holds: fewer_holds::shrink_holds,
         explain_race: race::explain_race,
+        shrink_to_causes: causes::shrink_to_causes,
     }
 }

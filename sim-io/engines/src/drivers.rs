@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fmt, fs, io};
 
-use sim_cli::internal::native::{self, Tool, TrustedFolder};
+use faultrun_common::native::{self, Tool, TrustedFolder};
 use sim_process::{Process, exec};
 use sim_runtime::rng::hash_bytes;
 

@@ -141,11 +141,6 @@ pub struct Debugger(pub fn(&Core, &CoreTimeline, &Request) -> Result<Debugged, S
 
 inventory::collect!(Debugger);
 
-/// Whether the executable has a debugger.
-pub fn is_available() -> bool {
-    inventory::iter::<Debugger>.into_iter().next().is_some()
-}
-
 impl Core {
     /// Calls the [`Debugger`].
     ///

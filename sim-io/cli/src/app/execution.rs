@@ -10,8 +10,8 @@ use sim_runner::variables;
 
 use crate::command::report_files;
 use crate::files::{Outputs, is_stdout};
-use crate::native::only_reading;
 use crate::out::Out;
+use crate::reading::only_reading;
 use crate::status::{Diagnostic, Error, Status, forget_find, has_find, note_find};
 
 pub(crate) const EXIT_STATUS: &str = "\
@@ -38,7 +38,7 @@ pub(crate) fn parse(
 }
 
 /// Runs a command and reports its error. Messages go to standard error where one of its `results` goes to standard output.
-pub(crate) fn finish(results: &[&Path], run: impl FnOnce(&mut Out) -> Result<ExitCode, Error>) -> ExitCode {
+pub fn finish(results: &[&Path], run: impl FnOnce(&mut Out) -> Result<ExitCode, Error>) -> ExitCode {
     sim_runtime::status::announce_with(crate::watch::announce);
     forget_find();
     let ended = messages(results).and_then(|mut out| {

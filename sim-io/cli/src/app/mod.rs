@@ -29,6 +29,7 @@ use std::process::ExitCode;
 use clap::{Arg, ArgMatches};
 use sim_io::simulation::Parameters;
 
+pub use execution::finish;
 pub use own_command::OwnCommand;
 pub use subject::{Selector, Subject};
 
@@ -169,7 +170,7 @@ impl App {
             return (own.run)(matches);
         }
         match self.subjects.iter().find(|subject| subject.quick_command.as_ref().is_some_and(is_named)) {
-            Some(subject) => subject.run_quick(self.choice.as_ref(), matches),
+            Some(subject) => (subject.run_quick)(subject, matches),
             None => subject.run_usual(self.choice.as_ref(), all),
         }
     }
@@ -177,7 +178,8 @@ impl App {
     fn definition_for(&self, subject: &Subject) -> clap::Command {
         let own = self.commands.iter().map(|own| own.definition.clone());
         let commands = subject.definitions(self.choice.as_ref()).into_iter().chain(own).map(subject.adjust);
-        let commands = commands.chain(self.subjects.iter().filter_map(Subject::quick_definition));
+        let commands =
+            commands.chain(self.subjects.iter().filter_map(|subject| subject.quick_command.clone()));
         let commands = commands.map(|command| {
             let help = self.example_help(command.get_name()) + MANUAL;
             if self.names_manual { command.after_help(help) } else { command }

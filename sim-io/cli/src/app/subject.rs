@@ -2,25 +2,26 @@
 
 use std::process::ExitCode;
 
-use clap::builder::{PossibleValue, Resettable};
+use clap::builder::PossibleValue;
 use clap::parser::ValueSource;
-use clap::{Arg, ArgMatches, Args, FromArgMatches, Subcommand};
+use clap::{Arg, ArgMatches, FromArgMatches, Subcommand};
 
 use super::execution::finish;
 use super::own_command::OwnCommand;
 use crate::command::Command;
 use crate::command::campaign::CampaignOptions;
-use crate::command::campaign::repetition::Repetition;
-use crate::command::debug::{self, DebugOptions};
 use crate::command::options::yield_to;
-use crate::command::time_limit::Deadline;
 use crate::configured::{AnyProgram, Configured, GivenDefaults, given};
 use crate::conventions::Conventions;
 use crate::forecast::Forecast;
+use crate::out::Out;
 use crate::status::Error;
 
-/// The command that only an executable with a debugger has.
-const DEBUG: &str = "debug";
+/// Runs a command that chooses its subject.
+type RunQuick = fn(&Subject, &ArgMatches) -> Result<ExitCode, clap::Error>;
+
+/// Runs a command for the program, and returns the exit status.
+type RunForProgram = fn(&ArgMatches, &Configured<'_>, &mut Out) -> Result<ExitCode, Error>;
 
 /// Its arguments: those of the command, and the program's flags as words.
 type Preparation = Box<dyn Fn(&ArgMatches, &[String]) -> Result<Forecast, String>>;
@@ -43,10 +44,10 @@ pub struct Subject {
     program: Box<dyn AnyProgram>,
     pub(super) commands: Vec<OwnCommand>,
     pub(super) adjust: fn(clap::Command) -> clap::Command,
-    /// The name and the description of its [`Subject::quick_command`].
+    /// The definition of its [`Subject::quick_command`].
     pub(super) quick_command: Option<clap::Command>,
-    /// Makes that a [`Subject::repeating_command`].
-    repetition: Option<Repetition>,
+    pub(super) run_quick: RunQuick,
+    program_commands: Vec<(clap::Command, RunForProgram)>,
     stops_at_first_failure: bool,
     preparation: Option<Preparation>,
     conventions: Conventions,
@@ -62,7 +63,8 @@ impl Subject {
             commands: Vec::new(),
             adjust: |command| command,
             quick_command: None,
-            repetition: None,
+            run_quick: Self::run_campaign,
+            program_commands: Vec::new(),
             stops_at_first_failure: false,
             preparation: None,
             conventions: Conventions::default(),
@@ -82,16 +84,30 @@ impl Subject {
         Self { adjust, ..self }
     }
 
-    /// Adds a command that chooses this subject, runs a campaign up to the first failure, and shrinks that with few runs.
+    /// Adds a command that has the program's flags, and writes no results.
     #[must_use]
-    pub fn quick_command(self, command: clap::Command) -> Self {
-        Self { quick_command: Some(command), ..self }
+    pub fn program_command(mut self, definition: clap::Command, run: RunForProgram) -> Self {
+        self.program_commands.push((definition, run));
+        self
     }
 
-    /// Adds a command with arguments of its own, which chooses this subject and counts how often each of its tests fails.
+    /// Adds a command that chooses this subject.
     #[must_use]
-    pub fn repeating_command(self, command: clap::Command, repetition: Repetition) -> Self {
-        Self { repetition: Some(repetition), ..self.quick_command(command) }
+    pub fn quick_command(self, definition: clap::Command, run: RunQuick) -> Self {
+        Self { quick_command: Some(definition), run_quick: run, ..self }
+    }
+
+    /// The same for a campaign under another name. `definition` has its options, perhaps with other defaults.
+    #[must_use]
+    pub fn campaign_command(self, definition: clap::Command) -> Self {
+        let definition = with_flags(definition, &self.flags(None));
+        self.quick_command(definition, Self::run_campaign)
+    }
+
+    /// The program with the flags `words`.
+    pub fn with_flags(&self, words: Vec<String>) -> Result<Configured<'_>, clap::Error> {
+        let matches = self.flags(None).no_binary_name(true).try_get_matches_from(&words)?;
+        self.configured(None, words, &matches)
     }
 
     /// Says how users configure this subject.
@@ -126,10 +142,8 @@ impl Subject {
     /// The commands for any program with this program's flags, and those of this subject alone.
     pub(super) fn definitions(&self, choice: Option<&Arg>) -> Vec<clap::Command> {
         let (usual, flags) = (Command::augment_subcommands(clap::Command::new("usual")), self.flags(choice));
-        let debug = sim_io::simulation::debugging::is_available().then(|| {
-            DebugOptions::augment_args(clap::Command::new(DEBUG)).about(debug::ABOUT).long_about(None)
-        });
-        let usual = usual.get_subcommands().cloned().chain(debug).map(|command| with_flags(command, &flags));
+        let further = self.program_commands.iter().map(|(definition, _)| definition);
+        let usual = usual.get_subcommands().chain(further).map(|command| with_flags(command.clone(), &flags));
         usual.chain(self.commands.iter().map(|own| own.definition.clone().args(choice))).collect()
     }
 
@@ -141,70 +155,26 @@ impl Subject {
         Some(format!("the program's flag `{flag}` is also an option of `{command}`: rename the flag"))
     }
 
-    pub(super) fn quick_definition(&self) -> Option<clap::Command> {
-        let described = self.quick_command.as_ref()?;
-        if self.repetition.is_some() {
-            return Some(Repetition::with_options(described.clone()));
-        }
-        let campaign = CampaignOptions::augment_args(described.clone()).mut_args(|option| {
-            match option.get_id().as_str() {
-                "fail_fast" | "shrink" => option.default_value("true").hide(true),
-                "shrink_seeds" => option
-                    .default_value("1")
-                    .help("Try each reduction under so many seeds; a higher number leads to a smaller run"),
-                "shrink_time" => option
-                    .requires(Resettable::Reset)
-                    .help("The time for shrinking; after it, the smallest run so far is kept"),
-                _ => option,
-            }
-        });
-        let text = |text: Option<&clap::builder::StyledStr>| Resettable::from(text.cloned());
-        let campaign =
-            campaign.about(text(described.get_about())).long_about(text(described.get_long_about()));
-        Some(with_flags(campaign, &self.flags(None)))
-    }
-
     /// Runs one of the commands for any program. `matches` are those of the whole command line.
     pub(super) fn run_usual(
         &self,
         choice: Option<&Arg>,
         matches: &ArgMatches,
     ) -> Result<ExitCode, clap::Error> {
-        if let Some((DEBUG, matches)) = matches.subcommand() {
-            let options = DebugOptions::from_arg_matches(matches)?;
-            let program = self.configured(choice, given(&self.flags(choice), matches), matches)?;
-            return Ok(finish(&[], |out| options.run(&program, out).map(ExitCode::from)));
+        let (name, own) = matches.subcommand().expect("it was parsed");
+        let words = given(&self.flags(choice), own);
+        if let Some((_, run)) =
+            self.program_commands.iter().find(|(definition, _)| definition.get_name() == name)
+        {
+            let program = self.configured(choice, words, own)?;
+            return Ok(finish(&[], |out| run(own, &program, out)));
         }
-        let (command, (_, matches)) =
-            (Command::from_arg_matches(matches)?, matches.subcommand().expect("it was parsed"));
-        let words = given(&self.flags(choice), matches);
-        self.run(command, choice, words, matches)
+        self.run(Command::from_arg_matches(matches)?, choice, words, own)
     }
 
-    pub(super) fn run_quick(
-        &self,
-        choice: Option<&Arg>,
-        matches: &ArgMatches,
-    ) -> Result<ExitCode, clap::Error> {
-        if let Some(repetition) = self.repetition {
-            return self.repeat(repetition, matches);
-        }
-        let options = CampaignOptions::from_arg_matches(matches)?;
-        let words = [self.choice_words(choice), given(&self.flags(None), matches)].concat();
-        self.run(Command::Campaign(options), choice, words, matches)
-    }
-
-    fn repeat(&self, repetition: Repetition, matches: &ArgMatches) -> Result<ExitCode, clap::Error> {
-        let options = Repetition::options(matches)?;
-        Ok(finish(&options.results(), |out| {
-            let deadline = Deadline::begin(options.time)?;
-            let words = (repetition.record)(matches).map_err(Error::of_program)?;
-            let flags = self.flags(None).no_binary_name(true).try_get_matches_from(&words);
-            let program = flags.and_then(|flags| self.configured(None, words, &flags));
-            repetition
-                .run(&options, matches, &program.expect("`record` returns valid flags"), deadline, out)
-                .map(ExitCode::from)
-        }))
+    fn run_campaign(&self, matches: &ArgMatches) -> Result<ExitCode, clap::Error> {
+        let campaign = Command::Campaign(CampaignOptions::from_arg_matches(matches)?);
+        self.run(campaign, None, given(&self.flags(None), matches), matches)
     }
 
     /// The words that choose it by name.
@@ -277,6 +247,7 @@ fn shared_flag(command: &clap::Command, flags: &clap::Command) -> Option<String>
 
 #[cfg(test)]
 mod tests {
+    use clap::Args;
     use sim_io::Simulation;
 
     use super::*;

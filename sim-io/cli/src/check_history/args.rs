@@ -79,30 +79,7 @@ pub struct CheckHistoryArgs {
 }
 
 impl CheckHistoryArgs {
-    /// These files, with the defaults of all options.
-    pub fn new(files: Vec<PathBuf>) -> Self {
-        Self {
-            files,
-            model: None,
-            consistency_model: None,
-            format: None,
-            pairs: None,
-            failed_cas: None,
-            initial: None,
-            linearizable: false,
-            exactly_once: false,
-            accounts: None,
-            total_amount: None,
-            allow_negative_balances: false,
-            all_keys: false,
-            budget: BUDGET,
-            max_size: MAX_SIZE_MIB,
-            html: None,
-            result: ResultFile { json: None },
-        }
-    }
-
-    /// The files that the command writes, for [`execute`](crate::execute).
+    /// The files that the command writes.
     pub fn results(&self) -> Vec<&Path> {
         [&self.result.json, &self.html].into_iter().filter_map(Option::as_deref).collect()
     }

@@ -178,7 +178,11 @@ impl ExploreOptions {
                 }
                 _ = shrinking::shrink_to(
                     &scenario,
-                    (&origin, &finding.timeline),
+                    shrinking::Start {
+                        timeline: &finding.timeline,
+                        origin: &origin,
+                        shortcut: program.conventions.shortcut,
+                    },
                     &settings,
                     None,
                     shrinking::Target::Beside(file),

@@ -35,7 +35,7 @@ pub(super) fn headline(run: &str, failure: &Failure, file: Option<&Path>) -> Str
 }
 
 /// The folder for the failures of one search.
-pub(super) struct Finds<'a> {
+pub struct Finds<'a> {
     simulation: &'a Core,
     origin: &'a Origin,
     folder: &'a Path,
@@ -44,7 +44,8 @@ pub(super) struct Finds<'a> {
 }
 
 impl<'a> Finds<'a> {
-    pub(super) fn new(simulation: &'a Core, origin: &'a Origin, folder: &'a Path) -> Self {
+    /// For the timelines of `simulation`.
+    pub fn new(simulation: &'a Core, origin: &'a Origin, folder: &'a Path) -> Self {
         Self { simulation, origin, folder, provisional: BTreeMap::new() }
     }
 
@@ -93,7 +94,7 @@ impl<'a> Finds<'a> {
     }
 
     /// Saves `file` under `name`, over no file with another timeline or other flags.
-    pub(super) fn save(&self, name: &str, file: &CoreFile) -> Result<PathBuf, Error> {
+    pub fn save(&self, name: &str, file: &CoreFile) -> Result<PathBuf, Error> {
         self.write(name, file, &|old| old.timeline() == file.timeline() && old.arguments == file.arguments)
     }
 

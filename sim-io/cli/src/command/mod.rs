@@ -6,25 +6,23 @@
 //! | `finds` | prints and saves the failures of a search when it finds them |
 //! | `time_limit` | makes `--time` cover the whole command |
 //! | `recurrence` | searches around a stored failure, for `replay --nearby` and for a corpus |
-//! | `narrowing`, `attempt_search` | the short ways to shrink a race between requests, and to check its fix |
+//! | `attempt_search` | the short way to check the fix of a race between requests |
 //! | `shrinking` | shrinks and saves one failure, for every command that does |
 //! | `certainty` | finds when the failure of `shrink` became certain |
 //! | `report_files` | the reports of `campaign` and `merge` |
 //! | the others | the commands of these names, with their options |
 
 pub(crate) mod options;
-mod finds;
+pub(crate) mod finds;
 pub(crate) mod time_limit;
 mod attempt_search;
 mod recurrence;
-mod narrowing;
 mod shrinking;
 mod certainty;
 pub(crate) mod report_files;
 pub(crate) mod campaign;
 pub(crate) mod replay;
 pub(crate) mod logs;
-pub(crate) mod debug;
 pub(crate) mod shrink;
 pub(crate) mod sweep;
 pub(crate) mod explore;

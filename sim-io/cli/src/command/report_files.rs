@@ -22,7 +22,8 @@ use crate::report::{junit, page};
 use crate::status::{Diagnostic, Error};
 
 pub(super) const HTML: &str = "yielding:html";
-pub(super) const JUNIT: &str = "yielding:junit";
+/// The id of `--junit`.
+pub const JUNIT: &str = "yielding:junit";
 
 const UNFINISHED: &str = "no result: the command was interrupted or killed, or is still running";
 
@@ -69,7 +70,7 @@ fn value_of<'a>(option: &str, args: &'a [OsString]) -> Option<&'a OsStr> {
 /// The paths of the reports.
 #[derive(Args, Clone, Debug)]
 #[group(skip)]
-pub(crate) struct ReportFiles {
+pub struct ReportFiles {
     /// Write a report as one HTML page: each kind of failure with its seeds and its cause, the checks, and what was not tested.
     #[arg(id = HTML, long = "html", value_name = "FILE", help_heading = heading::OUTPUT)]
     html: Option<PathBuf>,
@@ -80,23 +81,23 @@ pub(crate) struct ReportFiles {
 
 impl ReportFiles {
     /// For a command that has only `--junit`.
-    pub(crate) fn of_junit(matches: &ArgMatches) -> Self {
+    pub fn of_junit(matches: &ArgMatches) -> Self {
         Self { html: None, junit: matches.get_one(JUNIT).cloned() }
     }
 
     /// Those that were given.
-    pub(crate) fn paths(&self) -> impl Iterator<Item = &Path> {
+    pub fn paths(&self) -> impl Iterator<Item = &Path> {
         self.html.iter().chain(&self.junit).map(PathBuf::as_path)
     }
 
     /// Checks that they can be written, before the work begins.
-    pub(crate) fn open(&self, outputs: &mut Outputs) -> Result<Reports, Error> {
+    pub fn open(&self, outputs: &mut Outputs) -> Result<Reports, Error> {
         let html = outputs.open(self.html.as_deref(), Kind::Page)?;
         Ok(Reports { html, junit: outputs.open(self.junit.as_deref(), Kind::JUnit)? })
     }
 
     /// Creates those that do not exist, for a command that may be killed. It must have checked all its outputs.
-    pub(crate) fn create_unfinished(&self) {
+    pub fn create_unfinished(&self) {
         self.mark(UNFINISHED, Destination::is_new_file);
     }
 
@@ -113,7 +114,7 @@ impl ReportFiles {
 }
 
 /// The reports that a command will write.
-pub(crate) struct Reports {
+pub struct Reports {
     html: Option<Destination>,
     junit: Option<Destination>,
 }
@@ -131,7 +132,7 @@ impl Reports {
     }
 
     /// For a repeated command, whose runs have `named` these tests.
-    pub(crate) fn write_tests(
+    pub fn write_tests(
         self,
         outcome: &Outcome,
         verdict: &Verdict,
@@ -142,7 +143,7 @@ impl Reports {
     }
 
     /// For a campaign that has no result. The first line of `why` is its verdict.
-    pub(crate) fn write_without_result(self, why: &str) -> Result<(), Error> {
+    pub fn write_without_result(self, why: &str) -> Result<(), Error> {
         take_expected();
         write_text(self.junit, &junit::without_result(why))?;
         write_text(self.html, &page::without_result(why))

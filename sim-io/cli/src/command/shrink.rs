@@ -9,14 +9,14 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use serde_json::json;
-use sim_diagnosis::causes::Part;
+use sim_io::diagnoser::causes::Part;
 use sim_runner::conclusion::{Ending, Evidence};
 use sim_runner::overrun::{self, Cutoff};
 use sim_runtime::verdict::{Category, RunReport};
 
 use super::certainty;
 use super::options::{ResultFile, Workers, heading};
-use super::shrinking::{Explained, NoFailure, Size, Target, USUAL_TIME, settings, shrink_to};
+use super::shrinking::{Explained, NoFailure, Size, Start, Target, USUAL_TIME, settings, shrink_to};
 use super::time_limit::Deadline;
 use crate::configured::Configured;
 use crate::files::timeline::{CoreFile, free_path};
@@ -88,7 +88,7 @@ impl ShrinkOptions {
         let before = Size::of(&start.timeline());
         let result = shrink_to(
             &simulation,
-            (&origin, &start.timeline()),
+            Start { timeline: &start.timeline(), origin: &origin, shortcut: program.conventions.shortcut },
             &settings,
             time,
             Target::File(&file),

@@ -13,8 +13,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
-use sim_diagnosis::causes::{Cause, shrink_to_causes};
 use sim_io::circumstances::Circumstances;
+use sim_io::diagnoser::causes::{Cause, shrink_to_causes};
 use sim_io::holds;
 use sim_io::nemesis::{Plan, PlannedCustomFault};
 use sim_io::simulation::{
@@ -27,7 +27,6 @@ use sim_runner::shrink::{Settings, Shrunk, Watch};
 use sim_runtime::verdict::{Category, Failure, RunReport};
 use sim_runtime::words::counted;
 
-use super::narrowing::{NarrowedRun, Narrower, Narrowing};
 use super::time_limit;
 use crate::background::Background;
 use crate::files::failed::FirstRule;
@@ -40,6 +39,7 @@ use crate::progress::Progress;
 use crate::report::evidence::folded;
 use crate::report::failures::print_further;
 use crate::say;
+use crate::shortcut::{ExplainedRun, Shortcut, Shortened};
 use crate::status::{Error, note_find};
 
 /// The default of the options that limit the time for shrinking one failure.
@@ -85,6 +85,14 @@ impl Explained {
     }
 }
 
+/// A timeline to shrink.
+#[derive(Copy, Clone)]
+pub(super) struct Start<'a> {
+    pub(super) timeline: &'a CoreTimeline,
+    pub(super) origin: &'a Origin,
+    pub(super) shortcut: Option<Shortcut>,
+}
+
 /// Where a shrunk timeline is saved.
 #[derive(Copy, Clone)]
 pub(super) enum Target<'a> {
@@ -115,7 +123,7 @@ pub(super) struct NoFailure(pub(super) Option<Box<RunReport>>);
 #[expect(clippy::disallowed_methods, reason = "limits are about real time")]
 pub(super) fn shrink_to(
     simulation: &Arc<Core>,
-    (origin, start): (&Origin, &CoreTimeline),
+    Start { timeline: start, origin, shortcut }: Start<'_>,
     settings: &Settings,
     time: Option<Duration>,
     target: Target<'_>,
@@ -124,17 +132,25 @@ pub(super) fn shrink_to(
 ) -> Result<Result<Explained, NoFailure>, Error> {
     // Announcements would be about runs that the user cannot repeat.
     crate::watch::set_quiet(true);
-    if simulation.makes_attempts(start) {
+    if let Some(shortcut) = shortcut.filter(|shortcut| (shortcut.applies)(simulation, start)) {
         let runs = Arc::<AtomicU64>::default();
-        match narrow(simulation.counting_runs(runs.clone()), (origin, start), quiet)? {
-            Some(Narrowing::Done(run)) => {
+        match take(shortcut, simulation.counting_runs(runs.clone()), (origin, start), quiet)? {
+            Some(Shortened::Done(run)) => {
                 note_find();
-                return save_narrowed(simulation, start, *run, runs.load(Ordering::Relaxed), target, out)
-                    .map(Ok);
+                return save_shortened(
+                    simulation,
+                    start,
+                    shortcut.goal,
+                    *run,
+                    runs.load(Ordering::Relaxed),
+                    target,
+                    out,
+                )
+                .map(Ok);
             }
-            Some(Narrowing::NoFailure(report)) => return Ok(Err(NoFailure(Some(report)))),
+            Some(Shortened::NoFailure(report)) => return Ok(Err(NoFailure(Some(report)))),
             None => return Ok(Err(NoFailure(None))),
-            Some(Narrowing::Impossible) => {}
+            Some(Shortened::Impossible) => {}
         }
     }
 
@@ -261,28 +277,30 @@ pub(super) fn shrink_to(
 }
 
 /// `None` if a signal leaves no time for it.
-fn narrow(
+fn take(
+    shortcut: Shortcut,
     simulation: Core,
     (origin, start): (&Origin, &CoreTimeline),
     quiet: bool,
-) -> Result<Option<Narrowing>, Error> {
-    let narrower = Narrower { simulation, origin: origin.clone(), start: start.clone() };
-    let narrowing = Background::start(move || narrower.narrow())?;
+) -> Result<Option<Shortened>, Error> {
+    let (origin, start) = (origin.clone(), start.clone());
+    let work = Background::start(move || (shortcut.take)(&simulation, &origin, &start))?;
 
     let mut progress = Progress::endless(quiet);
-    let has_ended = narrowing.wait_while(|| {
-        let line = || "shrinking to one pair of requests".to_owned();
+    let has_ended = work.wait_while(|| {
+        let line = || format!("shrinking to {}", shortcut.goal);
         progress.show(0, line, line);
         !is_overdue()
     });
     progress.finish();
-    Ok(has_ended.then(|| narrowing.finish()))
+    Ok(has_ended.then(|| work.finish()))
 }
 
-fn save_narrowed(
+fn save_shortened(
     simulation: &Core,
     start: &CoreTimeline,
-    NarrowedRun { saved, report, story, .. }: NarrowedRun,
+    goal: &str,
+    ExplainedRun { saved, report, story, .. }: ExplainedRun,
     runs: u64,
     target: Target<'_>,
     out: &mut Out,
@@ -291,12 +309,12 @@ fn save_narrowed(
     let file = target.file(simulation, &|old| old.timeline() == timeline);
     files::save(&file, Kind::Timeline, &saved.to_text())?;
 
-    let failure = report.findings.first().expect("the narrowed run has failed").clone();
+    let failure = report.findings.first().expect("the shrunk run has failed").clone();
     let also = further_failures(&report.findings);
     say!(out, "seed {}: {}: {}", start.seed, failure.category, escaped(&failure.property));
     say!(out, "  {}", escaped_lines(&failure.evidence));
     print_further(&also, out);
-    say!(out, "  shrunk to one pair of requests in {}", counted(runs, "run"));
+    say!(out, "  shrunk to {goal} in {}", counted(runs, "run"));
     crate::report::run::print_reproduction(&reproduce_file(&file), out);
     out.command(format_args!("  check a fix: {} --nearby", reproduce_file(&file)));
 

@@ -35,6 +35,7 @@ use crate::report::run::tell_briefly;
 use crate::seed_or_file::SeedOrFile;
 use crate::seeds::duration;
 use crate::shard::{Scheduler, Shard};
+use crate::shortcut::Shortcut;
 use crate::status::{Error, Status};
 use crate::{say, signals, watch};
 
@@ -173,7 +174,14 @@ impl SweepOptions {
         }
         write_json(file, &value)?;
         if self.shrink {
-            self.shrink_findings(&report, &paths, (&simulation, &origin), stop, out)?;
+            self.shrink_findings(
+                &report,
+                &paths,
+                (&simulation, &origin),
+                program.conventions.shortcut,
+                stop,
+                out,
+            )?;
         }
         if self.no_planned_faults && report.classes.is_empty() && report.pilot_failure.is_none() {
             for fault in PlannedCustomFault::all_in(&saved.timeline()) {
@@ -253,6 +261,7 @@ impl SweepOptions {
         report: &SweepReport<AnyParameters>,
         paths: &[PathBuf],
         (simulation, origin): (&Arc<Core>, &Origin),
+        shortcut: Option<Shortcut>,
         stop: Arc<AtomicBool>,
         out: &mut Out,
     ) -> Result<(), Error> {
@@ -264,7 +273,8 @@ impl SweepOptions {
             {
                 continue;
             }
-            let (start, file) = ((origin, &finding.timeline), shrinking::Target::Beside(path));
+            let start = shrinking::Start { timeline: &finding.timeline, origin, shortcut };
+            let file = shrinking::Target::Beside(path);
             let shrunk = shrinking::shrink_to(simulation, start, &settings, None, file, self.quiet, out)?;
             if let Some(story) = shrunk.ok().and_then(|shrunk| shrunk.story).filter(|_| !self.quiet) {
                 tell_briefly(&story, out);

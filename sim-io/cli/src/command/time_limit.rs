@@ -23,14 +23,15 @@ static LAST_REMARK: OnceLock<Remark> = OnceLock::new();
 
 /// Limits the command on this thread until it is dropped.
 #[derive(Default)]
-pub(crate) struct Deadline {
+pub struct Deadline {
     _limit: Option<TimeLimit>,
     /// The timer of the preparation, which ends when the sender is dropped.
     timer: Option<(Sender<()>, JoinHandle<()>)>,
 }
 
 impl Deadline {
-    pub(crate) fn begin(time: Option<Duration>) -> Result<Self, Error> {
+    /// Begins the limit, if there is one.
+    pub fn begin(time: Option<Duration>) -> Result<Self, Error> {
         let Some(time) = time else { return Ok(Self::default()) };
         let limit = TimeLimit::begin(time, end_process);
         let patience = overrun::time_until(Cutoff::Runs).expect("the limit has begun");
@@ -52,7 +53,7 @@ impl Deadline {
     }
 
     /// From now on, the command keeps to the limit by itself.
-    pub(super) fn end_preparation(&mut self) {
+    pub fn end_preparation(&mut self) {
         if let Some((is_preparing, timer)) = self.timer.take() {
             drop(is_preparing);
             timer.join().expect("the timer does not panic");
@@ -66,7 +67,7 @@ pub(super) fn time_left() -> Option<Duration> {
 }
 
 /// If the time runs out before the search, the line of `remark` says what has taken it.
-pub(super) fn explain_late_start(remark: Remark) {
+pub fn explain_late_start(remark: Remark) {
     LAST_REMARK.get_or_init(|| remark);
 }
 

@@ -28,7 +28,7 @@ pub struct Destination {
     path: PathBuf,
     sink: Sink,
     /// `None` for a program's own output, which cannot be recognized.
-    kind: Option<Kind>,
+    kind: Kind,
     /// The file that was found replaceable.
     checked: Option<Identity>,
 }
@@ -41,19 +41,8 @@ enum Sink {
     File(PathBuf),
 }
 
-/// Checks that a result can be written to `path`, before the work begins. An existing file keeps its content until the
-/// result is written, and a missing one is not created.
-///
-/// This is for the commands of a program itself, whose formats this crate does not know: the result replaces any file.
-///
-/// # Errors
-/// [`Error::Write`].
-pub fn create(path: Option<&Path>) -> Result<Option<Destination>, Error> {
-    path.map(|path| Destination::open(path, None)).transpose()
-}
-
 impl Destination {
-    pub(super) fn open(path: &Path, kind: Option<Kind>) -> Result<Self, Error> {
+    pub(super) fn open(path: &Path, kind: Kind) -> Result<Self, Error> {
         let sink = Sink::open(path).map_err(|error| Error::Write(path.to_owned(), error))?;
         let mut destination = Self { path: path.to_owned(), sink, kind, checked: None };
         destination.check_replaceable().map(|()| destination)
@@ -71,7 +60,8 @@ impl Destination {
 
     /// Refuses a file that has content, unless it is an earlier output of the same kind.
     fn check_replaceable(&mut self) -> Result<(), Error> {
-        let (Sink::File(target), Some(kind)) = (&self.sink, self.kind) else { return Ok(()) };
+        let Sink::File(target) = &self.sink else { return Ok(()) };
+        let kind = self.kind;
         let identity = Identity::of(target);
         // On Windows, a file that has taken the name has the same identity.
         let is_checked = cfg!(unix) && identity == self.checked;
@@ -214,6 +204,11 @@ fn temporary_beside(target: &Path) -> io::Result<(PathBuf, File)> {
 #[expect(clippy::disallowed_methods, reason = "the files are real")]
 mod tests {
     use super::*;
+    use crate::files::kind::JUNIT_HEAD;
+
+    fn open(path: &Path) -> Option<Destination> {
+        Some(Destination::open(path, Kind::JUnit).expect("it can be written"))
+    }
 
     fn names(folder: &Path) -> Vec<String> {
         let entries = fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("readable"));
@@ -228,9 +223,12 @@ mod tests {
         let temporary = tempfile::tempdir().expect("a folder");
         let folder = temporary.path();
         let (old, new) = (folder.join("old"), folder.join("new"));
-        fs::write(&old, "old").expect("written");
-        let checked = [&old, &new].map(|path| create(Some(path)).expect("it can be written"));
-        assert_eq!((names(folder), fs::read(&old).expect("readable")), (vec!["old".into()], b"old".to_vec()));
+        fs::write(&old, JUNIT_HEAD).expect("written");
+        let checked = [&old, &new].map(|path| open(path));
+        assert_eq!(
+            (names(folder), fs::read(&old).expect("readable")),
+            (vec!["old".into()], JUNIT_HEAD.as_bytes().to_vec())
+        );
         for destination in checked {
             write_text(destination, "new\n").expect("written");
         }
@@ -246,10 +244,10 @@ mod tests {
         let temporary = tempfile::tempdir().expect("a folder");
         let folder = temporary.path();
         let (file, link) = (folder.join("file"), folder.join("link"));
-        fs::write(&file, "old").expect("written");
+        fs::write(&file, JUNIT_HEAD).expect("written");
         fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).expect("its owner may");
         symlink("file", &link).expect("linked");
-        write_text(create(Some(&link)).expect("it can be written"), "new").expect("written");
+        write_text(open(&link), "new").expect("written");
         assert!(fs::symlink_metadata(&link).expect("a link").is_symlink());
         assert_eq!(fs::read(&file).expect("readable"), b"new");
         assert_eq!(fs::metadata(&file).expect("readable").permissions().mode() & 0o777, 0o640);

@@ -114,41 +114,50 @@ impl FirstRule {
 /// A test that a repeated command has failed, or another kind of its failures.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct FailedTest {
-    pub(crate) name: String,
-    pub(crate) evidence: String,
-    pub(crate) seeds: Vec<u64>,
-    pub(crate) timeline: Option<PathBuf>,
+pub struct FailedTest {
+    /// The name of the test.
+    pub name: String,
+    /// What has happened.
+    pub evidence: String,
+    /// The seeds in which it has failed.
+    pub seeds: Vec<u64>,
+    /// The file of one of them.
+    pub timeline: Option<PathBuf>,
+    /// What it needs in order to fail.
     #[serde(default)]
-    pub(crate) class: sim_diagnosis::causes::FailureClass,
+    pub class: sim_io::diagnoser::causes::FailureClass,
     /// Only for a test with tokio.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) can_happen: Option<Occurrence>,
+    pub can_happen: Option<Occurrence>,
     /// The runs that have had this test, unless all have.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) runs: Option<u64>,
+    pub runs: Option<u64>,
     /// The line of the user's code that its evidence names.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) line: Option<String>,
+    pub line: Option<String>,
     /// Whether its runs are no pass and no failure.
     #[serde(rename = "undecided", default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) is_undecided: bool,
+    pub is_undecided: bool,
     /// The pattern that marks it as known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) known: Option<String>,
+    pub known: Option<String>,
     /// Otherwise, the patterns that would.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) to_mark_as_known: Vec<String>,
+    pub to_mark_as_known: Vec<String>,
 }
 
 /// A failure of such a test that today's tokio cannot produce.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct ExcusedTest {
-    pub(crate) name: String,
-    pub(crate) evidence: String,
-    pub(crate) seed: u64,
-    pub(crate) can_happen: Occurrence,
+pub struct ExcusedTest {
+    /// The name of the test.
+    pub name: String,
+    /// What has happened.
+    pub evidence: String,
+    /// The lowest seed that has it.
+    pub seed: u64,
+    /// Why it is only a warning.
+    pub can_happen: Occurrence,
 }
 
 /// Orders runs by how easy they are to read.

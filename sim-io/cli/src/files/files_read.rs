@@ -45,7 +45,7 @@ pub struct Tracer {
 
 /// A [`Tracer`], if the program has one, with the files and folders that it leaves out.
 #[derive(Clone, Default, Debug)]
-pub(crate) struct Watch(Option<Arc<(Tracer, Vec<PathBuf>)>>);
+pub struct Watch(Option<Arc<(Tracer, Vec<PathBuf>)>>);
 
 impl Watch {
     /// `named` are the inputs and secrets of the program.

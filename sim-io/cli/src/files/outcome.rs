@@ -110,13 +110,13 @@ pub struct Outcome {
     pub(crate) unfinished: Option<Direction>,
     /// The exceptions to that: seeds that were under way at a signal, or have overrun the time limit.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) abandoned_seeds: Vec<u64>,
+    pub abandoned_seeds: Vec<u64>,
     /// Those of them that only began too late for the time limit. They prevent no pass.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) late_seeds: Vec<u64>,
-    /// Only for `test`: see `Roster::gap`.
+    pub late_seeds: Vec<u64>,
+    /// Only for `test`: why the search is no pass, even if all its runs have passed.
     #[serde(skip)]
-    pub(crate) gap_in_tests: Option<String>,
+    pub gap_in_tests: Option<String>,
     /// The checksum of the executable. Releases 97254d4 and 0502f30 did not write one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) program: Option<String>,
@@ -154,10 +154,10 @@ pub struct Outcome {
     pub refused_calls: BTreeMap<String, u64>,
     /// The checks of the runs. Releases up to 29202fd did not write them.
     #[serde(default, skip_serializing_if = "CheckTable::is_empty")]
-    pub(crate) checks: CheckTable,
+    pub checks: CheckTable,
     /// The commands that repeat the suspicious runs which `checks` names, by seed.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) suspicious_runs: BTreeMap<u64, String>,
+    pub suspicious_runs: BTreeMap<u64, String>,
     /// What the runs checked, in words.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) checked: Vec<String>,
@@ -166,7 +166,7 @@ pub struct Outcome {
     pub(crate) not_checked: Vec<String>,
     /// The lowest seed that has each note of `coverage`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) first_seed_by_note: BTreeMap<String, u64>,
+    pub first_seed_by_note: BTreeMap<String, u64>,
     /// How many messages the runs sent, for the warnings of storms.
     #[serde(default, skip_serializing_if = "Traffic::is_empty")]
     pub(crate) traffic: Traffic,
@@ -201,10 +201,10 @@ pub struct Outcome {
     pub failures: Vec<Failed>,
     /// For a repeated command, whose runs can have several failures.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) tests: Vec<FailedTest>,
+    pub tests: Vec<FailedTest>,
     /// The failures of such a command that are only warnings.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) warnings: Vec<super::failed::ExcusedTest>,
+    pub warnings: Vec<super::failed::ExcusedTest>,
     /// The results of the corpus, if there is one.
     pub corpus: Option<CorpusOutcome>,
 }
@@ -364,12 +364,13 @@ impl Outcome {
         self.project.as_deref().unwrap_or(&self.simulation)
     }
 
-    pub(crate) fn to_json(&self) -> serde_json::Value {
+    /// The result as JSON, whose keys are sorted.
+    pub fn to_json(&self) -> serde_json::Value {
         serde_json::to_value(self).expect("an outcome is plain data")
     }
 
     /// The number of seeds that belong to its shard.
-    pub(crate) fn share(&self) -> u64 {
+    pub fn share(&self) -> u64 {
         self.shard.unwrap_or(Shard::WHOLE).share(self.seeds.parse().map_or(0, |seeds: Seeds| seeds.count()))
     }
 
@@ -396,7 +397,7 @@ impl Outcome {
     }
 
     /// For each pattern of known failures: how often it has matched, and whether it is too general.
-    pub(crate) fn known_lines(&self) -> Vec<String> {
+    pub fn known_lines(&self) -> Vec<String> {
         let files = || self.corpus.iter().flat_map(|corpus| &corpus.failures);
         let is_in_corpus = |pattern| files().any(|file| file.known.as_deref() == Some(pattern));
         // A campaign that has stopped at a failure cannot tell that another is gone.

@@ -25,7 +25,7 @@ impl Outputs {
     pub fn open(&mut self, path: Option<&Path>, kind: Kind) -> Result<Option<Destination>, Error> {
         let Some(path) = path else { return Ok(None) };
         self.reserve(path)?;
-        Destination::open(path, Some(kind)).map(Some)
+        Destination::open(path, kind).map(Some)
     }
 
     /// The same for a folder, which need not exist yet.
@@ -64,7 +64,7 @@ impl Outputs {
 /// # Errors
 /// If it cannot be written, or is a file of another kind.
 pub fn save(path: &Path, kind: Kind, text: &str) -> Result<(), Error> {
-    write_text(Some(Destination::open(path, Some(kind))?), text)
+    write_text(Some(Destination::open(path, kind)?), text)
 }
 
 fn replaces_input(output: &Path, input: &Path) -> Error {

@@ -16,7 +16,7 @@ pub(super) fn seeds(checks: &CheckTable) -> BTreeSet<u64> {
 }
 
 /// The suspicious runs that keep a campaign from passing, by seed. Each has the form of a failure, so that it can be saved.
-pub(crate) fn runs_to_save(conclusion: &Conclusion) -> BTreeMap<u64, Failure> {
+pub fn runs_to_save(conclusion: &Conclusion) -> BTreeMap<u64, Failure> {
     let mut runs = BTreeMap::new();
     for row in &conclusion.open_checks {
         let Some(run) = row.suspicious_run() else { continue };
@@ -33,7 +33,7 @@ pub(crate) fn runs_to_save(conclusion: &Conclusion) -> BTreeMap<u64, Failure> {
 }
 
 /// [`Conclusion::explanation`], with the seed of each suspicious run, and the one of `commands` that repeats it.
-pub(crate) fn explanation(
+pub fn explanation(
     conclusion: &Conclusion,
     commands: &BTreeMap<u64, String>,
     marking: Option<fn(&str) -> String>,

@@ -37,8 +37,8 @@ use super::milestones::{Milestones, Survey};
 use super::processor::Processor;
 use crate::status::{TIMELINE_FORMAT, Unreadable};
 
-pub(crate) use origin::Origin;
-pub(crate) use traced_run::TracedRun;
+pub use origin::Origin;
+pub use traced_run::TracedRun;
 
 /// The version of the simulator. Increase the last number with every change that makes a stored timeline run differently.
 const SIMULATOR: &str = concat!(env!("CARGO_PKG_VERSION"), "+14");
@@ -300,7 +300,7 @@ impl CoreFile {
     }
 
     /// Adds the result of a run of the timeline.
-    pub(crate) fn with_run(self, simulation: &Core, run: TracedRun) -> Self {
+    pub fn with_run(self, simulation: &Core, run: TracedRun) -> Self {
         let TracedRun { survey: Survey { report, milestones, struck }, files_read } = run;
         let loops = simulation.found_loops();
 
@@ -352,23 +352,15 @@ pub(crate) fn free_path(simulation: &Core, path: &Path, may_replace: &dyn Fn(&Co
 
 /// The flags with which a timeline file runs; none if it cannot be read.
 pub(crate) fn arguments_of(file: &Path) -> Vec<String> {
-    let Header { simulation, arguments } = Header::of(file);
-    crate::stored::flags_of_timeline(&simulation, &arguments)
-}
-
-/// What a timeline file of any program says about that program.
-#[derive(Default, Deserialize)]
-#[serde(default)]
-pub(super) struct Header {
-    simulation: String,
-    pub(super) arguments: Vec<String>,
-}
-
-impl Header {
-    /// It is empty if the file cannot be read.
-    pub(super) fn of(file: &Path) -> Self {
-        serde_json::from_str(&read_text(file).unwrap_or_default()).unwrap_or_default()
+    #[derive(Default, Deserialize)]
+    #[serde(default)]
+    struct Any {
+        simulation: String,
+        arguments: Vec<String>,
     }
+    let Any { simulation, arguments } =
+        serde_json::from_str(&read_text(file).unwrap_or_default()).unwrap_or_default();
+    crate::stored::flags_of_timeline(&simulation, &arguments)
 }
 
 /// Digests as text: JSON numbers of 64 bits do not survive every tool.

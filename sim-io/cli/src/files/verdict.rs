@@ -15,8 +15,9 @@ use crate::out::Line;
 use crate::status::Status;
 
 /// The result of a campaign in words.
-pub(crate) struct Verdict {
-    pub(crate) status: Status,
+pub struct Verdict {
+    /// The exit status.
+    pub status: Status,
     /// The reasons for the status: `1 of 12 runs failed: 1 kind`.
     pub(crate) headline: String,
     /// What else a reader of only this line should know.
@@ -43,7 +44,7 @@ impl Verdict {
     }
 
     /// The same for a report that does not show the status otherwise.
-    pub(crate) fn last_line(&self) -> String {
+    pub fn last_line(&self) -> String {
         match self.status {
             Status::NotAPass => format!("not a pass: {}", self.line()),
             _ => self.line(),
@@ -53,7 +54,7 @@ impl Verdict {
 
 impl Outcome {
     /// The verdict. The reasons for the status 3 are also recorded for readers of the JSON.
-    pub(crate) fn conclude(&mut self, idle_allowed_per_million: u32) -> Verdict {
+    pub fn conclude(&mut self, idle_allowed_per_million: u32) -> Verdict {
         let verdict = self.verdict(idle_allowed_per_million);
         verdict.status.note();
         self.not_a_pass = match verdict.status {
@@ -145,7 +146,7 @@ impl Outcome {
     }
 
     /// The result of the campaign, with its reasons.
-    pub(crate) fn conclusion(&self, idle_allowed_per_million: u32) -> Conclusion {
+    pub fn conclusion(&self, idle_allowed_per_million: u32) -> Conclusion {
         let evidence = Evidence {
             has_failure: self.failed() > 0 || self.corpus.as_ref().is_some_and(|corpus| corpus.failed() > 0),
             idle_allowed_per_million,

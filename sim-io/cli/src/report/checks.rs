@@ -81,7 +81,7 @@ pub(super) fn table_lines(checks: &CheckTable) -> Vec<String> {
 }
 
 /// If a failure has ended the runs before several checks, one line stands for their rows. A single run then needs no table.
-pub(crate) fn print_table(checks: &CheckTable, out: &mut Out) {
+pub fn print_table(checks: &CheckTable, out: &mut Out) {
     let Some(mut grid) = Grid::of(checks) else { return };
     let is_unreached = |row: &CheckRow| row.judged() == 0 && !is_unchecked(row);
     let unreached = grid.rows.iter().filter(|(row, _)| is_unreached(row)).count();

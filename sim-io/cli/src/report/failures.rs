@@ -118,6 +118,6 @@ pub(crate) fn print_further(others: &[String], out: &mut Out) {
 }
 
 /// Precedes the verdict of a failure that has such a pattern.
-pub(crate) fn known_mark(pattern: Option<&str>) -> &'static str {
+pub fn known_mark(pattern: Option<&str>) -> &'static str {
     if pattern.is_some() { "known: " } else { "" }
 }

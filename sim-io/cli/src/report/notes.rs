@@ -19,7 +19,7 @@ pub mod planned {
 }
 
 /// A line for each note, and the stacks of crashes. A campaign has `first_seeds` for its notes.
-pub(crate) fn event_lines(coverage: &Coverage, first_seeds: &BTreeMap<String, u64>) -> Vec<String> {
+pub fn event_lines(coverage: &Coverage, first_seeds: &BTreeMap<String, u64>) -> Vec<String> {
     [of_counters(coverage, first_seeds), warnings(coverage, first_seeds), stacks(coverage)].concat()
 }
 

@@ -18,7 +18,7 @@ use crate::say;
 use crate::seed_or_file::SeedOrFile;
 
 /// Prints the verdict, the failures, the digests and the notes.
-pub(crate) fn print(what: &SeedOrFile, report: &RunReport, out: &mut Out) {
+pub fn print(what: &SeedOrFile, report: &RunReport, out: &mut Out) {
     say!(out, "{}: {}", escaped(&what.to_string()), report.findings.category());
     let (shown, consequences) = without_consequences(&report.findings);
     for failure in shown {

@@ -162,7 +162,8 @@ fn extent_line(outcome: &Outcome) -> String {
     }
 }
 
-pub(crate) fn corpus_line(outcome: &Outcome) -> Option<String> {
+/// Counts the results of the corpus, if there is one.
+pub fn corpus_line(outcome: &Outcome) -> Option<String> {
     let corpus = outcome.corpus.as_ref()?;
     let timelines = counted(corpus.files, "timeline");
     let not_reproduced = match corpus.not_reproduced.len() {

@@ -5,10 +5,9 @@
 //!
 //! Invariant: a class is stated only if a run without that part has passed.
 
-use std::fmt;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
+use sim_io::diagnoser::causes::FailureClass;
 use sim_io::simulation::{Core, CoreTimeline};
 use sim_runner::shrink::{Settings, Trials, Watch};
 use sim_runtime::freedom::Occurrence;
@@ -23,60 +22,6 @@ use crate::race::{HoldEffect, INTERPRETER_SWITCH, ORDER_ONLY};
 
 /// The accepted probability that runs agree with a wrong class.
 pub(super) const COINCIDENCE: f64 = 0.01;
-
-/// What a test needs to fail.
-#[derive(Copy, Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case", tag = "name")]
-pub enum FailureClass {
-    /// An order of threads or processes.
-    Race,
-    /// An order of tokio's tasks, or another of its freedoms.
-    TaskOrder,
-    /// A thread that is late.
-    Delay {
-        /// The shortest delay with which the test was seen to fail.
-        us: u64,
-        /// Whether it was seen not to fail with a slightly shorter one.
-        is_least: bool,
-    },
-    /// A thread that is late, together with an order of tokio's tasks.
-    DelayAndTaskOrder {
-        /// As for [`Self::Delay`].
-        us: u64,
-        /// Likewise.
-        is_least: bool,
-    },
-    /// The time or the date at which it runs.
-    TimeOfDay,
-    /// Those of the system.
-    RandomBytes,
-    /// The order in which a folder lists its entries.
-    FolderOrder,
-    /// The runs have shown none of these.
-    #[default]
-    Unknown,
-}
-
-impl fmt::Display for FailureClass {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match *self {
-            Self::Race => f.write_str("race"),
-            Self::TaskOrder => f.write_str("order of tasks"),
-            Self::Delay { us, is_least } => {
-                let tenths = us.div_ceil(100);
-                let bound = if is_least { "" } else { " or less" };
-                write!(f, "delay of {}.{} ms{bound}", tenths / 10, tenths % 10)
-            }
-            Self::DelayAndTaskOrder { us, is_least } => {
-                write!(f, "{}, and {}", Self::Delay { us, is_least }, Self::TaskOrder)
-            }
-            Self::TimeOfDay => f.write_str("time of day"),
-            Self::RandomBytes => f.write_str("random bytes"),
-            Self::FolderOrder => f.write_str("order of a folder"),
-            Self::Unknown => f.write_str("unknown"),
-        }
-    }
-}
 
 /// What a search knows about a failed test.
 #[derive(Clone, Debug)]

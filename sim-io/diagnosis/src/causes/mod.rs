@@ -35,6 +35,7 @@ mod classes;
 use std::sync::Arc;
 use std::time::Duration;
 
+use sim_io::diagnoser::causes::{Cause, Part};
 use sim_io::simulation::{Core, CoreConfig, CoreTimeline};
 use sim_runner::shrink::{Settings, Shrunk, Trials, Watch};
 use sim_runtime::freedom::Occurrence;
@@ -46,7 +47,7 @@ use sim_world::frozen::Plan;
 use sim_world::holds::{is_hold, is_selection};
 use sim_world::plan::FullPlan;
 
-pub use self::classes::{Classification, Classifier, FailureClass, Sighting};
+pub use self::classes::{Classification, Classifier, Sighting};
 use self::holds::cause_in_holds;
 use self::runs::{Observed, RunCache, Seen};
 pub use self::tasks::{TestRun, need_of_empty_budget};
@@ -63,45 +64,8 @@ const RUNS_OF_CHANCE: u64 = 40;
 /// What a run has besides holds and delays. Here, `Threads` stands for the seed.
 const DRAWN: [Part; 4] = [Part::RandomBytes, Part::Time, Part::Threads, Part::FolderOrder];
 
-/// What a failure needs.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Cause {
-    /// The part of the timeline.
-    pub part: Part,
-    /// The end of a sentence that begins with "the test".
-    pub words: String,
-    /// At most one cause of a failure has it, and only if its test has tokio.
-    pub can_happen: Option<Occurrence>,
-}
-
-/// A part of the timeline of a test command.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, serde::Serialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Part {
-    /// Holds, or the order that the seed chose.
-    Threads,
-    /// The order of tokio's tasks, and its other freedoms.
-    Tasks,
-    /// Delays.
-    Lateness,
-    /// The start of the run.
-    Time,
-    /// The order in which folders list their entries.
-    FolderOrder,
-    /// Those of the system.
-    RandomBytes,
-    /// The failure needs none of them.
-    Nothing,
-}
-
-impl Part {
-    fn cause(self, words: impl Into<String>) -> Cause {
-        Cause { part: self, words: words.into(), can_happen: None }
-    }
-}
-
 /// [`Core::shrink`], which also names the causes if `start` is the timeline of a test command.
-pub fn shrink_to_causes(
+pub(crate) fn shrink_to_causes(
     core: &Core,
     start: CoreTimeline,
     settings: &Settings,

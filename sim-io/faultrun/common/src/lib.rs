@@ -9,6 +9,7 @@
 //! | `command` | the words and the environment of a command |
 //! | `secrets` | which values are masked, and never stored |
 //! | `flags` | `NAME=VALUE`, and the flags of a timeline file |
+//! | `native` | starts programs outside the simulation |
 //! | `programs` | finds programs on this machine |
 //! | `opened` | the real files that runs open |
 //! | `devices` | the usual links and disks |
@@ -19,6 +20,7 @@
 mod command;
 mod secrets;
 mod flags;
+pub mod native;
 mod programs;
 mod opened;
 pub mod devices;

@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Once;
 
-use sim_cli::internal::native::{Tool, TrustedFolder};
+use crate::native::{Tool, TrustedFolder};
 use sim_cli::internal::out::{escaped, print_error};
 
 use crate::command::Environment;

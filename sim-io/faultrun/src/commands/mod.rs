@@ -5,6 +5,8 @@ mod init;
 mod exec;
 mod account;
 mod titles;
+mod narrowing;
+mod debug;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -12,11 +14,13 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use clap::Command;
+use clap::builder::Resettable;
+use clap::{Args, Command};
 use faultrun_common::{combine_flags, opened_by};
 use sim_cli::Program;
 use sim_cli::internal::ProgramExt;
 use sim_cli::internal::app::{self, App, Conventions, Examples, Forecast, OwnCommand, Selector};
+use sim_cli::internal::campaign::CampaignOptions;
 use sim_cli::internal::files::{Digests, Tracer};
 use sim_cli::internal::out::{escaped, print_error};
 use sim_engines::EngineFlags;
@@ -179,7 +183,9 @@ pub fn app() -> App {
     let load = "Put the images of archives into the cache";
     let images = "List the cache";
     let prune = "Remove saved results, and the images without a name, from the cache";
-    App::new(root, EXAMPLES, vec![cluster(), engine(), faultrun_test::subject()])
+    let subjects = [cluster(), engine(), faultrun_test::subject()];
+    let subjects = subjects.map(|subject| subject.program_command(debug::definition(), debug::run));
+    App::new(root, EXAMPLES, subjects.into())
         .command(OwnCommand::new("init", init, |_| Vec::new(), InitArgs::run))
         .command(OwnCommand::new("exec", exec, |_| Vec::new(), |args: &ExecArgs, _| args.clone().run()))
         .command(OwnCommand::new("pull", pull, |_| Vec::new(), PullArgs::run))
@@ -200,13 +206,13 @@ fn cluster() -> app::Subject {
             remove_secrets: Some(faultrun_common::without_secret_values),
             inspect_with: &["logs", "debug"],
             title: Some(titles::of),
+            shortcut: Some(narrowing::SHORTCUT),
         })
         .stopping_at_first_failure()
         .before_campaign(move |flags, words| subjects.measure_pace(flags, words))
 }
 
 fn engine() -> app::Subject {
-    let details = "The other commands test an engine, too, if they have --driver.";
     app::Subject::new(
         "Storage engines",
         Selector::Flag("driver"),
@@ -214,7 +220,24 @@ fn engine() -> app::Subject {
             sim_process::check_machine().map(|()| flags.simulation())
         })),
     )
-    .quick_command(Command::new("engine").about(ENGINE).long_about(format!("{ENGINE}.\n\n{details}")))
+    .campaign_command(engine_command())
+}
+
+/// A campaign up to the first failure, which it shrinks with few runs.
+fn engine_command() -> Command {
+    let campaign = CampaignOptions::augment_args(Command::new("engine"));
+    let campaign = campaign.mut_args(|option| match option.get_id().as_str() {
+        "fail_fast" | "shrink" => option.default_value("true").hide(true),
+        "shrink_seeds" => option
+            .default_value("1")
+            .help("Try each reduction under so many seeds; a higher number leads to a smaller run"),
+        "shrink_time" => option
+            .requires(Resettable::Reset)
+            .help("The time for shrinking; after it, the smallest run so far is kept"),
+        _ => option,
+    });
+    let details = "The other commands test an engine, too, if they have --driver.";
+    campaign.about(ENGINE).long_about(format!("{ENGINE}.\n\n{details}"))
 }
 
 /// A seed of real servers costs a thousand times as much as one of a protocol. Harsh seeds keep a single server down for most of

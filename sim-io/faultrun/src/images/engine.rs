@@ -2,7 +2,7 @@
 
 use std::io::ErrorKind;
 
-use sim_cli::internal::native::{Tool, TrustedFolder};
+use faultrun_common::native::{Tool, TrustedFolder};
 use sim_cli::internal::out::escaped;
 use sim_images::{Digest, Image, ImageName, Saved};
 

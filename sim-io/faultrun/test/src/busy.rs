@@ -10,7 +10,6 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use serde::{Deserialize, Serialize};
-use sim_cli::internal::app::Repetition;
 use sim_io::{Category, Scenario};
 use sim_process::tokio_tasks::Test;
 use sim_runner::hang::{Examiner, View};
@@ -28,6 +27,7 @@ use super::signature::sign_if_endless;
 use super::simulation::TestCommand;
 use super::suite::Survey;
 use super::verdict::Verdict;
+use crate::names;
 
 /// What is known of such tests.
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
@@ -96,7 +96,7 @@ impl BusyTests {
             let view = self.views.get(name).map(|view| view.replace('\n', "\n  "));
             let note = "the seeds have run without this test".to_owned();
             verdict.details = verdict.details.notes(view.into_iter().chain([note]));
-            Verdict { property: Repetition::LEFT_OUT, ..verdict }
+            Verdict { property: names::LEFT_OUT, ..verdict }
         })
     }
 }

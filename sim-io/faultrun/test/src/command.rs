@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use sim_cli::internal::native;
+use faultrun_common::native;
 use sim_io::Scenario;
 use sim_io::fs::Side;
 use sim_runtime::verdict::{Category, Failure, RunReport};

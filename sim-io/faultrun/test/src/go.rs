@@ -8,8 +8,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
+use faultrun_common::native::{Tool, TrustedFolder};
 use serde::{Deserialize, Serialize};
-use sim_cli::internal::native::{Tool, TrustedFolder};
 use sim_runtime::rng::hash_name;
 
 const SWITCHES: [&str; 2] = ["race", "trimpath"];

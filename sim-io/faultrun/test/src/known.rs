@@ -6,16 +6,16 @@
 
 use std::io;
 
-use sim_cli::internal::app::Repetition;
 use sim_cli::internal::files::read_text;
 
 use super::recording::Recording;
+use crate::names;
 use faultrun_common::test_output::has_stopped_early;
 
 /// The patterns in the nearest file, from the folder of the command up to the top of its repository.
 pub(super) fn patterns(recording: &Recording) -> Result<Vec<String>, String> {
     for folder in recording.folder.ancestors().take_while(|folder| folder.starts_with(recording.checkout())) {
-        let file = folder.join(Repetition::KNOWN_FILE);
+        let file = folder.join(names::KNOWN_FILE);
         match read_text(&file) {
             Ok(text) => {
                 let lines = text

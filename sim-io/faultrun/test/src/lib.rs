@@ -4,6 +4,8 @@
 //!
 //! | module | contents |
 //! |---|---|
+//! | `names` | the names that runs and the report share |
+//! | `own_line` | finds the line of the user's code in the evidence of a failure |
 //! | `variables` | the environment of the command, and how a timeline stores it |
 //! | `placeholders` | keeps the secrets of the command out of a timeline |
 //! | `file_times` | the times of the files in the checkout, and how a timeline stores them |
@@ -37,10 +39,14 @@
 //! | `simulation` | a run, and its verdict |
 //! | `command` | makes a command ready for its runs |
 //! | `subject` | the flags, and the subject of the command line |
-//!
-//! Not here: counting and printing the failures (`sim_cli::internal::app::Repetition`).
-#![expect(clippy::disallowed_methods, reason = "the folder and the environment are real")]
+//! | `repetition` | runs the seeds, and counts, saves and prints the failures |
+#![expect(
+    clippy::disallowed_methods,
+    reason = "the folder, the environment and the time of a search are real"
+)]
 
+mod names;
+mod own_line;
 mod variables;
 mod placeholders;
 mod file_times;
@@ -74,5 +80,11 @@ mod waiting;
 mod simulation;
 mod command;
 mod subject;
+mod repetition;
 
-pub use subject::subject;
+use sim_cli::internal::app::Subject;
+
+/// Test commands and the command `test`, for the command line of faultrun.
+pub fn subject() -> Subject {
+    subject::of_tests().quick_command(repetition::definition(), repetition::run)
+}

@@ -7,10 +7,9 @@ use std::sync::LazyLock;
 use std::time::SystemTime;
 use std::{fs, io};
 
+use faultrun_common::native::{self, TrustedFolder};
 use serde::{Deserialize, Serialize};
-use sim_cli::internal::app::Repetition;
 use sim_cli::internal::files::is_output;
-use sim_cli::internal::native::{self, TrustedFolder};
 use sim_cli::internal::out::print_error;
 use sim_runtime::rng::hash_bytes;
 
@@ -20,6 +19,7 @@ use super::go::{self, GoBuild};
 use super::placeholders;
 use super::suite::Suite;
 use super::variables::{self, Variables};
+use crate::names;
 use faultrun_common::{Environment, Words};
 use faultrun_common::{Programs, is_program, secrets_of_command};
 
@@ -279,7 +279,7 @@ fn is_own(path: &Path) -> bool {
     let may_be_output = path.extension().is_some_and(|end| end == "json" || end == "html")
         && path.metadata().is_ok_and(|file| (1..16 << 20).contains(&file.len()));
     path.ends_with(SAVED)
-        || path.ends_with(Repetition::KNOWN_FILE)
+        || path.ends_with(names::KNOWN_FILE)
         || (may_be_output || path.is_dir()) && is_output(path)
 }
 

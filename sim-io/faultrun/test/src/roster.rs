@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use sim_cli::internal::app::Roster;
 use sim_cli::internal::out::print_error;
 use sim_io::test_results::NamedResult;
 use sim_runtime::device::Coverage;
@@ -18,6 +17,16 @@ use super::seeds::UNDISTURBED;
 use super::suite::Suite;
 use super::tokio_tasks::TokioUse;
 use faultrun_common::test_output::runners::named_results;
+
+/// What the runs of a search have printed about their tests.
+pub(crate) struct Roster {
+    /// Those that have passed or were skipped in some run.
+    pub(crate) tests: Vec<NamedResult>,
+    /// What the search has not varied.
+    pub(crate) note: Option<String>,
+    /// Why the search is no pass, even if all its runs have passed.
+    pub(crate) gap: Option<String>,
+}
 
 /// Names with a random part would otherwise grow with each run.
 const MOST_NAMES: usize = 100_000;

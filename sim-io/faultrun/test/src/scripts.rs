@@ -324,7 +324,7 @@ pub(super) fn report(stopped_script: Option<String>, world: &Handle) {
     let help = format!(
         "give each runner a `faultrun test` of its own; if the script leaves out nothing, add the line `{}` to {}",
         acceptance(CHECK),
-        sim_cli::internal::app::Repetition::KNOWN_FILE,
+        crate::names::KNOWN_FILE,
     );
     check.undecided(Reason::Incomplete, Why::with_help(text, help));
 }

@@ -13,7 +13,6 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use sim_cli::internal::app::OwnLine;
 use sim_runtime::secrets::Secrets;
 use sim_runtime::status;
 use sim_runtime::words::{escaped, without_numbers};
@@ -21,6 +20,7 @@ use sim_runtime::words::{escaped, without_numbers};
 use super::checkout::{moved, root_of};
 use super::statement::{Statement, beginning, statement_at, statement_or_number};
 use super::verdict::{ENDLESS_TEST, TEST, Verdict, with_reason};
+use crate::own_line::OwnLine;
 use faultrun_common::test_output::runners::{FailedTest, Report};
 
 /// The outermost ones are those of the test. Deeper ones are mostly of the program, and change with each edit of that.

@@ -7,7 +7,6 @@ use std::rc::Rc;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use sim_cli::internal::app::Repetition;
 use sim_io::circumstances::{Current, Selection};
 use sim_io::fs::DiskConfig;
 use sim_io::time::sleep;
@@ -34,6 +33,7 @@ use super::tokio_tasks::{TaskOrder, TokioUse};
 use super::verdict::{ENDLESS_TEST, TEST, Verdict, of_error, of_test, of_unread_failures};
 use super::waiting::{LONGEST_RUN, NODE, Output, Unfinished, Watched, wait_for};
 use super::{busy, captured, known, roster, rust_tests, unjudged, view};
+use crate::names;
 use faultrun_common::devices::{usual_disk, usual_network};
 use faultrun_common::test_output::TestTotals;
 use faultrun_common::test_output::pipelines::Pipelines;
@@ -118,8 +118,8 @@ impl TestCommand {
             .workloads(1, move |me| command.clone().run(rules.clone(), me))
             .node_names(|_, _| "test".to_owned())
             .observe(|run, world| {
-                world.handle().check(CHECK).covers(&[TEST, ENDLESS_TEST, Repetition::START, "exit", "end"]);
-                world.handle().check(CHECK).covers(&[WORK_LIMIT, Repetition::LEFT_OUT]);
+                world.handle().check(CHECK).covers(&[TEST, ENDLESS_TEST, names::START, "exit", "end"]);
+                world.handle().check(CHECK).covers(&[WORK_LIMIT, names::LEFT_OUT]);
                 world.attach(HangNotes(run.shared()));
             })
             .custom_fault(sim_process::hold_threads().weight(0))
@@ -226,7 +226,7 @@ impl TestCommand {
                 self.judge_success(&success.with_left_out(left_out));
             }
         } else {
-            world.count(Repetition::NOTHING_PASSED, (!has_passed_test).into());
+            world.count(names::NOTHING_PASSED, (!has_passed_test).into());
         }
         let is_focus = |verdict: &Verdict| Some(hash_name(&verdict.shape)) == self.focus;
         if verdicts.iter().any(is_focus) {
@@ -237,7 +237,7 @@ impl TestCommand {
             details.spares_other_checks = !is_cut_short && details.signature.is_some();
             world.fail_with(category, property, &shape, details.on(NODE));
         }
-        world.count(Repetition::CONCURRENT, (Activity::threads_started(NODE) > 1).into());
+        world.count(names::CONCURRENT, (Activity::threads_started(NODE) > 1).into());
         let programs = Activity::programs_started(NODE);
         roster::add_programs(programs.iter().map(|program| self.view.real_path(program)));
         self.programs.get_or_init(|| programs);
@@ -473,7 +473,7 @@ impl TestCommand {
         }
 
         if totals.is_some_and(|totals| totals.ran == 0) {
-            world.count(Repetition::NOTHING_PASSED, 1);
+            world.count(names::NOTHING_PASSED, 1);
         }
         success.report(&world.check(CHECK));
     }

@@ -5,8 +5,9 @@
 use std::fs;
 use std::path::{Component, Path};
 
-use sim_cli::internal::app::OwnLine;
 use sim_runtime::status;
+
+use crate::own_line::OwnLine;
 
 /// A signature quotes so much of a statement, and of a message.
 const MOST_CHARS: usize = 100;

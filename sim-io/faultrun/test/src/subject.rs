@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use sim_cli::Program;
 use sim_cli::internal::ProgramExt;
-use sim_cli::internal::app::{Conventions, Kept, KeptFlags, Repetition, Roster, Selector, Subject};
+use sim_cli::internal::app::{Conventions, Selector, Subject};
 use sim_cli::internal::files::Tracer;
 use sim_cli::internal::out::{escaped, print_error};
 use sim_io::Simulation;
@@ -20,6 +20,7 @@ use sim_runtime::verdict::Failure;
 use super::builds::Step;
 use super::file_times::FileTimes;
 use super::recording::{Recording, SAVED, is_of_go_test};
+use super::roster::Roster;
 use super::tokio_tasks::TaskOrder;
 use super::verdict::{ENDLESS_TEST, TEST};
 use super::{checkout, command, harness, placeholders, roster, variables};
@@ -77,8 +78,8 @@ struct TestFlags {
     recording: Option<Recording>,
 }
 
-/// The command `test`, for the command line of faultrun.
-pub fn subject() -> Subject {
+/// A test command as the program of `replay`, `shrink` and the other commands.
+pub(crate) fn of_tests() -> Subject {
     let tracer = |flags: &TestFlags| {
         let project = flags.recorded().ok()?.1.folder;
         Some(Tracer { project, earlier: Default::default(), trace: opened_by })
@@ -98,30 +99,20 @@ pub fn subject() -> Subject {
         combine_flags(recorded, given)
             .map_err(|_| "only `--set` can change the timeline of a test".to_owned())
     };
-    let command = TestArgs::augment_args(Command::new("test")).about(ABOUT).long_about(None);
-    Subject::new("Tests", Selector::Flag("command"), Box::new(program))
-        .with_conventions(Conventions {
-            title: None,
-            marking: None,
-            combine_flags: Some(combine),
-            relocate: Some(relocate),
-            remove_secrets: Some(remove_secrets),
-            inspect_with: &["logs", "debug"],
-        })
-        .repeating_command(
-            command,
-            Repetition {
-                record,
-                keep,
-                shown_arguments,
-                begin_roster: roster::begin,
-                finish_roster,
-                seeds_with_test,
-                finished_run: command::finished_run,
-                failures_so_far: super::unjudged::failures,
-                running_tests: super::unjudged::running_tests,
-            },
-        )
+    Subject::new("Tests", Selector::Flag("command"), Box::new(program)).with_conventions(Conventions {
+        title: None,
+        shortcut: None,
+        marking: None,
+        combine_flags: Some(combine),
+        relocate: Some(relocate),
+        remove_secrets: Some(remove_secrets),
+        inspect_with: &["logs", "debug"],
+    })
+}
+
+/// The command `test`, without the options of its search.
+pub(crate) fn definition() -> Command {
+    TestArgs::augment_args(Command::new("test")).about(ABOUT).long_about(None)
 }
 
 impl TestFlags {
@@ -234,7 +225,8 @@ fn relocate(recorded: &[String], file: &Path) -> Words {
     moved().unwrap_or_else(|| recorded.to_vec())
 }
 
-fn record(matches: &ArgMatches) -> Result<Words, String> {
+/// Turns the arguments of the command into the flags of its subject.
+pub(crate) fn record(matches: &ArgMatches) -> Result<Words, String> {
     let TestArgs { settings, mut words } = TestArgs::from_arg_matches(matches).expect("they were parsed");
     let mut recording = Recording::new(&mut words)?;
     recording.select_version(&words[0]);
@@ -248,7 +240,8 @@ fn record(matches: &ArgMatches) -> Result<Words, String> {
     flags(&words, &settings, &recording)
 }
 
-fn shown_arguments(matches: &ArgMatches) -> Words {
+/// The arguments of the command that decide its runs, with secrets masked. It has none if it cannot be started again.
+pub(crate) fn shown_arguments(matches: &ArgMatches) -> Words {
     let TestArgs { settings, mut words } = TestArgs::from_arg_matches(matches).expect("they were parsed");
     // `go test -exec` removes its program afterwards.
     if is_of_go_test(Path::new(&words[0])) {
@@ -267,17 +260,38 @@ fn shown_arguments(matches: &ArgMatches) -> Words {
     shown
 }
 
-fn finish_roster(matches: &ArgMatches, seeds: &[u64], coverage: &Coverage) -> Roster {
+/// Called after the last seed, with the seeds and the coverage of the runs that have ended.
+pub(crate) fn finish_roster(matches: &ArgMatches, seeds: &[u64], coverage: &Coverage) -> Roster {
     let TestArgs { mut words, .. } = TestArgs::from_arg_matches(matches).expect("they were parsed");
     placeholders::take_others(&mut words, &variables::of_shell());
     roster::finish(&words, &command::searched_suite().unwrap_or_default(), seeds, coverage)
 }
 
-fn seeds_with_test(name: &str, seeds: &[u64]) -> Vec<u64> {
+/// Those of the seeds whose runs have the test with this name.
+pub(crate) fn seeds_with_test(name: &str, seeds: &[u64]) -> Vec<u64> {
     roster::seeds_with_test(&command::searched_suite().unwrap_or_default(), name, seeds)
 }
 
-fn keep(matches: &ArgMatches, failure: &Failure) -> Result<Kept, String> {
+/// The flags of a timeline whose verdict is one failure.
+pub(crate) struct Kept {
+    /// With all of the user's environment.
+    pub(crate) whole: KeptFlags,
+    /// With only the settings of tools. These are saved if the command does not need the others.
+    pub(crate) lean: KeptFlags,
+    /// The folder and the start of the name of its file.
+    pub(crate) file: PathBuf,
+}
+
+/// Two lists of flags that give the same run.
+pub(crate) struct KeptFlags {
+    /// With these, it reports all its failures.
+    pub(crate) of_all: Words,
+    /// With these, it reports only the one.
+    pub(crate) of_failure: Words,
+}
+
+/// Turns the flags from [`record`] into those of a timeline.
+pub(crate) fn keep(matches: &ArgMatches, failure: &Failure) -> Result<Kept, String> {
     let given = TestFlags::from_arg_matches(matches).expect("they were parsed");
     let (words, mut recording) = given.recorded()?;
     recording.is_about_doc_test = failure.shape.contains(" (line ");

@@ -1,6 +1,5 @@
 //! The failures of a command, from its exit and its output.
 
-use sim_cli::internal::app::Repetition;
 use sim_io::Category;
 use sim_process::ProcessError;
 use sim_runtime::details::{Details, UNKNOWN_CAUSE};
@@ -9,6 +8,8 @@ use sim_runtime::rng::hash_name;
 use faultrun_common::status::explained;
 use faultrun_common::test_output::has_unread_failures;
 use faultrun_common::test_output::runners::{FailedTest, go_dump};
+
+use crate::names;
 
 /// The property of a failed test, whose shape is its name.
 pub(super) const TEST: &str = sim_runtime::verdict::FAILED_TEST;
@@ -37,7 +38,7 @@ pub(super) fn of_error(
     let (category, property, sentence) = match error.status() {
         // Shells and the dynamic linker have these statuses for a missing file.
         None | Some(126 | 127) if tests.is_empty() => {
-            (Category::Crash, Repetition::START, "the command cannot start:")
+            (Category::Crash, names::START, "the command cannot start:")
         }
         _ if exit.signal.is_some() => (Category::Crash, "exit", "the command dies of"),
         _ => (Category::Invariant, "exit", "the command ends with"),

@@ -1,4 +1,4 @@
-//! A lint: the product starts programs outside the simulation only through `sim_cli::internal::native`.
+//! A lint: the product starts programs outside the simulation only through `faultrun_common::native`.
 //!
 //! Clippy's `disallowed_methods` cannot do this. The modules that read real files switch it off as a whole.
 
@@ -8,7 +8,7 @@ use std::path::Path;
 use test_support::layers::Source;
 
 const MAY_START: [&str; 6] = [
-    "sim-io/cli/src/native.rs",
+    "sim-io/faultrun/common/src/native.rs",
     // The process of a node, and the program that replaces it inside the simulation.
     "sim-io/process/src/native/start.rs",
     "sim-io/process/src/program/mod.rs",
@@ -62,7 +62,7 @@ fn only_one_function_starts_tools() {
     }
 
     starting.sort();
-    assert_eq!(starting, MAY_START, "start a program with `sim_cli::internal::native::Tool`");
+    assert_eq!(starting, MAY_START, "start a program with `faultrun_common::native::Tool`");
 }
 
 #[test]

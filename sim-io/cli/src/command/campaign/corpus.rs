@@ -37,7 +37,7 @@ use crate::status::Error;
 const SEARCH: &str = "search for the failure";
 
 /// The timelines of a folder with the names of their files.
-pub(super) struct Corpus {
+pub struct Corpus {
     timelines: Vec<Entry>,
     unreadable: Vec<UnreadableFile>,
 }

@@ -13,7 +13,6 @@ mod early_finds;
 mod news;
 mod outlines;
 mod unfinished;
-pub(crate) mod repetition;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -24,15 +23,14 @@ use std::time::{Duration, Instant};
 use sim_io::checks::OPERATIONS_OK;
 use sim_io::simulation::{Core, CoreTimeline};
 use sim_runner::campaign::{self, Event, FailedRun, Observed, Settings, Summary};
-use sim_runner::empty_budget::Review;
+use sim_runner::empty_budget::{Need, Review};
 use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 use sim_runtime::waiting_loops;
 
-pub(crate) use options::CampaignOptions;
+pub use options::CampaignOptions;
 
 use super::finds::Finds;
-use super::options::HungAfter;
 use super::shrinking;
 use super::time_limit::Deadline;
 use crate::configured::Configured;
@@ -67,10 +65,7 @@ pub(crate) fn run(
     program: &Configured<'_>,
     out: &mut Out,
 ) -> Result<Status, Error> {
-    // For all runs, also those that prepare the simulation. The default leaves the limit to `SIM_HUNG_AFTER`.
-    HungAfter { seconds: Some(options.hung_after_s).filter(|seconds| *seconds != 20) }.apply();
-    watch::set_quiet(options.quiet);
-    watch::set_verbose(options.is_verbose);
+    options.apply();
     let mut outputs = Outputs::default();
     // It may be the file of `--resume-from`, since the new result contains the earlier one.
     let file = outputs.open(options.result.json.as_deref(), Kind::Result)?;
@@ -168,13 +163,29 @@ fn failure_folder(options: &CampaignOptions) -> PathBuf {
     options.corpus.clone().unwrap_or_else(|| PathBuf::from("shrunk"))
 }
 
+/// What a campaign must know of a test command that it repeats.
+#[derive(Clone)]
+pub struct TestCommand {
+    /// The arguments of `test`.
+    pub arguments: Vec<String>,
+    /// The failures of an abandoned seed that its run has not put on record.
+    pub failures_so_far: fn(u64) -> Vec<Failure>,
+    /// The report of a seed that has run before the search.
+    pub finished_run: fn(u64) -> Option<RunReport>,
+    /// Says whether a failure needs an empty budget of a tokio task.
+    pub examine: fn(&Core, &CoreTimeline, &Failure) -> Need,
+}
+
 /// What all steps of a campaign need.
-struct Campaign<'a> {
+pub struct Campaign<'a> {
     options: &'a CampaignOptions,
-    simulation: Arc<Core>,
-    origin: Origin,
+    /// The program under test.
+    pub simulation: Arc<Core>,
+    /// What that was built from.
+    pub origin: Origin,
     conventions: Conventions,
-    settings: Settings,
+    /// How the seeds run.
+    pub settings: Settings,
     /// The checksum of the executable. Reading that takes time, and only results in files need it.
     build: Option<String>,
     project: Option<String>,
@@ -182,18 +193,15 @@ struct Campaign<'a> {
     first_seeds: Vec<u64>,
     /// False if the announcement has said that it cannot.
     can_pass: bool,
-    /// The arguments of `test`, if the campaign is that command.
-    test_arguments: Option<Vec<String>>,
-    /// The failures of an abandoned seed that its run has not put on record.
-    failures_so_far: fn(u64) -> Vec<Failure>,
-    /// The report of a seed that has run before the search.
-    finished_run: fn(u64) -> Option<RunReport>,
+    /// Present if the campaign is the command `test`.
+    pub test: Option<TestCommand>,
     /// Only `test` excuses failures.
-    review: Arc<Review>,
+    pub review: Arc<Review>,
 }
 
 impl<'a> Campaign<'a> {
-    fn new(options: &'a CampaignOptions, simulation: Core, program: &Configured<'_>) -> Self {
+    /// A campaign of `simulation`, which `program` has built.
+    pub fn new(options: &'a CampaignOptions, simulation: Core, program: &Configured<'_>) -> Self {
         let has_result_file = options.result.json.is_some() || options.resume_from.is_some();
         Self {
             options,
@@ -210,15 +218,13 @@ impl<'a> Campaign<'a> {
             first_lap: 0,
             first_seeds: Vec::new(),
             can_pass: true,
-            test_arguments: None,
-            failures_so_far: |_| Vec::new(),
-            finished_run: |_| None,
+            test: None,
             review: Arc::default(),
         }
     }
 
     /// The timeline that has run for `seed`.
-    fn timeline(&self, seed: u64) -> CoreTimeline {
+    pub fn timeline(&self, seed: u64) -> CoreTimeline {
         self.review.timeline(&*self.simulation, seed)
     }
 
@@ -256,7 +262,8 @@ impl<'a> Campaign<'a> {
         resume::earlier(file, &start, self.direction())
     }
 
-    fn read_corpus(&self, program: &Configured<'_>) -> Result<Option<Corpus>, Error> {
+    /// Reads the files of `--corpus`, and warns of those that are invalid.
+    pub fn read_corpus(&self, program: &Configured<'_>) -> Result<Option<Corpus>, Error> {
         let Some(folder) = &self.options.corpus else { return Ok(None) };
         let corpus = Corpus::read(folder, self.shard(), program)?;
         for UnreadableFile { error, .. } in corpus.unreadable() {
@@ -265,7 +272,8 @@ impl<'a> Campaign<'a> {
         Ok(Some(corpus))
     }
 
-    fn run_corpus(&self, corpus: Option<Corpus>) -> Result<Option<CorpusOutcome>, Error> {
+    /// Runs those files.
+    pub fn run_corpus(&self, corpus: Option<Corpus>) -> Result<Option<CorpusOutcome>, Error> {
         let Some(corpus) = corpus else { return Ok(None) };
         let outcome = corpus.run(&self.settings, self.simulation.enabled_faults())?;
 
@@ -294,7 +302,7 @@ impl<'a> Campaign<'a> {
 
         if self.options.shrink {
             (time / 2).min(self.options.shrink_time.unwrap_or(time).saturating_mul(USUAL_KINDS))
-        } else if self.options.corpus.is_some() || self.test_arguments.is_some() {
+        } else if self.options.corpus.is_some() || self.test.is_some() {
             (time / 4).min(LONGEST_SAVING)
         } else {
             Duration::ZERO
@@ -302,17 +310,17 @@ impl<'a> Campaign<'a> {
     }
 
     fn news(&self, seeds: u64) -> News<'_> {
-        let tested = self
-            .test_arguments
-            .as_deref()
-            .map_or(Tested::Program(&self.origin.arguments), Tested::TestCommand);
+        let tested = match &self.test {
+            Some(test) => Tested::TestCommand(&test.arguments),
+            None => Tested::Program(&self.origin.arguments),
+        };
         News::new(seeds, EarlyFinds::new(tested, self.simulation.known()), self.can_pass, self.options.quiet)
     }
 
     /// Runs the seeds that an earlier part with `done` runs has `left` unfinished, and those after them.
     /// `is_enough` sees each run, and can end the campaign. Its caller reports the failures.
     #[expect(clippy::disallowed_methods, reason = "seeds per second are about real time")]
-    fn run_seeds(
+    pub fn run_seeds(
         &self,
         done: u64,
         left: &[u64],
@@ -357,16 +365,16 @@ impl<'a> Campaign<'a> {
         };
         let outlines = Outlines::default();
         let run = outlines.run_by_seed(self.simulation.clone(), self.review.clone());
-        let judged = self.test_arguments.is_some().then(|| (self.simulation.clone(), self.review.clone()));
+        let judged = self.test.clone().map(|test| (test, self.simulation.clone(), self.review.clone()));
         let of_worker = condition.clone();
-        let finished_run = self.finished_run;
         // The worker must know before it takes another seed.
         let run = move |seed, context: &_| {
-            let mut report = finished_run(seed).unwrap_or_else(|| run(seed, context));
-            if let Some((simulation, review)) = &judged {
-                let examine = |timeline: &_, failure: &_| {
-                    sim_diagnosis::causes::need_of_empty_budget(simulation, timeline, failure)
-                };
+            let mut report = judged
+                .as_ref()
+                .and_then(|(test, ..)| (test.finished_run)(seed))
+                .unwrap_or_else(|| run(seed, context));
+            if let Some((test, simulation, review)) = &judged {
+                let examine = |timeline: &_, failure: &_| (test.examine)(simulation, timeline, failure);
                 report = review.judge(&**simulation, seed, report, &examine);
             }
             if report.findings.has_new_failure() && !waiting_loops::has_found(&report) {
@@ -375,7 +383,8 @@ impl<'a> Campaign<'a> {
             report
         };
         let mut observed = campaign::run_observed(run, seeds, settings, &mut observe);
-        unfinished::count_failed(&mut observed, self.failures_so_far);
+        let none: fn(u64) -> Vec<Failure> = |_| Vec::new();
+        unfinished::count_failed(&mut observed, self.test.as_ref().map_or(none, |test| test.failures_so_far));
         let Observed { summary, mut abandoned, late, partial } = observed;
         let elapsed = started.elapsed();
         news.finish();
@@ -455,7 +464,11 @@ impl<'a> Campaign<'a> {
             let file = folder.join(file_name(kind, &origin.arguments, run.seed));
             let shrunk = shrinking::shrink_to(
                 simulation,
-                (origin, &simulation.timeline(run.seed)),
+                shrinking::Start {
+                    timeline: &simulation.timeline(run.seed),
+                    origin,
+                    shortcut: self.conventions.shortcut,
+                },
                 &settings,
                 self.options.shrink_time,
                 shrinking::Target::Beside(&file),

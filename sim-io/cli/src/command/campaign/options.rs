@@ -5,24 +5,25 @@ use std::time::Duration;
 
 use clap::Args;
 
-use crate::command::options::{ResultFile, Workers, heading, per_million};
+use crate::command::options::{HungAfter, ResultFile, Workers, heading, per_million};
 use crate::command::report_files::ReportFiles;
 use crate::command::shrinking::USUAL_TIME;
 use crate::seeds::{Seeds, duration};
 use crate::shard::Shard;
+use crate::watch;
 
 /// The options of `campaign`.
 #[derive(Args, Clone, Debug)]
 #[group(skip)]
-pub(crate) struct CampaignOptions {
+pub struct CampaignOptions {
     /// Seeds to run: a number N for seeds 1 to N, or a range A..B for seeds A to B-1.
     #[arg(long, default_value = "2000", help_heading = heading::SEARCH)]
-    pub(crate) seeds: Seeds,
+    pub seeds: Seeds,
     #[command(flatten)]
     pub(crate) workers: Workers,
     /// End the whole command after about this time, for example 10m. If no run has finished, the exit status is 3.
     #[arg(long, value_name = "DURATION", value_parser = duration, help_heading = heading::SEARCH)]
-    pub(crate) time: Option<Duration>,
+    pub time: Option<Duration>,
     /// Start no new seed after the first failure; with several threads, the first failure may vary.
     #[arg(long, help_heading = heading::SEARCH)]
     pub(crate) fail_fast: bool,
@@ -41,7 +42,7 @@ pub(crate) struct CampaignOptions {
     /// First repeat the timeline files (*.json) in FOLDER, then save one file for each new kind of failure; the folder is
     /// created if it does not exist.
     #[arg(long, value_name = "FOLDER", help_heading = heading::FAILURES)]
-    pub(crate) corpus: Option<PathBuf>,
+    pub corpus: Option<PathBuf>,
     /// Shrink the first failure of each kind and save it as *-shrunk.json in the corpus folder, or in `shrunk`.
     #[arg(long, help_heading = heading::FAILURES)]
     pub(crate) shrink: bool,
@@ -49,11 +50,12 @@ pub(crate) struct CampaignOptions {
     /// With 1, no more than 60 reductions are tried [default: 8].
     #[arg(long, value_name = "N", overrides_with = "shrink_seeds", value_parser = clap::value_parser!(u32).range(1..=1_000), help_heading = heading::FAILURES)]
     pub(crate) shrink_seeds: Option<u32>,
+    /// The file of `--json`.
     #[command(flatten)]
-    pub(crate) result: ResultFile,
+    pub result: ResultFile,
     /// Print failures only; with `--time`, also the last line, which has the number of runs.
     #[arg(long, help_heading = heading::OUTPUT)]
-    pub(crate) quiet: bool,
+    pub quiet: bool,
     /// Print how often each fault and event occurred, and which enabled ones did not.
     #[arg(long, help_heading = heading::OUTPUT)]
     pub(crate) coverage: bool,
@@ -71,16 +73,25 @@ pub(crate) struct CampaignOptions {
     /// With `--shrink`: the time for each kind of failure; after it, the smallest run so far is kept.
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = USUAL_TIME, requires = "shrink", help_heading = heading::FAILURES)]
     pub(super) shrink_time: Option<Duration>,
+    /// The files of `--html` and `--junit`.
     #[command(flatten)]
-    pub(crate) reports: ReportFiles,
+    pub reports: ReportFiles,
     /// Also print what each check requires, the totals of faults and operations, where the CPU time went, and the processes of a slow run.
     #[arg(id = "yielding:verbose", long = "verbose", conflicts_with = "quiet", help_heading = heading::OUTPUT)]
     pub(super) is_verbose: bool,
 }
 
 impl CampaignOptions {
+    /// Sets the options that hold for all later runs, also for those that prepare the simulation.
+    pub fn apply(&self) {
+        // The default leaves the limit to `SIM_HUNG_AFTER`.
+        HungAfter { seconds: Some(self.hung_after_s).filter(|seconds| *seconds != 20) }.apply();
+        watch::set_quiet(self.quiet);
+        watch::set_verbose(self.is_verbose);
+    }
+
     /// The files for its results.
-    pub(crate) fn results(&self) -> Vec<&Path> {
+    pub fn results(&self) -> Vec<&Path> {
         self.result
             .json
             .iter()

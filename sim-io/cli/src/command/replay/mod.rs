@@ -38,7 +38,7 @@ use crate::report::changes::Changes;
 use crate::report::comparison::{Comparison, recorded_failure_occurs};
 use crate::seed_or_file::SeedOrFile;
 use crate::status::{Error, Status, note_find};
-use crate::{native, say, watch};
+use crate::{reading, say, watch};
 
 /// Runs the timeline, or prints it.
 ///
@@ -56,7 +56,7 @@ pub(crate) fn run(options: &ReplayOptions, program: &Configured<'_>, out: &mut O
 
     let mut read = || program.timeline_of(what, &mut outputs);
     let prints_file = options.plan && matches!(what, SeedOrFile::File(_));
-    let (simulation, saved, origin) = if prints_file { native::only_reading(read) } else { read() }?;
+    let (simulation, saved, origin) = if prints_file { reading::only_reading(read) } else { read() }?;
     if options.plan {
         let has_other_flags = !program.words.is_empty() && origin.arguments != saved.arguments;
         let file = if has_other_flags { origin.file(&simulation, saved.timeline()) } else { saved };

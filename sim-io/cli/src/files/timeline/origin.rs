@@ -17,19 +17,20 @@ use crate::status::Error;
 
 /// What a simulation was built from. It is taken before the first run, since files may change while a command runs.
 #[derive(Clone, Debug)]
-pub(crate) struct Origin {
+pub struct Origin {
     /// The flags of the program.
-    pub(crate) arguments: Vec<String>,
+    pub arguments: Vec<String>,
     pub(crate) inputs: Inputs,
-    pub(crate) watch: Watch,
+    /// Finds the files that a run reads.
+    pub watch: Watch,
     pub(crate) processor: Option<Processor>,
     /// The lead in the timeline file that the command was given.
-    pub(crate) lead: Option<Lead>,
+    pub lead: Option<Lead>,
 }
 
 impl Origin {
     /// The file for a timeline of `simulation`, without a result.
-    pub(crate) fn file(&self, simulation: &Core, timeline: CoreTimeline) -> CoreFile {
+    pub fn file(&self, simulation: &Core, timeline: CoreTimeline) -> CoreFile {
         CoreFile {
             inputs: self.inputs.clone(),
             processor: self.processor.clone(),
@@ -63,7 +64,7 @@ impl Origin {
 
     /// The same with the result of a further run, or `None` if a signal leaves no time for that. A run that hangs is not repeated,
     /// and one that panics outside its world has no result.
-    pub(crate) fn file_of_failure(
+    pub fn file_of_failure(
         &self,
         simulation: &Core,
         timeline: CoreTimeline,

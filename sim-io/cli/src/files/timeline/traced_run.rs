@@ -8,13 +8,14 @@ use crate::files::milestones::{Survey, survey};
 
 /// A run, and the files that it has read.
 #[derive(Clone)]
-pub(crate) struct TracedRun {
+pub struct TracedRun {
     pub(super) survey: Survey,
     pub(super) files_read: FilesRead,
 }
 
 impl TracedRun {
-    pub(crate) fn of(simulation: &Core, timeline: &CoreTimeline, watch: &Watch) -> Self {
+    /// Runs `timeline`.
+    pub fn of(simulation: &Core, timeline: &CoreTimeline, watch: &Watch) -> Self {
         Self::made_by(simulation, timeline, watch, &mut survey)
     }
 
@@ -32,12 +33,13 @@ impl TracedRun {
         Self { survey: surveyed.expect("the function was called"), files_read }
     }
 
-    pub(crate) fn findings(&self) -> &Findings {
+    /// What the run has found.
+    pub fn findings(&self) -> &Findings {
         &self.survey.report.findings
     }
 
     /// The same run without its other failures, if it has this one.
-    pub(crate) fn with_only(&self, failure: &Failure) -> Self {
+    pub fn with_only(&self, failure: &Failure) -> Self {
         let mut run = self.clone();
         let failures = &mut run.survey.report.findings.failures;
 

@@ -7,8 +7,8 @@ use std::path::PathBuf;
 use std::{env, fs};
 
 use docker_credential::{CredentialRetrievalError as Error, DockerCredential};
+use faultrun_common::native::{Tool, TrustedFolder};
 use serde_json::{Value, json};
-use sim_cli::internal::native::{Tool, TrustedFolder};
 use sim_cli::internal::out::escaped;
 use sim_images::ImageName;
 

@@ -15,8 +15,8 @@ use std::env;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
+use faultrun_common::native::{Tool, TrustedFolder};
 use serde::Deserialize;
-use sim_cli::internal::native::{Tool, TrustedFolder};
 use sim_runtime::marks::HELP;
 
 use super::Step;

@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-use sim_cli::internal::native::{Tool, TrustedFolder};
+use faultrun_common::native::{Tool, TrustedFolder};
 use sim_runtime::rng::hash_name;
 
 use super::Step;

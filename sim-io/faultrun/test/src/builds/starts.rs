@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::{fs, io};
 
-use sim_cli::internal::native::{Tool, TrustedFolder};
+use faultrun_common::native::{Tool, TrustedFolder};
 
 use super::Step;
 use super::tool::run;

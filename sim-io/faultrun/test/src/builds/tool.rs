@@ -3,7 +3,7 @@
 use std::io::IsTerminal;
 use std::process::Stdio;
 
-use sim_cli::internal::native::{Tool, TrustedFolder};
+use faultrun_common::native::{Tool, TrustedFolder};
 
 use super::progress;
 

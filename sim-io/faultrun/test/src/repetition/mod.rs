@@ -8,45 +8,40 @@ mod saving;
 mod classes;
 mod explanations;
 mod urgency;
-mod own_line;
 mod closing;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
 use clap::parser::ValueSource;
-use clap::{ArgMatches, Args, FromArgMatches};
-use sim_diagnosis::causes::{FailureClass, TestRun};
-use sim_io::test_results::NamedResult;
+use clap::{ArgMatches, Args, Command, FromArgMatches};
+use sim_cli::internal::app::{Configured, Subject, finish, given};
+use sim_cli::internal::campaign::{
+    Campaign, CampaignOptions, Deadline, ExcusedTest, FailedTest, JUNIT, Outcome, ReportFiles, TestCommand,
+    Verdict, explain_late_start,
+};
+use sim_cli::internal::files::{Kind, Outputs, write_json};
+use sim_cli::internal::out::{Out, escaped, escaped_lines, print_error};
+use sim_cli::internal::report::{self, counted, rounded, seed_list};
+use sim_cli::internal::{Error, Status, command_line, name_as_started, reproduce_file, say, signals, watch};
+use sim_diagnosis::causes::{TestRun, need_of_empty_budget};
+use sim_io::diagnoser::causes::FailureClass;
 use sim_io::{circumstances, holds};
 use sim_runner::campaign::FailedRun;
 use sim_runner::empty_budget::{self, Need};
 use sim_runner::known::{self, KnownFailures};
-use sim_runtime::device::Coverage;
 use sim_runtime::freedom::Occurrence;
 use sim_runtime::tokio_order;
 use sim_runtime::verdict::{Category, FAILED_TEST, Failure, RunReport};
+use sim_runtime::words::grouped;
 
-pub use self::own_line::OwnLine;
 use self::saving::{Saver, Source};
 use self::urgency::Urgency;
-use super::{Campaign, CampaignOptions};
-use crate::command::options::HungAfter;
-use crate::command::report_files::{JUNIT, ReportFiles};
-use crate::command::time_limit::{self, Deadline};
-use crate::configured::{Configured, given};
-use crate::files::failed::ExcusedTest;
-use crate::files::outcome::{FailedTest, Outcome};
-use crate::files::verdict::Verdict;
-use crate::files::{Kind, Outputs, suspicion, write_json};
-use crate::invocation::{self, command_line, reproduce_file};
-use crate::numbers::{counted, grouped, rounded, seed_list};
-use crate::out::{Out, escaped, escaped_lines, print_error};
-use crate::report::{checks, failures, notes, summary};
-use crate::status::{Error, Status};
-use crate::{progress, say, signals, watch};
+use crate::own_line::OwnLine;
+use crate::{command, names, roster, subject, unjudged};
 
 /// The options of `campaign` that it has.
 const OPTIONS: [&str; 8] = ["seeds", "jobs", "time", "fail_fast", "hung_after_s", "corpus", "json", "quiet"];
@@ -63,190 +58,132 @@ const UNDISTURBED_SEED: u64 = 1;
 /// So many runs of each kind are candidates for its timeline.
 const KEPT_EXAMPLES: usize = 16;
 
-type Words = Vec<String>;
-type Keep = fn(&ArgMatches, &Failure) -> Result<Kept, String>;
-
-/// The flags of a timeline whose verdict is one failure.
-pub struct Kept {
-    /// With all of the user's environment.
-    pub whole: KeptFlags,
-    /// With only the settings of tools. These are saved if the command does not need the others.
-    pub lean: KeptFlags,
-    /// The folder and the start of the name of its file.
-    pub file: PathBuf,
+/// The definition of the command `test`.
+pub(crate) fn definition() -> Command {
+    let all = CampaignOptions::augment_args(Command::new("campaign"));
+    with_search_options(subject::definition())
+        .args(all.get_arguments().filter(|option| option.get_id() == JUNIT))
 }
 
-/// Two lists of flags that give the same run.
-pub struct KeptFlags {
-    /// With these, it reports all its failures.
-    pub of_all: Words,
-    /// With these, it reports only the one.
-    pub of_failure: Words,
+fn with_search_options(command: Command) -> Command {
+    let all = CampaignOptions::augment_args(Command::new("campaign"));
+    let options = all.get_arguments().filter(|option| OPTIONS.contains(&option.get_id().as_str()));
+    command.args(options).mut_arg("seeds", |seeds| seeds.default_value("100"))
 }
 
-/// What the runs of a search have printed about their tests.
-pub struct Roster {
-    /// Those that have passed or were skipped in some run.
-    pub tests: Vec<NamedResult>,
-    /// What the search has not varied.
-    pub note: Option<String>,
-    /// Why the search is no pass, even if all its runs have passed.
-    pub gap: Option<String>,
+/// The other options of a campaign have their defaults.
+fn options(matches: &ArgMatches) -> Result<CampaignOptions, clap::Error> {
+    let words = given(&with_search_options(Command::new("options")), matches);
+    let all = CampaignOptions::augment_args(Command::new("campaign").no_binary_name(true));
+    let mut options = CampaignOptions::from_arg_matches(&all.try_get_matches_from(words)?)?;
+    options.seeds = matches.get_one("seeds").cloned().expect("it has a default");
+    options.reports = ReportFiles::of_junit(matches);
+    Ok(options)
 }
 
-/// The parts of such a campaign that depend on the executable.
-#[derive(Copy, Clone)]
-pub struct Repetition {
-    /// Turns the arguments of the command into the flags of its subject.
-    pub record: fn(&ArgMatches) -> Result<Words, String>,
-    /// Turns those into the flags of a timeline.
-    pub keep: Keep,
-    /// The arguments of the command that decide its runs, with secrets masked. It has none if it cannot be started again.
-    pub shown_arguments: fn(&ArgMatches) -> Words,
-    /// Called before the first seed, with whether the names of tests are needed.
-    pub begin_roster: fn(bool),
-    /// Called after the last seed, with the arguments of the command, and with the seeds and the coverage of the runs that have ended.
-    pub finish_roster: fn(&ArgMatches, &[u64], &Coverage) -> Roster,
-    /// Those of the seeds whose runs have the test with this name.
-    pub seeds_with_test: fn(&str, &[u64]) -> Vec<u64>,
-    /// The report of a seed that has already run while the command was prepared.
-    pub finished_run: fn(u64) -> Option<RunReport>,
-    /// The new failures that the run of a seed had shown when it hung or was abandoned.
-    pub failures_so_far: fn(u64) -> Vec<Failure>,
-    /// The tests that it had begun then, and not ended.
-    pub running_tests: fn(u64) -> Vec<String>,
+/// Runs the command `test`.
+pub(crate) fn run(tests: &Subject, matches: &ArgMatches) -> Result<ExitCode, clap::Error> {
+    let options = options(matches)?;
+    Ok(finish(&options.results(), |out| {
+        let deadline = Deadline::begin(options.time)?;
+        let words = subject::record(matches).map_err(Error::of_program)?;
+        let program = tests.with_flags(words).expect("`record` returns valid flags");
+        repeat(&options, matches, &program, deadline, out).map(ExitCode::from)
+    }))
 }
 
-impl Repetition {
-    /// The counter of runs with a second thread or process.
-    pub const CONCURRENT: &str = "runs with several threads";
-    /// The counter of runs in which no test is known to have passed.
-    pub const NOTHING_PASSED: &str = "runs in which nothing passed";
-    /// The file in which a project lists its known failures.
-    pub const KNOWN_FILE: &str = "faultrun-known.txt";
-    /// The property of a run whose command does not start.
-    pub const START: &str = "start";
-    /// The property of a test that has used up its work before the search, and that no seed runs. It has no timeline.
-    pub const LEFT_OUT: &str = "work limit in the first run";
+fn repeat(
+    options: &CampaignOptions,
+    matches: &ArgMatches,
+    program: &Configured<'_>,
+    mut deadline: Deadline,
+    out: &mut Out,
+) -> Result<Status, Error> {
+    name_as_started();
+    options.apply();
+    let mut outputs = Outputs::default();
+    let file = outputs.open(options.result.json.as_deref(), Kind::Result)?;
+    let reports = options.reports.open(&mut outputs)?;
+    explain_late_start(Box::new(|| closing::running_tests_note(&[UNDISTURBED_SEED])));
+    let simulation = watch::before_seeds(|| program.build(&mut outputs))?;
+    let mut campaign = Campaign::new(options, simulation, program);
+    campaign.test = Some(TestCommand {
+        arguments: subject::shown_arguments(matches),
+        failures_so_far: unjudged::failures,
+        finished_run: command::finished_run,
+        examine: need_of_empty_budget,
+    });
+    let corpus = campaign.read_corpus(program)?;
+    options.reports.create_unfinished();
+    // They are long, and each failed run would repeat them.
+    campaign.origin.arguments.clear();
+    signals::install(&campaign.settings.stop)?;
 
-    /// Adds the options to `command`.
-    pub(crate) fn with_options(command: clap::Command) -> clap::Command {
-        let reports = ReportFiles::augment_args(clap::Command::new("reports"));
-        Self::with_search_options(command)
-            .args(reports.get_arguments().filter(|option| option.get_id() == JUNIT))
+    let may_give_up = matches.value_source("seeds") != Some(ValueSource::CommandLine);
+    let mut tally = Tally { known: campaign.simulation.known().clone(), ..Tally::default() };
+    let mut is_enough = |report: &RunReport| {
+        tally.add(report);
+        tally.failed_start().is_some() || may_give_up && tally.is_hopeless()
+    };
+    deadline.end_preparation();
+    let corpus = campaign.run_corpus(corpus)?;
+    roster::begin(options.reports.paths().next().is_some());
+    let (summary, mut outcome) = campaign.run_seeds(0, &[], None, Some(&mut is_enough));
+    let roster =
+        subject::finish_roster(matches, &Vec::from_iter(tally.seeds.iter().copied()), &outcome.coverage);
+    outcome.corpus = corpus;
+    outcome.gap_in_tests = roster.gap.clone();
+    if let Some(failure) = tally.failed_start() {
+        format!("error: {}", failure.evidence).lines().for_each(|line| print_error(&escaped(line)));
+        return reports.write_without_result(&failure.evidence).map(|()| Status::Unusable);
     }
-
-    fn with_search_options(command: clap::Command) -> clap::Command {
-        let all = CampaignOptions::augment_args(clap::Command::new("campaign"));
-        let options = all.get_arguments().filter(|option| OPTIONS.contains(&option.get_id().as_str()));
-        command.args(options).mut_arg("seeds", |seeds| seeds.default_value("100"))
+    // A run that hangs or is abandoned has no report, or one without its tests.
+    for FailedRun { seed, first, .. } in &summary.failures {
+        let example = Example { is_unfinished: true, holds: 0, delays: 0, seed: *seed };
+        let mut failures = unjudged::failures(*seed);
+        // The output of a run that has ended still has the failures that its report has lost to the review.
+        if first.category.is_failure() && first.category != Category::Hung {
+            failures.retain(|it| campaign.review.kind_of(it).is_none_or(|kind| kind.need != Need::Yes));
+        }
+        for failure in failures.iter().chain([first]) {
+            tally.count(failure, example);
+        }
+        tally.seeds.insert(*seed);
     }
+    print_corpus(&outcome, out);
 
-    /// The other options of a campaign have their defaults.
-    pub(crate) fn options(matches: &ArgMatches) -> Result<CampaignOptions, clap::Error> {
-        let words = given(&Self::with_search_options(clap::Command::new("options")), matches);
-        let all = CampaignOptions::augment_args(clap::Command::new("campaign").no_binary_name(true));
-        let options = CampaignOptions::from_arg_matches(&all.try_get_matches_from(words)?)?;
-        let seeds = matches.get_one("seeds").cloned().expect("it has a default");
-        Ok(CampaignOptions { seeds, reports: ReportFiles::of_junit(matches), ..options })
+    let seen = tally.kinds.keys().map(|(fingerprint, _)| *fingerprint).collect();
+    let mut saver = Saver::new(program, options.corpus.as_deref(), seen, campaign.review.clone());
+    let kinds = tally.into_kinds(outcome.runs);
+    let further_runs = report_kinds(kinds, &campaign, &mut saver, &mut outcome, out)?;
+    report_excused(&campaign, &mut outcome, out);
+    if !options.quiet {
+        print_totals(&outcome, further_runs, out);
+        roster.note.iter().for_each(|note| say!(out, "note: {note}"));
     }
-
-    /// `program` has the flags from `record`.
-    pub(crate) fn run(
-        self,
-        options: &CampaignOptions,
-        matches: &ArgMatches,
-        program: &Configured<'_>,
-        mut deadline: Deadline,
-        out: &mut Out,
-    ) -> Result<Status, Error> {
-        invocation::name_as_started();
-        HungAfter { seconds: Some(options.hung_after_s).filter(|seconds| *seconds != 20) }.apply();
-        watch::set_quiet(options.quiet);
-        let mut outputs = Outputs::default();
-        let file = outputs.open(options.result.json.as_deref(), Kind::Result)?;
-        let reports = options.reports.open(&mut outputs)?;
-        let running_tests = self.running_tests;
-        time_limit::explain_late_start(Box::new(move || {
-            closing::running_tests_note(&[UNDISTURBED_SEED], running_tests)
-        }));
-        let simulation = watch::before_seeds(|| program.build(&mut outputs))?;
-        let mut campaign = Campaign::new(options, simulation, program);
-        campaign.test_arguments = Some((self.shown_arguments)(matches));
-        campaign.failures_so_far = self.failures_so_far;
-        campaign.finished_run = self.finished_run;
-        let corpus = campaign.read_corpus(program)?;
-        options.reports.create_unfinished();
-        // They are long, and each failed run would repeat them.
-        campaign.origin.arguments.clear();
-        signals::install(&campaign.settings.stop)?;
-
-        let may_give_up = matches.value_source("seeds") != Some(ValueSource::CommandLine);
-        let mut tally = Tally { known: campaign.simulation.known().clone(), ..Tally::default() };
-        let mut is_enough = |report: &RunReport| {
-            tally.add(report);
-            tally.failed_start().is_some() || may_give_up && tally.is_hopeless()
-        };
-        deadline.end_preparation();
-        let corpus = campaign.run_corpus(corpus)?;
-        (self.begin_roster)(options.reports.paths().next().is_some());
-        let (summary, outcome) = campaign.run_seeds(0, &[], None, Some(&mut is_enough));
-        let roster =
-            (self.finish_roster)(matches, &Vec::from_iter(tally.seeds.iter().copied()), &outcome.coverage);
-        let mut outcome = Outcome { corpus, gap_in_tests: roster.gap.clone(), ..outcome };
-        if let Some(failure) = tally.failed_start() {
-            format!("error: {}", failure.evidence).lines().for_each(|line| print_error(&escaped(line)));
-            return reports.write_without_result(&failure.evidence).map(|()| Status::Unusable);
-        }
-        // A run that hangs or is abandoned has no report, or one without its tests.
-        for FailedRun { seed, first, .. } in &summary.failures {
-            let example = Example { is_unfinished: true, holds: 0, delays: 0, seed: *seed };
-            let mut failures = (self.failures_so_far)(*seed);
-            // The output of a run that has ended still has the failures that its report has lost to the review.
-            if first.category.is_failure() && first.category != Category::Hung {
-                failures.retain(|it| campaign.review.kind_of(it).is_none_or(|kind| kind.need != Need::Yes));
-            }
-            for failure in failures.iter().chain([first]) {
-                tally.count(failure, example);
-            }
-            tally.seeds.insert(*seed);
-        }
-        print_corpus(&outcome, out);
-
-        let seen = tally.kinds.keys().map(|(fingerprint, _)| *fingerprint).collect();
-        let mut saver =
-            Saver::new(self.keep, program, options.corpus.as_deref(), seen, campaign.review.clone());
-        let kinds = tally.into_kinds(outcome.runs, self.seeds_with_test);
-        let further_runs = report_kinds(kinds, &campaign, &mut saver, &mut outcome, out)?;
-        report_excused(&campaign, &mut outcome, out);
-        if !options.quiet {
-            print_totals(&outcome, further_runs, out);
-            roster.note.iter().for_each(|note| say!(out, "note: {note}"));
-        }
-        if !outcome.abandoned_seeds.is_empty() {
-            say!(out, "begun, but not finished: {}", seed_list(&outcome.abandoned_seeds));
-        }
-        // A seed that only began too late says nothing about its tests.
-        let mut overdue = outcome.abandoned_seeds.clone();
-        overdue.retain(|seed| !outcome.late_seeds.contains(seed));
-        if let Some(note) = closing::running_tests_note(&overdue, running_tests) {
-            say!(out, "{note}");
-        }
-        let conclusion = outcome.conclusion(0);
-        outcome.suspicious_runs = saver.save_suspicious(&conclusion);
-        suspicion::explanation(&conclusion, &outcome.suspicious_runs, None)
-            .iter()
-            .for_each(|line| out.print(line));
-        closing::print(&outcome, out);
-        let verdict = outcome.conclude(0);
-        reports.write_tests(&outcome, &verdict, &roster.tests)?;
-        let status = verdict.status;
-        if !options.quiet || options.time.is_some() || status != Status::Clean {
-            say!(out, "{}", last_line(&outcome, &verdict));
-        }
-        write_json(file, &outcome.to_json())?;
-        Ok(status)
+    if !outcome.abandoned_seeds.is_empty() {
+        say!(out, "begun, but not finished: {}", seed_list(&outcome.abandoned_seeds));
     }
+    // A seed that only began too late says nothing about its tests.
+    let mut overdue = outcome.abandoned_seeds.clone();
+    overdue.retain(|seed| !outcome.late_seeds.contains(seed));
+    if let Some(note) = closing::running_tests_note(&overdue) {
+        say!(out, "{note}");
+    }
+    let conclusion = outcome.conclusion(0);
+    outcome.suspicious_runs = saver.save_suspicious(&conclusion);
+    report::explain_suspicions(&conclusion, &outcome.suspicious_runs, None)
+        .iter()
+        .for_each(|line| out.print(line));
+    closing::print(&outcome, out);
+    let verdict = outcome.conclude(0);
+    reports.write_tests(&outcome, &verdict, &roster.tests)?;
+    let status = verdict.status;
+    if !options.quiet || options.time.is_some() || status != Status::Clean {
+        say!(out, "{}", last_line(&outcome, &verdict));
+    }
+    write_json(file, &outcome.to_json())?;
+    Ok(status)
 }
 
 /// Saves, classifies and prints the kinds of failure. Returns the number of runs that this has taken.
@@ -268,13 +205,13 @@ fn report_kinds(
         kind.can_happen = kind.can_happen.or(of_budget);
     }
     if kinds.iter().any(|kind| kind.has_tokio) {
-        progress::during("running the failed tests alone", watch::is_quiet(), || {
+        watch::with_progress("running the failed tests alone", watch::is_quiet(), || {
             explanations::explain(campaign, outcome, saver, &mut kinds)
         })?;
     }
-    let files = progress::during("saving the timelines", watch::is_quiet(), || {
+    let files = watch::with_progress("saving the timelines", watch::is_quiet(), || {
         Vec::from_iter(kinds[..count].iter().map(|kind| match &kind.alone {
-            _ if kind.failure.property == Repetition::LEFT_OUT => None,
+            _ if kind.failure.property == names::LEFT_OUT => None,
             Some(run) => saver.save_or_warn(Source::Test(run), run.failure(), true),
             None => saver.save_or_warn(
                 Source::Seed(kind.example.seed),
@@ -283,7 +220,7 @@ fn report_kinds(
             ),
         }))
     });
-    let runs = progress::during("finding the classes of the failures", watch::is_quiet(), || {
+    let runs = watch::with_progress("finding the classes of the failures", watch::is_quiet(), || {
         classes::classify(campaign, outcome, &mut kinds, budget.saturating_sub(saver.runs()))
     })?;
 
@@ -385,7 +322,7 @@ impl Tally {
     fn add(&mut self, report: &RunReport) {
         self.runs += 1;
         self.seeds.insert(report.seed);
-        self.hopeless_runs += report.coverage.get(Repetition::NOTHING_PASSED);
+        self.hopeless_runs += report.coverage.get(names::NOTHING_PASSED);
         let [holds, delays] = [holds::COUNTER, circumstances::COUNTER].map(|name| report.coverage.get(name));
         let example = Example { is_unfinished: false, holds, delays, seed: report.seed };
         let has_tokio = !report.findings.hosts.runtimes.is_empty();
@@ -430,7 +367,7 @@ impl Tally {
 
     fn failed_start(&self) -> Option<&Failure> {
         let constant = self.kinds.values().filter(|kind| kind.is_constant(self.runs));
-        constant.map(|kind| &kind.failure).find(|failure| failure.property == Repetition::START)
+        constant.map(|kind| &kind.failure).find(|failure| failure.property == names::START)
     }
 
     fn is_hopeless(&self) -> bool {
@@ -440,11 +377,11 @@ impl Tally {
     }
 
     /// Flaky ones first. With tokio, the most urgent of them come first, and otherwise the most frequent.
-    fn into_kinds(self, runs: u64, seeds_with_test: fn(&str, &[u64]) -> Vec<u64>) -> Vec<Tallied> {
+    fn into_kinds(self, runs: u64) -> Vec<Tallied> {
         let seeds = Vec::from_iter(self.seeds);
         let mut kinds: Vec<_> = self.kinds.into_values().collect();
         for kind in &mut kinds {
-            let with_test = |seeds: &[u64]| seeds_with_test(&kind.failure.shape, seeds);
+            let with_test = |seeds: &[u64]| subject::seeds_with_test(&kind.failure.shape, seeds);
             let left_out = seeds.len() - with_test(&seeds).len();
             kind.runs = runs.saturating_sub(left_out as u64).max(kind.seeds.len() as u64);
             kind.controls = classes::controls(&kind.seeds, &with_test);
@@ -534,28 +471,28 @@ impl Tallied {
 fn print_corpus(outcome: &Outcome, out: &mut Out) {
     for failed in outcome.corpus.iter().flat_map(|corpus| &corpus.failures) {
         let file = escaped(&failed.file.display().to_string());
-        let mark = failures::known_mark(failed.known.as_deref());
+        let mark = report::known_mark(failed.known.as_deref());
         say!(out, "{file}: {mark}{}: {}", failed.verdict, escaped_lines(&failed.evidence));
         out.command(format_args!("  reproduce: {}", failed.reproduce));
         say!(out);
     }
-    summary::corpus_line(outcome).iter().for_each(|line| say!(out, "{line}"));
+    report::corpus_line(outcome).iter().for_each(|line| say!(out, "{line}"));
 }
 
 fn print_totals(outcome: &Outcome, further_runs: u64, out: &mut Out) {
     let coverage = &outcome.coverage;
     let time = rounded(Duration::from_millis(outcome.wall_ms));
-    checks::print_table(&outcome.checks, out);
+    report::print_checks(&outcome.checks, out);
     let holds = counted(coverage.get(holds::COUNTER), "hold");
     let delays = counted(coverage.get(circumstances::COUNTER), "delay");
     say!(out, "{} in {time}, with {holds} of threads and {delays}", counted(outcome.runs, "run"));
     if further_runs > 0 {
         say!(out, "{} for timelines and classes", counted(further_runs, "further run"));
     }
-    if outcome.count(Category::Pass) > 0 && coverage.get(Repetition::CONCURRENT) == 0 {
+    if outcome.count(Category::Pass) > 0 && coverage.get(names::CONCURRENT) == 0 {
         say!(out, "note: the command never had a second thread or process, so no race was tested");
     }
-    notes::event_lines(coverage, &outcome.first_seed_by_note).iter().for_each(|line| say!(out, "{line}"));
+    report::event_lines(coverage, &outcome.first_seed_by_note).iter().for_each(|line| say!(out, "{line}"));
     tokio_order::warning(coverage).iter().for_each(|warning| say!(out, "{warning}"));
     sim_runtime::switches::warnings(coverage).iter().for_each(|warning| say!(out, "{warning}"));
     coverage.refused_calls_warning().iter().for_each(|warning| say!(out, "{}", escaped(warning)));

@@ -6,15 +6,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use sim_diagnosis::causes::{Classification, Classifier, FailureClass, Sighting};
+use sim_cli::internal::campaign::{Outcome, Stopped};
+use sim_cli::internal::{Background, Error};
+use sim_diagnosis::causes::{Classification, Classifier, Sighting};
+use sim_io::diagnoser::causes::FailureClass;
 use sim_runner::interruption::is_overdue;
 use sim_runner::isolation::as_repeat;
 use sim_runtime::verdict::Category;
 
-use super::{Campaign, Repetition, Tallied};
-use crate::background::Background;
-use crate::files::outcome::{Outcome, Stopped};
-use crate::status::Error;
+use super::{Campaign, Tallied};
+use crate::names;
 
 /// After the search, the command makes one run for so many of the search.
 const SEARCH_RUNS_PER_RUN: u64 = 4;
@@ -77,7 +78,7 @@ pub(super) fn sighting(campaign: &Campaign<'_>, outcome: &Outcome, kind: &Tallie
         controls: kind.controls.iter().map(|seed| campaign.timeline(*seed)).collect(),
         kind: kind.failure.fingerprint(),
         rate: rate(kind),
-        is_concurrent: outcome.coverage.get(Repetition::CONCURRENT) > 0,
+        is_concurrent: outcome.coverage.get(names::CONCURRENT) > 0,
     }
 }
 

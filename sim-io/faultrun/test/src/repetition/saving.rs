@@ -6,6 +6,12 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
 
+use faultrun_common::Words;
+use sim_cli::internal::app::Configured;
+use sim_cli::internal::campaign::{Finds, runs_to_save};
+use sim_cli::internal::files::TracedRun;
+use sim_cli::internal::out::{escaped, print_error};
+use sim_cli::internal::{Error, reproduce_file, unless_interrupted};
 use sim_diagnosis::causes::TestRun;
 use sim_io::simulation::{Core, CoreTimeline};
 use sim_runner::conclusion::Conclusion;
@@ -13,15 +19,8 @@ use sim_runner::empty_budget::Review;
 use sim_runtime::check::{Check, State};
 use sim_runtime::verdict::{Category, Failure, Findings};
 
-use super::{Keep, Kept, UNDISTURBED_SEED, Words};
-use crate::background::unless_interrupted;
-use crate::command::finds::Finds;
-use crate::configured::Configured;
-use crate::files::suspicion;
-use crate::files::timeline::TracedRun;
-use crate::invocation::reproduce_file;
-use crate::out::{escaped, print_error};
-use crate::status::Error;
+use super::UNDISTURBED_SEED;
+use crate::subject::{Kept, keep};
 
 type RunKey = (Words, (u64, Option<u64>));
 
@@ -50,7 +49,6 @@ impl Source<'_> {
 
 /// Saves the timelines of one campaign.
 pub(super) struct Saver<'a> {
-    keep: Keep,
     program: &'a Configured<'a>,
     corpus: Option<&'a Path>,
     /// The fingerprints of all failures of the campaign.
@@ -65,14 +63,12 @@ pub(super) struct Saver<'a> {
 
 impl<'a> Saver<'a> {
     pub(super) fn new(
-        keep: Keep,
         program: &'a Configured<'a>,
         corpus: Option<&'a Path>,
         seen: BTreeSet<u64>,
         review: Arc<Review>,
     ) -> Self {
         Self {
-            keep,
             program,
             corpus,
             seen,
@@ -94,7 +90,7 @@ impl<'a> Saver<'a> {
         let save = |(seed, failure)| {
             Some((seed, reproduce_file(&self.save_or_warn(Source::Seed(seed), &failure, true)?)))
         };
-        suspicion::runs_to_save(conclusion).into_iter().filter_map(save).collect()
+        runs_to_save(conclusion).into_iter().filter_map(save).collect()
     }
 
     /// Unless the run `has_ended`, its timeline is saved without a result.
@@ -116,7 +112,7 @@ impl<'a> Saver<'a> {
     fn kept(&self, failure: &Failure) -> Result<Kept, Error> {
         let Configured { definition, words, .. } = self.program;
         let matches = definition.clone().no_binary_name(true).try_get_matches_from(words);
-        (self.keep)(&matches.expect("they were parsed"), failure).map_err(Error::of_program)
+        keep(&matches.expect("they were parsed"), failure).map_err(Error::of_program)
     }
 
     fn save(&mut self, source: Source<'_>, failure: &Failure, has_ended: bool) -> Result<PathBuf, Error> {

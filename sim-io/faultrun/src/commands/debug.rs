@@ -3,18 +3,17 @@
 //! Not here: all of that (the crate `sim-debug`).
 
 use std::path::PathBuf;
+use std::process::ExitCode;
 
-use clap::Args;
+use clap::{ArgMatches, Args, Command, FromArgMatches};
+use sim_cli::internal::app::Configured;
+use sim_cli::internal::files::Outputs;
+use sim_cli::internal::out::Out;
+use sim_cli::internal::seeds::SeedOrFile;
+use sim_cli::internal::{Error, report};
 use sim_io::simulation::debugging::{Action, At, Debugged, Request};
 
-use crate::configured::Configured;
-use crate::files::Outputs;
-use crate::out::Out;
-use crate::report;
-use crate::seed_or_file::SeedOrFile;
-use crate::status::Error;
-
-pub(crate) const ABOUT: &str =
+const ABOUT: &str =
     "Replay to a moment, and run a shell or a command there, or print stacks, write a core file or serve gdb";
 
 const INSTEAD: &str = "Instead of a shell";
@@ -22,7 +21,7 @@ const INSTEAD: &str = "Instead of a shell";
 /// The options of `debug`.
 #[derive(Args, Clone, Debug)]
 #[group(skip)]
-pub(crate) struct DebugOptions {
+struct DebugOptions {
     /// Seed, or timeline file.
     #[arg(value_name = "SEED|FILE.json")]
     what: SeedOrFile,
@@ -49,9 +48,17 @@ pub(crate) struct DebugOptions {
     command: Vec<String>,
 }
 
+pub(super) fn definition() -> Command {
+    DebugOptions::augment_args(Command::new("debug")).about(ABOUT).long_about(None)
+}
+
+pub(super) fn run(matches: &ArgMatches, program: &Configured<'_>, out: &mut Out) -> Result<ExitCode, Error> {
+    DebugOptions::from_arg_matches(matches).expect("they were parsed").run(program, out).map(ExitCode::from)
+}
+
 impl DebugOptions {
     /// Returns the exit status.
-    pub(crate) fn run(self, program: &Configured<'_>, out: &mut Out) -> Result<u8, Error> {
+    fn run(self, program: &Configured<'_>, out: &mut Out) -> Result<u8, Error> {
         let (simulation, saved, _) = program.timeline_of(&self.what, &mut Outputs::default())?;
         let action = match (self.core, self.gdb) {
             (Some(file), _) => Action::Core(file),
@@ -64,7 +71,7 @@ impl DebugOptions {
         match simulation.debug(&saved.timeline(), &request).map_err(Error::of_program)? {
             Debugged::Left(status) => Ok(status),
             Debugged::Finished(report) => {
-                report::run::print(&self.what, &report, out);
+                report::print_run(&self.what, &report, out);
                 Ok(0)
             }
         }

@@ -9,31 +9,13 @@
 //!
 //! Not here: which arguments of a tool are harmless. Its caller knows that.
 
-use std::cell::Cell;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::{env, fs, io};
 
-use crate::signals;
-
-thread_local! {
-    // Flags are parsed by functions of clap's and of users, which take no context.
-    static IS_ONLY_READING: Cell<bool> = const { Cell::new(false) };
-}
-
-/// Whether the command reads a timeline that it will not run. Its simulation then needs no build.
-pub fn is_only_reading() -> bool {
-    IS_ONLY_READING.get()
-}
-
-/// Calls `read`, in which no program can start.
-pub(crate) fn only_reading<T>(read: impl FnOnce() -> T) -> T {
-    let before = IS_ONLY_READING.replace(true);
-    let result = read();
-    IS_ONLY_READING.set(before);
-    result
-}
+pub use sim_cli::internal::is_only_reading;
+use sim_cli::internal::signals;
 
 /// A folder in which tools may run and write.
 #[derive(Debug)]

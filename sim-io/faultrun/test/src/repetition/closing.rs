@@ -2,15 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sim_diagnosis::causes::FailureClass;
+use sim_cli::internal::campaign::{FailedTest, Outcome};
+use sim_cli::internal::out::{Out, escaped};
+use sim_cli::internal::report::counted;
+use sim_cli::internal::say;
+use sim_io::diagnoser::causes::FailureClass;
 use sim_runner::known;
-use sim_runtime::words::listed;
+use sim_runtime::words::{grouped, listed};
 
-use super::Repetition;
-use crate::files::outcome::{FailedTest, Outcome};
-use crate::numbers::{counted, grouped};
-use crate::out::{Out, escaped};
-use crate::say;
+use crate::names;
+use crate::unjudged::running_tests;
 
 /// With more signatures for one line, the message of a test has random words, and the next seed would have yet another.
 const MOST_PATTERNS: usize = 3;
@@ -39,7 +40,7 @@ fn patterns_of_line(signatures: Vec<String>) -> Vec<String> {
 }
 
 /// Names the tests at which the runs of `seeds` stand. `None` if none is known.
-pub(crate) fn running_tests_note(seeds: &[u64], running_tests: fn(u64) -> Vec<String>) -> Option<String> {
+pub(super) fn running_tests_note(seeds: &[u64]) -> Option<String> {
     let names = BTreeSet::from_iter(seeds.iter().flat_map(|seed| running_tests(*seed)));
     if names.is_empty() {
         return None;
@@ -55,7 +56,7 @@ pub(super) fn print(outcome: &Outcome, out: &mut Out) {
     let patterns = Vec::from_iter(outcome.tests.iter().flat_map(|test| &test.to_mark_as_known));
     if !patterns.is_empty() {
         say!(out);
-        say!(out, "to accept a failure, add its line to {}:", Repetition::KNOWN_FILE);
+        say!(out, "to accept a failure, add its line to {}:", names::KNOWN_FILE);
         // A pattern that the terminal's width has broken could not be copied.
         patterns.iter().for_each(|pattern| out.verbatim(format_args!("  {}", escaped(pattern))));
     }

@@ -21,16 +21,16 @@ const FOREIGN: [&str; 9] = [
 
 /// A line of a source file that is no dependency's.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct OwnLine<'a> {
+pub(crate) struct OwnLine<'a> {
     /// As the runner has printed it.
-    pub file: &'a str,
+    pub(crate) file: &'a str,
     /// From 1.
-    pub number: usize,
+    pub(crate) number: usize,
 }
 
 impl<'a> OwnLine<'a> {
     /// The place of a panic of Rust, or else the first one in `text`. The message of a panic comes before its place, and can have others.
-    pub fn find(text: &'a str) -> Option<Self> {
+    pub(crate) fn find(text: &'a str) -> Option<Self> {
         let of_panic =
             text.split("panicked at ").skip(1).find_map(|rest| Self::parse(rest.split(' ').next()?));
         let mut words = text.split(|letter: char| letter.is_whitespace() || "()[]`'\",".contains(letter));

@@ -1,12 +1,14 @@
 //! Explains the failures of tests with tokio: their classes, which decisions they need, and which tasks wait.
 //!
 //! All of that takes runs of one test alone, which are short.
-#![expect(clippy::disallowed_methods, reason = "real time decides only how much a report explains")]
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use sim_diagnosis::causes::{Classification, Classifier, FailureClass, Sighting, TestRun};
+use sim_cli::internal::campaign::Outcome;
+use sim_cli::internal::{Error, unless_interrupted};
+use sim_diagnosis::causes::{Classification, Classifier, Sighting, TestRun};
+use sim_io::diagnoser::causes::FailureClass;
 use sim_runner::hang::before_stacks;
 use sim_runner::interruption::is_overdue;
 use sim_runner::isolation::as_repeat;
@@ -15,9 +17,6 @@ use sim_runtime::verdict::{Category, Failure};
 
 use super::saving::Saver;
 use super::{Campaign, SAVED_KINDS, Tallied, classes};
-use crate::background::unless_interrupted;
-use crate::files::outcome::Outcome;
-use crate::status::Error;
 
 /// Each of the four steps gets this time, or a quarter of that of the search if that is longer.
 const LEAST_TIME: Duration = Duration::from_secs(15);

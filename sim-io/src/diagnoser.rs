@@ -16,7 +16,7 @@ use sim_runtime::Handle;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::RunReport;
 
-use crate::frozen::Plan;
+use crate::plan::Plan;
 use crate::simulation::{Core, CoreConfig, CoreRun, CoreTimeline};
 use crate::story::TimelineEntries;
 pub use crate::story::description::without_middle;

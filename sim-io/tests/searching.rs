@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use sim_io::nemesis::faults::{FaultKind, Kill};
-use sim_io::nemesis::{Plan, PlanConfig, PlanEdit, PlannedFault, Target, When};
+use sim_io::nemesis::{Entry, Plan, PlanConfig, PlanEdit, PlannedFault, Target, When};
 use sim_io::net::{UdpSocket, addr_of};
 use sim_io::simulation::{Node, Simulation};
 use sim_runner::explore::{Exploration, Settings};
@@ -71,22 +71,27 @@ fn a_search_finds_the_same_for_any_number_of_workers_and_its_recipes_are_replaye
 
 #[test]
 fn every_edit_of_a_plan_changes_nothing_up_to_its_moment() {
-    // A `Plan` cannot hold an edit of the faults of one message.
-    let simulation = echo().rare_moments(0);
+    let simulation = echo();
     let mut kinds = BTreeSet::new();
     for seed in 1..=200 {
         let timeline = simulation.timeline(seed);
         let at_ns = 300_000_000 + seed * 500_000;
         let mut stream = Stream::derive(seed, "edits");
         let Some(edit) = simulation.plan_edit(&timeline, NodeId(1), at_ns, &mut stream) else { continue };
-        let edited = simulation.edit_plan(&timeline, NodeId(1), at_ns, &edit).expect("its own edit");
-        let before = |plan: &Plan| -> Vec<PlannedFault> {
-            plan.faults.iter().filter(|fault| fault.when.earliest_ns() <= at_ns).cloned().collect()
+        let edited = simulation.edit_timeline(&timeline, NodeId(1), at_ns, &edit).expect("its own edit").plan;
+        let before = |plan: &Plan| -> Vec<Entry> {
+            plan.faults.iter().filter(|fault| fault.from_ns <= at_ns).cloned().collect()
         };
         assert_eq!(before(&edited), before(&timeline.plan), "seed {seed}: {edit}");
         let ids: BTreeSet<u32> = edited.faults.iter().map(|fault| fault.id).collect();
         assert_eq!(ids.len(), edited.faults.len(), "seed {seed}: {edit}");
-        assert!(edited.faults.iter().all(|fault| timeline.plan.kinds.contains(&fault.what.kind())));
+        assert!(
+            edited
+                .faults
+                .iter()
+                .filter_map(|fault| fault.action.kind())
+                .all(|kind| timeline.plan.kinds.contains(&kind))
+        );
         kinds.extend(edit.as_object().into_iter().flat_map(|object| object.keys().cloned()));
     }
     assert_eq!(kinds.into_iter().collect::<Vec<_>>(), ["insert", "move", "redraw", "remove"]);
@@ -94,17 +99,21 @@ fn every_edit_of_a_plan_changes_nothing_up_to_its_moment() {
 
 #[test]
 fn an_inserted_fault_goes_with_its_moment_and_strikes_the_node_of_the_moment() {
-    let what = Kill { target: Target::Hit }.into();
-    let edit = PlanEdit::Insert(PlannedFault { id: 0, when: When::At { at_ns: 5 }, what, lasts_us: 1 });
-    let struck = |node, at_ns| {
-        let plan = edit.apply(&Plan::none(1_000), &PlanConfig::none(), node, at_ns).expect("there is a plan");
-        (plan.faults[0].id, plan.faults[0].when.clone(), plan.faults[0].what.clone())
+    let simulation = echo();
+    let mut calm = simulation.timeline(1);
+    calm.plan.faults.clear();
+    let edited = |edit: &PlanEdit, node, at_ns| {
+        let edited = simulation.edit_timeline(&calm, NodeId(node), at_ns, &serde_json::json!(edit));
+        edited.map(|timeline| timeline.plan.faults)
     };
-    let kill = |node| Kill { target: Target::Nodes(vec![node]) }.into();
-    assert_eq!(struck(NodeId(2), 100), (1, When::At { at_ns: 106 }, kill(NodeId(2))));
-    assert_eq!(struck(NodeId(3), 200), (1, When::At { at_ns: 206 }, kill(NodeId(3))));
-    let nobody = PlanEdit::Remove { nth: 0 };
-    assert_eq!(nobody.apply(&Plan::none(1_000), &PlanConfig::none(), NodeId(1), 5), None);
+    let kill = |id, at_ns, target| {
+        Entry::from(PlannedFault { id, when: When::At { at_ns }, what: Kill { target }.into(), lasts_us: 1 })
+    };
+
+    let insert = PlanEdit::Insert(kill(0, 5, Target::Hit));
+    assert_eq!(edited(&insert, 1, 100), Some(vec![kill(1, 106, Target::Nodes(vec![NodeId(1)]))]));
+    assert_eq!(edited(&insert, 2, 200), Some(vec![kill(1, 206, Target::Nodes(vec![NodeId(2)]))]));
+    assert_eq!(edited(&PlanEdit::Remove { nth: 0 }, 1, 5), None);
 }
 
 #[test]

@@ -84,7 +84,13 @@ fn removing_one_fault_leaves_the_run_before_it_as_it_was() {
     let mut parted = 0;
     for seed in 1..=4 {
         let timeline = raft.timeline(seed);
-        let last = timeline.plan.faults.last().expect("there are faults").clone();
+        let last = timeline
+            .plan
+            .faults
+            .iter()
+            .rfind(|fault| fault.action.is_built_in())
+            .expect("there are faults")
+            .clone();
         let mut shorter = timeline.clone();
         shorter.plan = timeline.plan.without(last.id);
         let (whole, without) = (story(&timeline), story(&shorter));
@@ -92,7 +98,7 @@ fn removing_one_fault_leaves_the_run_before_it_as_it_was() {
         // Some faults find nobody to strike.
         let Some(differs) = whole.get(same) else { continue };
         parted += 1;
-        let time_ns = last.when.earliest_ns();
+        let time_ns = last.from_ns;
         let ms: u64 = differs
             .split_whitespace()
             .nth(1)

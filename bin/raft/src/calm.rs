@@ -80,9 +80,9 @@ pub(super) fn draw_faults(draws: &Draws, timeline: &mut RaftTimeline) {
     let (config, end_ns) = (timeline.config.clone(), timeline.plan.heal_at_ns);
     // The command line can make the run shorter.
     let Some(from_ns) = end_ns.checked_sub(length_ms(draws, &config) * MS) else { return };
-    timeline.plan.faults.retain(|fault| fault.when.earliest_ns() < from_ns);
-    for fault in &mut timeline.plan.faults {
-        fault.lasts_us = fault.lasts_us.min((from_ns - fault.when.earliest_ns()).div_ceil(1_000));
+    timeline.plan.faults.retain(|fault| fault.from_ns < from_ns || !fault.action.is_built_in());
+    for fault in timeline.plan.faults.iter_mut().filter(|fault| fault.action.is_built_in()) {
+        fault.lasts_us = fault.lasts_us.min((from_ns - fault.from_ns).div_ceil(1_000));
     }
     // A server that is down cannot be killed, so the outage waits for the end of the other faults.
     let at_ns = from_ns + config.timeout_ms * MS;

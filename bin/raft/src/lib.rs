@@ -66,7 +66,7 @@ use raft_async::trace::{CONNECTION_LOST, MALFORMED_FRAME};
 use raft_async::{ELECTION_TIMEOUT, Halt, Kv, Limits, Planted, Sessions, Transport, moments};
 use serde::{Deserialize, Serialize};
 use sim_io::fs::{DiskConfig, FSYNC_IN_FLIGHT};
-use sim_io::nemesis::{Fault, FaultKind, PlanConfig};
+use sim_io::nemesis::{Action, FaultKind, PlanConfig};
 use sim_io::net::{Net, NetConfig};
 use sim_io::simulation::{self, LastingFault, Phase, Run, Simulation, SimulationTimeline};
 use sim_io::{CustomFault, checks};
@@ -389,8 +389,9 @@ pub fn check(timeline: &RaftTimeline) -> Result<(), String> {
     parameters.check()?;
     // Clients record their operations in memory, so a killed one would lose their outcomes.
     let is_client = |node: &sim_io::NodeId| node.0 > timeline.config.processes;
-    let stops_client = |fault: &Fault| fault.kind().takes_down() && fault.nodes().iter().any(is_client);
-    if let Some(fault) = timeline.plan.faults.iter().find(|fault| stops_client(&fault.what)) {
+    let stops_client =
+        |action: &Action| action.is(FaultKind::takes_down) && action.nodes().iter().any(is_client);
+    if let Some(fault) = timeline.plan.faults.iter().find(|fault| stops_client(&fault.action)) {
         return Err(format!("fault {}: clients cannot be killed or lose power", fault.id));
     }
     simulation::check(
@@ -428,7 +429,8 @@ mod tests {
         assert!(refused(|t| t.config.parameters.raft.election_timeout_max_ms = 1).contains("election"));
         let kill_client = |t: &mut RaftTimeline| {
             let what = Kill { target: Target::Nodes(vec![NodeId(6)]) }.into();
-            t.plan.faults = vec![PlannedFault { id: 7, when: When::At { at_ns: 1 }, what, lasts_us: 1 }];
+            t.plan.faults =
+                vec![PlannedFault { id: 7, when: When::At { at_ns: 1 }, what, lasts_us: 1 }.into()];
         };
         assert!(refused(kill_client).contains("fault 7: clients"));
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use raft_async::Planted;
 use raft_sim::raft::{self, Profile, Raft, RaftTimeline};
-use sim_io::nemesis::{Fault, PlannedCustomFault, Target};
+use sim_io::nemesis::{Action, Fault, PlannedCustomFault, Target};
 use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::Category;
 use test_support::quick_or_full;
@@ -38,7 +38,7 @@ fn does_harm(
 fn a_lease_without_promises_gives_a_stale_read() {
     let parts_leaders = |timeline: &RaftTimeline| {
         let mut faults = timeline.plan.faults.iter();
-        faults.any(|fault| matches!(&fault.what, Fault::CutLink(cut) if cut.other == Target::AllServers))
+        faults.any(|fault| matches!(&fault.action, Action::BuiltIn(Fault::CutLink(cut)) if cut.other == Target::AllServers))
     };
     for (defect, failing_seed) in [
         ("lease_no_drift_margin", 318),

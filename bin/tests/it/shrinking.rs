@@ -28,7 +28,9 @@ fn slow_the_correct_raft_passes_the_shrunk_timelines_of_defects() {
         let raft = Raft { planted: Planted::one(mutant), ..Raft::of(Profile::Swarm) }.simulation();
         let fails = |seed: &u64| raft.run_seed(*seed).findings.category().is_failure();
         // Long plans take minutes.
-        let is_short = |seed: &u64| raft.timeline(*seed).plan.faults.len() <= 60;
+        let is_short = |seed: &u64| {
+            raft.timeline(*seed).plan.faults.iter().filter(|fault| fault.action.is_built_in()).count() <= 60
+        };
         let seeds: Vec<u64> = (1..=300).filter(is_short).filter(fails).take(FAILURES).collect();
         assert_eq!(seeds.len(), FAILURES, "{mutant} is found");
         for seed in seeds {

@@ -24,12 +24,13 @@ fn forgetful() -> RaftTimeline {
     };
     let mut timeline = raft.simulation().timeline(1);
     timeline.config.operations = 0;
-    timeline.plan.faults = vec![PlannedFault {
+    timeline.plan.faults.retain(|fault| !fault.action.is_built_in());
+    timeline.plan.add(PlannedFault {
         id: 1,
         when: When::At { at_ns: 500_000_000 },
         what: Kill { target: Target::Nodes((1..=3).map(NodeId).collect()) }.into(),
         lasts_us: 2_000,
-    }];
+    });
     timeline
 }
 

@@ -7,7 +7,7 @@ use raft_async::Transport;
 use raft_sim::raft::{Profile, Raft};
 use sim_io::checks::OPERATIONS_OK;
 use sim_io::nemesis::faults::Drift;
-use sim_io::nemesis::{Fault, FaultKind, Plan, PlanConfig};
+use sim_io::nemesis::{Action, Fault, FaultKind, Plan, PlanConfig};
 use sim_runner::campaign::{self, Settings, Summary};
 use sim_runner::scenario::Scenario;
 use sim_runner::traffic::Traffic;
@@ -107,8 +107,8 @@ fn clocks_that_drift_do_no_harm() {
 fn no_clock_drifts_more_than_the_lease_allows() {
     let drifts = PlanConfig::only(&[FaultKind::Drift]).for_nodes(3, 1);
     let faults = (1..=500).flat_map(|seed| Plan::derive(seed, &drifts).faults);
-    let drawn = faults.filter_map(|fault| match fault.what {
-        Fault::Drift(drift) => Some(drift.ppm.unsigned_abs()),
+    let drawn = faults.filter_map(|fault| match fault.action {
+        Action::BuiltIn(Fault::Drift(drift)) => Some(drift.ppm.unsigned_abs()),
         _ => None,
     });
     let largest = drawn.max().expect("drifts are drawn");

@@ -17,9 +17,8 @@ use sim_runtime::World;
 use sim_runtime::condition::{Condition, Override, Set};
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Failure, RunReport};
-use sim_world::frozen::Plan;
 use sim_world::holds::{Decision, FunctionSite, HIT, Hold, Holds, LONGEST_US, PATTERN, PLACE, hold_faults};
-use sim_world::plan::FullPlan;
+use sim_world::plan::Plan;
 
 /// The runs of one stage, for each of [`Settings::seeds`].
 const RUNS_PER_SEED: u64 = 24;
@@ -40,7 +39,7 @@ pub(crate) fn shrink_holds(
     watch: &Watch<CoreConfig, Plan>,
 ) -> Shrunk<CoreConfig, Plan> {
     for stage in [Stage::Places, Stage::Hits, Stage::Length, Stage::Functions] {
-        if best.interrupted || hold_faults(&mut FullPlan::of(&best.timeline)).next().is_none() {
+        if best.interrupted || hold_faults(&mut best.timeline.plan).next().is_none() {
             break;
         }
         let most = settings.most.min(RUNS_PER_SEED * u64::from(settings.seeds));
@@ -168,9 +167,9 @@ fn shorter(timeline: &CoreTimeline, holds: &[Hold]) -> Vec<CoreTimeline> {
 }
 
 pub(crate) fn with_longest(timeline: &CoreTimeline, longest_us: u64) -> CoreTimeline {
-    let mut plan = FullPlan::of(timeline);
+    let mut plan = timeline.plan.clone();
     hold_faults(&mut plan).for_each(|fault| _ = fault.values.insert(LONGEST_US.to_owned(), longest_us));
-    plan.put_in(timeline)
+    timeline.with_plan(plan)
 }
 
 #[cfg(test)]

@@ -24,7 +24,6 @@ use sim_runtime::verdict::{Failure, RunReport};
 use super::struck::{Struck, must_strike};
 use super::{Core, CoreTimeline, Parameters, Run, Simulation};
 use crate::holds;
-use crate::plan::FullPlan;
 
 /// What a program knows of its attempts. Parameters are given as JSON.
 pub trait Attempts: Send + Sync {
@@ -108,7 +107,7 @@ impl Core {
     fn attempts_of(&self, timeline: &CoreTimeline) -> Option<&dyn Attempts> {
         let attempts =
             self.attempts.as_deref().filter(|it| it.are_made(&json!(timeline.config.parameters)))?;
-        let has_faults = FullPlan::of(timeline).faults.iter().any(must_strike);
+        let has_faults = timeline.plan.faults.iter().any(must_strike);
         let has_chosen_holds = timeline.overrides.iter().any(holds::is_selection);
         (!has_faults && !has_chosen_holds).then_some(attempts)
     }

@@ -9,8 +9,8 @@ use sim_runtime::{NodeId, WAKE_HOLD};
 use super::{AnyParameters, CoreTimeline, LastingFault, MS, SimulationConfig, SimulationTimeline};
 use crate::config::with_config;
 use crate::fs::{self, DiskConfig};
-use crate::plan::{Entry, FullPlan, Table};
-use crate::{frozen, net};
+use crate::net;
+use crate::plan::{Entry, Plan, Table};
 
 /// The longest run, and the longest delay in it.
 const LONGEST_MS: u64 = 24 * 3_600_000;
@@ -72,17 +72,21 @@ pub(super) fn values(timeline: &CoreTimeline, conditions: Option<&[Condition]>) 
         let drift_ppm = clock.drift_ppm;
         return Err(format!("invalid clock drift of {drift_ppm} ppm on {node}: expected at most 500000 ppm"));
     }
-    check_faults(&FullPlan::of(timeline), exists)?;
-    frozen::conditions(&timeline.overrides).try_for_each(|edit| check_override(edit, conditions))
+    check_faults(&&timeline.plan, exists)?;
+    timeline.overrides.iter().try_for_each(|edit| check_override(edit, conditions))
 }
 
 /// Checks the custom faults of a timeline against their definitions.
 pub(super) fn custom_faults(timeline: &CoreTimeline, table: &Table) -> Result<(), String> {
+    // A run would ignore them, and pass without its faults.
+    if timeline.overrides.iter().any(sim_world::stored::is_fault) {
+        return Err("an override holds a custom fault: read the timeline with `read_timeline`".to_owned());
+    }
+
     let nodes = 1..=timeline.config.processes.saturating_add(timeline.config.workloads);
-    for fault in frozen::custom_entries(&timeline.overrides) {
-        let fault = fault?;
+    for fault in timeline.plan.faults.iter().filter(|fault| !fault.action.is_built_in()) {
         table.check(&fault.action).map_err(|why| format!("fault {}: {why}", fault.id))?;
-        check_nodes(&fault, |node| nodes.contains(&node.0))?;
+        check_nodes(fault, |node| nodes.contains(&node.0))?;
     }
     Ok(())
 }
@@ -99,7 +103,7 @@ fn check_disk(disk: &DiskConfig) -> Result<(), String> {
     }
 }
 
-fn check_faults(plan: &FullPlan, exists: impl Fn(&NodeId) -> bool) -> Result<(), String> {
+fn check_faults(plan: &Plan, exists: impl Fn(&NodeId) -> bool) -> Result<(), String> {
     let mut ids = OrderedSet::new();
     for fault @ Entry { id, from_ns, lasts_us, .. } in &plan.faults {
         if !ids.insert(id) {
@@ -175,7 +179,7 @@ mod tests {
         fn strike(timeline: &mut SimulationTimeline, node: u16) {
             let what = Kill { target: Target::Nodes(vec![NodeId(node)]) }.into();
             timeline.plan.faults =
-                vec![PlannedFault { id: 7, when: When::At { at_ns: 1 }, what, lasts_us: 1 }];
+                vec![PlannedFault { id: 7, when: When::At { at_ns: 1 }, what, lasts_us: 1 }.into()];
         }
         fn with_override(timeline: &mut SimulationTimeline, condition: &str) {
             let (condition, set) = (condition.to_owned(), sim_runtime::condition::Set::Disabled);

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::circumstances::Circumstances;
 use crate::holds;
-use crate::plan::{Action, Entry, FullPlan};
+use crate::plan::{Action, Entry};
 
 /// The greatest shift of a fault, by turns. A failure may need a fault within microseconds of its place, and another build of the
 /// program may reach that place milliseconds later.
@@ -33,7 +33,7 @@ impl Core {
         let mut stream = Stream::derive(mix(timeline.seed, number), "nearby");
         let seed = stream.below(1 << 63);
         let most_ns = SHIFTS_NS[(number % SHIFTS_NS.len() as u64) as usize];
-        let mut plan = FullPlan::of(timeline);
+        let mut plan = timeline.plan.clone();
         let times: OrderedSet<u64> = plan.faults.iter().map(|fault| fault.from_ns).collect();
         let mut shifts = OrderedMap::new();
         for &at_ns in times.range(..plan.heal_at_ns) {
@@ -57,7 +57,7 @@ impl Core {
             fault.from_ns =
                 fault.from_ns.saturating_add_signed(shifts.get(&fault.from_ns).copied().unwrap_or(0));
         }
-        let mut nearby = SimulationTimeline { seed, ..plan.put_in(timeline) };
+        let mut nearby = SimulationTimeline { seed, ..timeline.with_plan(plan) };
         nearby.overrides.retain(|edit| !holds::is_selection(edit));
         unpin(&mut nearby);
         Circumstances::change(&mut nearby.overrides, |circumstances| circumstances.move_nearby(seed));
@@ -91,7 +91,7 @@ mod tests {
     use sim_runtime::decision::Decision;
 
     use super::*;
-    use crate::nemesis::{PlanConfig, PlannedFault};
+    use crate::nemesis::PlanConfig;
 
     #[test]
     fn an_order_of_tokio_tasks_is_varied_together_with_their_freedoms() {
@@ -113,10 +113,10 @@ mod tests {
             assert!(seeds.insert(nearby.seed) && nearby == simulation.nearby(&timeline, number));
             assert_eq!((simulation.check(&nearby), &nearby.config), (Ok(()), &timeline.config));
             let pairs = || timeline.plan.faults.iter().zip(&nearby.plan.faults);
-            let time = |fault: &PlannedFault| fault.when.earliest_ns();
+            let time = |fault: &Entry| fault.from_ns;
             assert_eq!(timeline.plan.faults.len(), nearby.plan.faults.len());
             for (was, is) in pairs() {
-                assert_eq!(*was, PlannedFault { when: was.when.clone(), ..is.clone() });
+                assert_eq!(*was, Entry { from_ns: was.from_ns, ..is.clone() });
                 assert!(
                     pairs().all(|(other, moved)| time(was).cmp(&time(other)) == time(is).cmp(&time(moved)))
                 );

@@ -9,7 +9,7 @@ use sim_runtime::rng::Stream;
 
 use super::CustomFault;
 use crate::net::Net;
-use crate::plan::{Action, FaultName, FullPlan};
+use crate::plan::{Action, FaultName, Plan};
 
 const OLD_DATAGRAMS: FaultName = FaultName::new("old datagrams");
 const CHOICE: &str = "choice";
@@ -34,7 +34,7 @@ impl<P> CustomFault<P> {
 }
 
 /// Only a run that has the fault pays for keeping datagrams.
-pub(super) fn prepare(world: &Handle, plan: &FullPlan) {
+pub(super) fn prepare(world: &Handle, plan: &Plan) {
     let copies = |action: &Action| matches!(action, Action::Custom(fault) if fault.name == OLD_DATAGRAMS);
     if plan.faults.iter().any(|fault| copies(&fault.action)) {
         world.device::<Net>().keep_datagrams();

@@ -31,12 +31,11 @@ use super::{check, idle};
 use crate::circumstances::{Circumstances, Current};
 use crate::config::configure_devices;
 use crate::diagnoser::ThreadsOfRun;
-use crate::frozen;
 use crate::holds::{FunctionSite, Holds, Shift};
 use crate::nemesis::scripted::Script;
 use crate::nemesis::{self, Begun, Deploy, OutageWatch};
 use crate::net::Net;
-use crate::plan::{FullPlan, Table};
+use crate::plan::{Plan, Table};
 use crate::run::{Prober, WorkloadWatch};
 use crate::story::{Recording, Tape};
 
@@ -72,7 +71,7 @@ pub struct Recorded<P = ()> {
     /// The run with its shared values.
     pub run: Run<P>,
     /// The faults as they struck.
-    pub(super) struck: FullPlan,
+    pub(super) struck: Plan,
     /// The checks that had not judged yet when a timeline without a recovery ended.
     pub(super) cut_off: Vec<String>,
 }
@@ -168,7 +167,7 @@ impl Core {
         let deploy = Rc::new(Deploy::new(self.shutdown_grace));
         let watch = WorkloadWatch::new(run.clone(), from_ns, deploy.clone());
         let options = Options {
-            overrides: frozen::conditions(&timeline.overrides).cloned().collect(),
+            overrides: timeline.overrides.clone(),
             schedule: config.schedule,
             hold_per_million: config.hold_per_million,
             long_hold_per_million: config.long_hold_per_million,
@@ -251,7 +250,7 @@ impl Core {
         let threads = self.thread_check.clone().map(|check| check.watch(&world.handle()));
 
         let operator = Rc::new(Operator::new(run.clone()));
-        let plan = FullPlan::of(timeline);
+        let plan = timeline.plan.clone();
         let probes = self.probes.clone().filter(|_| plan.is_probed());
         let prober = probes.map(|probes| Prober::new(probes, run.clone()));
         let unfinished = self.add_nodes(&world.handle(), &run, &operator, prober.is_some());
@@ -306,10 +305,10 @@ impl Core {
         self.known.mark(&mut report, run.phase() == Phase::End);
         self.remember_lead(timeline, &report);
         let faults = || {
-            let mut all = struck.clone();
-            all.faults.extend(scripted);
-            all.faults.extend(comparison.iter().flat_map(|comparison| comparison.struck()));
-            all.built_in().faults
+            let mut all = struck.faults.clone();
+            all.extend(scripted);
+            all.extend(comparison.iter().flat_map(|comparison| comparison.struck()));
+            all
         };
         let tape = recording.map(|recording| recording.into_tape(faults())).unwrap_or_default();
         (Recorded { timeline: timeline.clone(), report, tape, run, struck, cut_off }, threads)
@@ -456,7 +455,7 @@ struct Director {
 }
 
 impl Director {
-    async fn lead(self, mut plan: FullPlan, table: Table, deploy: Rc<Deploy>) {
+    async fn lead(self, mut plan: Plan, table: Table, deploy: Rc<Deploy>) {
         let world = Handle::current();
         if let Some(comparison) = &self.comparison {
             comparison.note_start();

@@ -22,12 +22,12 @@ use super::struck::{Struck, must_strike};
 use super::sweep::pilot::{Pilot, PilotMoment};
 use super::{Core, CoreTimeline, MS};
 use crate::draw::probe_from;
-use crate::frozen::ids::FIRST_OF_SWEEPS;
 use crate::fs::WorstCase;
 use crate::holds::{
     FunctionSite, HIT, HeldLine, Holds, LONGEST_US, PATTERN, SHIFT, Shift, hold_faults, is_hold,
 };
-use crate::plan::{Action, Entry, FaultKind, FullPlan, PlanConfig, Trigger};
+use crate::plan::ids::FIRST_OF_SWEEPS;
+use crate::plan::{Action, Entry, FaultKind, PlanConfig, Trigger};
 use crate::test_results::TestLog;
 
 /// Each swept fault costs a pilot run.
@@ -84,7 +84,7 @@ impl Core {
         struck: Option<&Struck>,
         check: BrokenCheck,
     ) -> Search {
-        let plan = FullPlan::of(stored);
+        let plan = &stored.plan;
         let has_missed = |fault: &Entry| {
             struck.iter().flat_map(|it| &it.faults).any(|it| it.id == fault.id && !it.has_struck)
         };
@@ -119,7 +119,7 @@ impl Core {
         // A plan that begins later than usual protects the start of the program.
         let first_ms = Some(self.config.faults.first_ms).filter(|ms| *ms > PlanConfig::none().first_ms);
         let from_ns = fault.from_ns.min(first_ms.unwrap_or(0) * MS);
-        let pilot = Pilot::run(self, &FullPlan::of(stored).without(fault.id).put_in(stored), from_ns);
+        let pilot = Pilot::run(self, &stored.with_plan(stored.plan.without(fault.id)), from_ns);
 
         let mut moments = pilot.moments;
         let reach = &self.custom_faults.table.reach;
@@ -154,12 +154,12 @@ impl Core {
 }
 
 fn with_long_holds(timeline: &CoreTimeline) -> CoreTimeline {
-    let mut plan = FullPlan::of(timeline);
+    let mut plan = timeline.plan.clone();
     for fault in hold_faults(&mut plan) {
         let longest_us = fault.values.entry(LONGEST_US.to_owned()).or_default();
         *longest_us = LEAST_LONGEST_US.max(*longest_us);
     }
-    plan.put_in(timeline)
+    timeline.with_plan(plan)
 }
 
 fn may_move(fault: &Entry) -> bool {
@@ -182,7 +182,7 @@ fn may_strike_at(fault: &Entry, moment: &PilotMoment, processes: u16) -> bool {
 impl Search {
     /// Whether the stored timeline has nothing but holds, and does not say which matter. No run can then be said to reach its place.
     pub fn lacks_place(&self) -> bool {
-        let faults = FullPlan::of(&self.stored).faults;
+        let faults = &self.stored.plan.faults;
         // A whole seed also has holds in code that every run passes, such as that of the start.
         let is_whole_seed = !self.stored.overrides.iter().any(crate::holds::is_selection);
         let has_useful_lines = self.lines.as_ref().is_some_and(|lines| lines.is_empty() || !is_whole_seed);
@@ -209,7 +209,7 @@ impl Search {
     }
 
     fn moved(&self, Move { fault, moment, worst_case }: &Move, simulation: &Core) -> CoreTimeline {
-        let whole = FullPlan::of(&self.stored);
+        let whole = &self.stored.plan;
         let old =
             whole.faults.iter().find(|other| other.id == *fault).expect("it is a fault of the timeline");
         let mut plan = whole.without(*fault);
@@ -224,12 +224,12 @@ impl Search {
         let time_left_us = plan.heal_at_ns.saturating_sub(moment.at_ns).div_ceil(parts * 1_000);
         let trigger = Trigger::call(moment.aim, moment.node);
         let lasts_us = old.lasts_us.min(time_left_us);
-        plan.faults.push(Entry { id, from_ns: moment.at_ns, trigger, action: old.action.clone(), lasts_us });
+        plan.add(Entry { id, from_ns: moment.at_ns, trigger, action: old.action.clone(), lasts_us });
         if simulation.probes.is_some() && !plan.is_probed() {
             probe_from(&mut plan, moment.at_ns.saturating_sub(1), &self.stored.config);
         }
 
-        let mut timeline = plan.put_in(&self.stored);
+        let mut timeline = self.stored.with_plan(plan);
         timeline.overrides.extend(worst_case.iter().flat_map(|case| case.overrides(moment.at_ns)));
         timeline
     }
@@ -319,7 +319,7 @@ impl Search {
         let holds = holds.expect("the function was called").all.take();
         let tests = tests.expect("the function was called").commands.take();
 
-        let plan = FullPlan::of(&timeline);
+        let plan = &timeline.plan;
         let faults = plan.faults.iter().filter(|fault| must_strike(fault));
         let begun = faults.filter(|fault| played.struck.faults.iter().any(|it| it.id == fault.id));
 

@@ -8,6 +8,7 @@
 //! Not here: the reductions that are tried before all these (`reduce/large.rs`), and those for runs that take seconds
 //! (`reduce/costly.rs`, `reduce/suspects.rs`).
 
+mod conditions;
 mod large;
 mod suspects;
 mod costly;
@@ -25,10 +26,9 @@ use sim_runtime::verdict::Failure;
 
 use super::throughput::THROUGHPUT;
 use super::{AnyParameters, Core, CoreConfig, CoreTimeline, MS, SimulationConfig};
-use crate::frozen::active_conditions::{active_conditions, disabled_in_part};
 use crate::fs::DiskConfig;
 use crate::net::NetConfig;
-use crate::plan::{FullPlan, PlanConfig, Table};
+use crate::plan::{Plan, PlanConfig, Table};
 pub(super) use suspects::Clues;
 
 /// With more faults than this, no single one is made briefer or comes sooner, and no condition of a single link is disabled.
@@ -65,7 +65,7 @@ impl Core {
 /// Neither planned faults nor links, disks, clocks and processors that fail by themselves. Conditions that were disabled stay
 /// so.
 pub(super) fn without_faults(timeline: &CoreTimeline) -> CoreTimeline {
-    let mut healthy = FullPlan::of(timeline).without_faults().put_in(timeline);
+    let mut healthy = timeline.with_plan(timeline.plan.without_faults());
     healthy.config.network = timeline.config.network.without_faults();
     healthy.config.disk = timeline.config.disk.without_faults();
     healthy.config.bad_disks.clear();
@@ -79,7 +79,7 @@ pub(super) fn without_faults(timeline: &CoreTimeline) -> CoreTimeline {
 impl Reductions<'_> {
     /// Timelines that are one step simpler.
     pub(super) fn all(&self, timeline: &CoreTimeline, failure: &Failure) -> Vec<CoreTimeline> {
-        let (plan, config) = (FullPlan::of(timeline), &timeline.config);
+        let (plan, config) = (&timeline.plan, &timeline.config);
         let mut reduced = shorter(timeline, failure);
         reduced.extend(with_configs(timeline, later(timeline, failure)));
         reduced.extend(with_plans(timeline, plan.simpler(self.table)));
@@ -92,9 +92,7 @@ impl Reductions<'_> {
             reduced.extend(with_configs(timeline, fewer));
         }
         reduced.extend(with_configs(timeline, self.plainer(config)));
-        let holds = config.hold_per_million + config.long_hold_per_million > 0;
-        let conditions: Vec<_> =
-            active_conditions(&config.network, &config.disk, holds, &timeline.plan).collect();
+        let conditions = conditions::active(timeline);
         reduced.extend(disable_conditions(timeline, &conditions));
         // What does not matter goes first: little is left then.
         if plan.faults.len() <= FEW_FAULTS && !is_slowdown(failure) {
@@ -102,8 +100,7 @@ impl Reductions<'_> {
             if plan.faults.len() > VERY_FEW_FAULTS {
                 reduced.extend(with_plans(timeline, plan.sooner()));
             }
-            let nodes = config.processes + config.workloads;
-            reduced.extend(disabled_in_part(timeline, &conditions, nodes, failure.time_ns));
+            reduced.extend(conditions::disabled_in_part(timeline, &conditions, failure.time_ns));
         }
         reduced.iter_mut().for_each(|smaller| keep_working_time(smaller, timeline));
         reduced
@@ -114,7 +111,7 @@ impl Reductions<'_> {
         if is_slowdown(failure) {
             return Vec::new();
         }
-        let plan = FullPlan::of(timeline);
+        let plan = &timeline.plan;
         let fewer =
             plan.simpler(self.table).into_iter().filter(|simpler| simpler.faults.len() < plan.faults.len());
         let mut reduced: Vec<_> = with_plans(timeline, fewer).collect();
@@ -282,9 +279,9 @@ fn size(config: &CoreConfig) -> u64 {
 
 fn with_plans(
     timeline: &CoreTimeline,
-    plans: impl IntoIterator<Item = FullPlan>,
+    plans: impl IntoIterator<Item = Plan>,
 ) -> impl Iterator<Item = CoreTimeline> {
-    plans.into_iter().map(|plan| plan.put_in(timeline))
+    plans.into_iter().map(|plan| timeline.with_plan(plan))
 }
 
 fn with_configs(timeline: &CoreTimeline, configs: Vec<CoreConfig>) -> impl Iterator<Item = CoreTimeline> {
@@ -293,7 +290,7 @@ fn with_configs(timeline: &CoreTimeline, configs: Vec<CoreConfig>) -> impl Itera
 
 /// The timeline with faults until then.
 fn ends_at(timeline: &CoreTimeline, heal_at_ms: u64) -> CoreTimeline {
-    let mut ended = FullPlan::of(timeline).healed_at(heal_at_ms * MS).put_in(timeline);
+    let mut ended = timeline.with_plan(timeline.plan.healed_at(heal_at_ms * MS));
     ended.config.faults.heal_at_ms = heal_at_ms;
     ended
 }
@@ -356,7 +353,8 @@ fn with_nodes(timeline: &CoreTimeline, kept: &[u16]) -> CoreTimeline {
     config.omitted = omitted.collect();
     // Links and disks have other names now.
     fewer.overrides.retain(|edit| edit.key.is_none());
-    FullPlan::of(timeline).for_those(kept).put_in(&fewer)
+    fewer.plan = timeline.plan.for_those(kept);
+    fewer
 }
 
 /// A slowdown is a matter of rates. It needs steady work and no rare timing, so it keeps its operations, and gets no search under many

@@ -1,6 +1,7 @@
 //! Implements [`Scenario`] for [`Core`], for campaigns, shrinking and searches.
 
-use serde_json::Value;
+use serde::Deserialize;
+use serde_json::{Value, json};
 use sim_runner::explore::Signature;
 use sim_runner::hang::Examiner;
 use sim_runner::isolation::isolated;
@@ -16,9 +17,8 @@ use sim_runtime::rng::Stream;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
 use super::{Core, CoreConfig, CoreTimeline, reduce, throughput};
-use crate::draw::Configured;
-use crate::frozen::Plan;
-use crate::plan::{Edit, FaultKind, FullPlan, Table};
+use crate::draw::{Configured, PlanEdit};
+use crate::plan::{FaultKind, Plan};
 use crate::story::{Limit, Style};
 
 impl Core {
@@ -35,9 +35,18 @@ impl Core {
         self.choices.configure(seed, &self.config, &self.custom_faults.table, &self.custom_faults.candidates)
     }
 
+    fn draw_timeline(&self, configured: Configured) -> CoreTimeline {
+        let draws = configured.draws.clone();
+        let mut timeline = self.choices.timeline(configured);
+        if draws.compares_throughput() {
+            throughput::add_comparison(&draws, &self.config.faults, &mut timeline);
+        }
+        timeline
+    }
+
     /// [`Scenario::concrete`] for a timeline whose faults are known to strike so.
-    pub(super) fn as_struck(&self, timeline: &CoreTimeline, mut struck: FullPlan) -> Vec<CoreTimeline> {
-        let plan = FullPlan::of(timeline);
+    pub(super) fn as_struck(&self, timeline: &CoreTimeline, mut struck: Plan) -> Vec<CoreTimeline> {
+        let plan = &timeline.plan;
         if self.readiness.is_some() {
             // A fault that was held back keeps its time. Otherwise shrinking would move it forth and back without end.
             for fault in &mut struck.faults {
@@ -47,7 +56,7 @@ impl Core {
                 }
             }
         }
-        plan.concrete(&struck).into_iter().map(|plan| plan.put_in(timeline)).collect()
+        plan.concrete(&struck).into_iter().map(|plan| timeline.with_plan(plan)).collect()
     }
 }
 
@@ -61,28 +70,13 @@ impl Scenario for Core {
 
     fn plan(&self, seed: u64, config: &CoreConfig) -> Plan {
         let drawn = self.configured(seed);
-        let table = Table { custom: Vec::new(), reach: drawn.table.reach };
         let long_outage =
             drawn.long_outage.filter(|_| config.faults.heal_at_ms == drawn.config.faults.heal_at_ms);
-        self.choices
-            .timeline(Configured {
-                draws: drawn.draws,
-                config: config.clone(),
-                table,
-                stages: drawn.stages,
-                long_outage,
-            })
-            .plan
+        self.draw_timeline(Configured { config: config.clone(), long_outage, ..drawn }).plan
     }
 
     fn timeline(&self, seed: u64) -> CoreTimeline {
-        let configured = self.configured(seed);
-        let draws = configured.draws.clone();
-        let mut timeline = self.choices.timeline(configured);
-        if draws.compares_throughput() {
-            throughput::add_comparison(&draws, &self.config.faults, &mut timeline);
-        }
-        timeline
+        self.draw_timeline(self.configured(seed))
     }
 
     fn run(&self, timeline: &CoreTimeline, context: &RunContext) -> RunReport {
@@ -143,7 +137,7 @@ impl Scenario for Core {
     }
 
     fn simpler(&self, plan: &Plan) -> Vec<Plan> {
-        plan.simpler()
+        plan.simpler(&self.custom_faults.table)
     }
 
     fn reductions(&self, timeline: &CoreTimeline, failure: &Failure) -> Vec<CoreTimeline> {
@@ -186,14 +180,9 @@ impl Scenario for Core {
         at_ns: u64,
         stream: &mut Stream,
     ) -> Option<Value> {
-        let (plan, table) = (FullPlan::of(timeline), self.configured(timeline.seed).table);
-        Edit::draw(&plan, &timeline.config.faults, &table, node, at_ns, stream).map(Edit::into_json)
-    }
-
-    fn edit_plan(&self, timeline: &CoreTimeline, node: NodeId, at_ns: u64, edit: &Value) -> Option<Plan> {
-        let edited = self.edit_timeline(timeline, node, at_ns, edit)?;
-        // A plan cannot hold a change of custom faults.
-        (edited.overrides == timeline.overrides).then_some(edited.plan)
+        let table = self.configured(timeline.seed).table;
+        let edit = PlanEdit::draw(&timeline.plan, &timeline.config.faults, &table, node, at_ns, stream)?;
+        Some(json!(edit))
     }
 
     fn edit_timeline(
@@ -207,9 +196,10 @@ impl Scenario for Core {
         if node.0 > timeline.config.processes + timeline.config.workloads {
             return None;
         }
-        let edit = Edit::of_json(edit)?;
-        let (plan, table) = (FullPlan::of(timeline), self.configured(timeline.seed).table);
-        Some(edit.apply(&plan, &timeline.config.faults, &table, node, at_ns)?.put_in(timeline))
+        let edit = PlanEdit::deserialize(edit).ok()?;
+        let table = self.configured(timeline.seed).table;
+        let plan = edit.apply(&timeline.plan, &timeline.config.faults, &table, node, at_ns)?;
+        Some(timeline.with_plan(plan))
     }
 
     fn explored_until_ns(&self, timeline: &CoreTimeline) -> u64 {

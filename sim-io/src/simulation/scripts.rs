@@ -12,7 +12,7 @@ use sim_runtime::check::{CheckHandle, Need, Why};
 use sim_runtime::{Handle, JoinHandle, task};
 
 use super::{Core, CoreRun, CoreTimeline, Outcome, Parameters, Run, Simulation};
-use crate::plan::{Action, Aim, Entry, FullPlan, Trigger};
+use crate::plan::{Action, Aim, Entry, Plan, Trigger};
 use sim_runtime::frames::with_slashes;
 
 /// The output of the future is the error that it has ended with.
@@ -88,8 +88,8 @@ impl HostScript {
 
 impl Core {
     /// Reports whether the faults of [`Simulation::draw_faults`] have struck, and those that wait for one of the test's marks.
-    pub(super) fn check_strikes(&self, world: &Handle, timeline: &CoreTimeline, struck: &FullPlan) {
-        let plan = FullPlan::of(timeline);
+    pub(super) fn check_strikes(&self, world: &Handle, timeline: &CoreTimeline, struck: &Plan) {
+        let plan = &timeline.plan;
         let configured = self.choices.has_script().then(|| self.configured(timeline.seed));
         let with_script = configured.filter(|configured| !configured.draws.compares_throughput());
         let drawn = with_script.map(|configured| self.choices.drawn_plan(configured));
@@ -158,7 +158,7 @@ fn mark_of(trigger: Trigger) -> Option<Aim> {
         Trigger::Window { name, .. } => Some(Aim::Window(name)),
         Trigger::Point { name, .. } => Some(Aim::Point(name)),
         Trigger::Role(role) => Some(Aim::Role(role)),
-        Trigger::Time | Trigger::Premise { .. } | Trigger::Call { .. } | Trigger::Class { .. } => None,
+        _ => None,
     }
 }
 

@@ -23,8 +23,7 @@ use sim_runtime::verdict::{Failure, Findings, RunReport};
 use super::reduce::Clues;
 use super::{Core, CoreConfig, CoreRecorded, CoreTimeline, MS, Parameters, Simulation};
 use crate::diagnoser::Diagnoser;
-use crate::frozen::Plan;
-use crate::plan::FullPlan;
+use crate::plan::Plan;
 
 impl<P: Parameters> Simulation<P> {
     /// Declares that a run takes seconds, so that the commands shrink a failure with few of them.
@@ -139,7 +138,7 @@ impl Scenario for Costly<'_> {
             ended.plan.heal_at_ns = timeline.plan.heal_at_ns.min(self.clues(timeline).struck.heal_at_ns + 1);
             return vec![ended];
         }
-        let is_aimed = FullPlan::of(timeline).faults.iter().any(|fault| fault.trigger.is_aimed());
+        let is_aimed = timeline.plan.faults.iter().any(|fault| fault.trigger.is_aimed());
         let mut all = self.core.as_struck(timeline, self.clues(timeline).struck);
         all.truncate(is_aimed.into());
         all

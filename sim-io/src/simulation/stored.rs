@@ -27,5 +27,8 @@ pub fn read_timeline<P: Parameters>(json: &str) -> serde_json::Result<Simulation
             }
         }
     }
-    serde_json::from_value(timeline)
+
+    let mut timeline = serde_json::from_value(timeline)?;
+    sim_world::stored::move_faults_to_plan(&mut timeline)?;
+    Ok(timeline)
 }

@@ -494,7 +494,8 @@ fn conditions(timeline: &CoreTimeline, name: impl Fn(NodeId) -> String) -> Vec<R
         without.config.lasting = None;
         removable::condition(&fault.to_string(), without)
     });
-    let loses_power = timeline.plan.faults.iter().any(|fault| fault.what.kind() == FaultKind::PowerOff);
+    let loses_power =
+        timeline.plan.faults.iter().any(|fault| fault.action.kind() == Some(FaultKind::PowerOff));
     let weak = (loses_power && !timeline.config.disk.journalled).then(|| {
         let mut without = timeline.clone();
         without.config.disk.journalled = true;

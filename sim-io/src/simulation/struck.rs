@@ -8,7 +8,7 @@ use sim_runtime::{NodeId, World};
 use super::attempts::AttemptCount;
 use super::{Core, CoreRecorded, CoreTimeline};
 use crate::holds::{HeldLine, Holds, is_hold};
-use crate::plan::{self, Entry, FullPlan};
+use crate::plan::{self, Entry};
 use crate::test_results::{TestLog, TestResults};
 
 /// A lookup reads a stack, which takes up to a millisecond.
@@ -75,12 +75,11 @@ impl Core {
         let holds = holds.expect("the function was called");
         let tests = tests.expect("the function was called").commands.take();
 
-        let plan = FullPlan::of(timeline);
+        let plan = &timeline.plan;
         let name = |node: NodeId| played.run.node_name(node);
         let outcome = |fault: &Entry| StruckFault {
             id: fault.id,
-            words: plan::describe(fault, &name)
-                .unwrap_or_else(|| self.custom_faults.table.kind_of(&fault.action).name().to_owned()),
+            words: plan::describe(fault, &name).unwrap_or_else(|| fault.action.name().to_owned()),
             has_struck: played.struck.faults.iter().any(|begun| begun.id == fault.id),
         };
         let faults = plan.faults.iter().filter(|fault| must_strike(fault)).map(outcome).collect();

@@ -58,7 +58,7 @@ impl<P: Parameters> Simulation<P> {
     ///     let (what, lasts_us) = (Kill { target: Target::Hit }.into(), draws.doubling("downtime", 100, 9_000));
     ///     PlannedFault { id: 0, when, what, lasts_us }.add_to(timeline);
     /// });
-    /// assert!(simulation.timeline(1).plan.faults.last().is_some_and(|fault| fault.when.is_aimed()));
+    /// assert!(simulation.timeline(1).plan.faults.last().is_some_and(|fault| fault.trigger.is_aimed()));
     /// ```
     #[must_use]
     pub fn draw_faults(

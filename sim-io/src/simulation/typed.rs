@@ -135,16 +135,6 @@ impl<P: Parameters> Scenario for Simulation<P> {
         self.core.plan_edit(&erase_timeline(timeline), node, at_ns, stream)
     }
 
-    fn edit_plan(
-        &self,
-        timeline: &SimulationTimeline<P>,
-        node: NodeId,
-        at_ns: u64,
-        edit: &Value,
-    ) -> Option<Plan> {
-        self.core.edit_plan(&erase_timeline(timeline), node, at_ns, edit)
-    }
-
     fn edit_timeline(
         &self,
         timeline: &SimulationTimeline<P>,

@@ -18,11 +18,10 @@ use sim_runtime::verdict::RunReport;
 use super::causal_slice::FEW_FAULTS;
 use super::devices::millis;
 use super::tape::Tape;
-use crate::frozen::{Plan, ids};
 use crate::fs::{FATE, NAME_FATE, PowerLossDetails};
 use crate::net::{DUPLICATION, LOSS, NetConfig, REORDERING, SLOWNESS};
 use crate::plan::faults::{Kill, PowerOff};
-use crate::plan::{self, Fault, FullPlan};
+use crate::plan::{self, Action, Fault, Plan, ids};
 use crate::records::{ConnectionEnded, Ended, FaultBegan, FsyncFailed, SectorRotted};
 
 /// A fault or condition, and timelines without it.
@@ -119,19 +118,18 @@ fn without_fault<C: Clone>(
     (id, at_ns): (u32, u64),
     fault: String,
 ) -> Removable<Timeline<C, Plan>> {
-    let with = |plan| Timeline { plan, ..timeline.clone() };
     let mut without = Vec::new();
-    let struck = tape.faults.iter().find(|fault| fault.id == id).map(|fault| &fault.what);
-    if let Some(Fault::PowerOff(PowerOff { target })) = struck {
+    let struck = tape.faults.iter().find(|fault| fault.id == id).map(|fault| &fault.action);
+    if let Some(Action::BuiltIn(Fault::PowerOff(PowerOff { target }))) = struck {
         without.extend(keeping_data(timeline, tape, at_ns).map(|kept| (DATA_KEPT, kept)));
         let mut plan = timeline.plan.clone();
         for planned in plan.faults.iter_mut().filter(|planned| planned.id == id) {
-            planned.what = Kill { target: target.clone() }.into();
+            planned.action = Action::built_in(Kill { target: target.clone() });
         }
-        without
-            .push((if only_cuts_connections(tape, at_ns) { KILL_CLOSES } else { KILL_INSTEAD }, with(plan)));
+        let words = if only_cuts_connections(tape, at_ns) { KILL_CLOSES } else { KILL_INSTEAD };
+        without.push((words, timeline.with_plan(plan)));
     }
-    without.push((WITHOUT_IT, FullPlan::of(timeline).without(id).put_in(timeline)));
+    without.push((WITHOUT_IT, timeline.with_plan(timeline.plan.without(id))));
     Removable { fault, is_condition: false, without }
 }
 

@@ -12,7 +12,7 @@ use sim_runtime::verdict::Findings;
 use sim_runtime::{NodeId, World};
 
 use crate::fs::Disks;
-use crate::nemesis::{CustomFaults, PlannedFault};
+use crate::nemesis::{CustomFaults, Entry};
 use crate::net::{Contents, Net};
 use crate::plan;
 use crate::records::{FaultBegan, FaultDetails, FaultEnded};
@@ -28,8 +28,8 @@ pub struct Tape {
     pub contents: Contents,
     /// The last parts of paths, by the hash of the path.
     pub file_names: BTreeMap<u64, String>,
-    /// Built-in faults as they struck: when, and which nodes.
-    pub faults: Vec<PlannedFault>,
+    /// The faults as they struck: when, and which nodes.
+    pub faults: Vec<Entry>,
 }
 
 impl Tape {
@@ -46,8 +46,8 @@ impl Tape {
         let at_most =
             |id: u64, planned_us: u64| lasted_us.get(&id).map_or(planned_us, |us| planned_us.min(*us));
         let built_in = self.faults.iter().filter_map(|fault| {
-            let fault = PlannedFault { lasts_us: at_most(fault.id.into(), fault.lasts_us), ..fault.clone() };
-            Some((fault.id.into(), plan::describe(&fault.into(), &name)?))
+            let fault = Entry { lasts_us: at_most(fault.id.into(), fault.lasts_us), ..fault.clone() };
+            Some((fault.id.into(), plan::describe(&fault, &name)?))
         });
         let custom = self.contents.custom_faults.iter().map(|fault| {
             let fault = FaultDetails { lasts_us: at_most(fault.id, fault.lasts_us), ..fault.clone() };
@@ -88,7 +88,7 @@ impl Recording {
     }
 
     /// The tape, once the run is over; with the faults as they struck, which [`crate::nemesis::run`] returns.
-    pub fn into_tape(self, faults: Vec<PlannedFault>) -> Tape {
+    pub fn into_tape(self, faults: Vec<Entry>) -> Tape {
         Tape { faults, ..self.0.take() }
     }
 }

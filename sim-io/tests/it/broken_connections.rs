@@ -90,7 +90,7 @@ fn run(report: Report, incident: Incident) -> RunReport {
     };
     let mut timeline = simulation.timeline(1);
     let planned = |what| PlannedFault { id: 1, when: When::At { at_ns: 100_000_000 }, what, lasts_us: 1_000 };
-    timeline.plan.faults = Vec::from_iter(fault.map(planned));
+    timeline.plan.faults = Vec::from_iter(fault.map(planned).map(Into::into));
     simulation.run_observed(&timeline, |_| {})
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::{AsyncReadExt, AsyncWriteExt};
 use sim_io::nemesis::faults::{DiskFull, Fault, Kill, PowerOff};
-use sim_io::nemesis::{Incident, Plan, PlanConfig, Target};
+use sim_io::nemesis::{Action, Entry, Incident, Plan, PlanConfig, Target};
 use sim_io::net::{TcpListener, TcpStream};
 use sim_io::simulation::{Phase, Simulation};
 use sim_io::{Scenario, fs};
@@ -16,10 +16,13 @@ fn plan(seed: u64, incident: Incident) -> Plan {
     Plan::derive(seed, &PlanConfig::none().with(incident).for_nodes(5, 2))
 }
 
-fn struck(fault: &Fault) -> &[NodeId] {
-    let (Fault::Kill(Kill { target })
-    | Fault::PowerOff(PowerOff { target })
-    | Fault::DiskFull(DiskFull { target, .. })) = fault
+fn struck(fault: &Entry) -> &[NodeId] {
+    let (Action::GracefulStop(target)
+    | Action::BuiltIn(
+        Fault::Kill(Kill { target })
+        | Fault::PowerOff(PowerOff { target })
+        | Fault::DiskFull(DiskFull { target, .. }),
+    )) = &fault.action
     else {
         panic!("{fault:?}")
     };
@@ -31,11 +34,11 @@ fn struck(fault: &Fault) -> &[NodeId] {
 fn a_deployment_restarts_the_servers_one_after_the_other() {
     for seed in 1..=50 {
         let plan = plan(seed, Incident::RollingDeploy);
-        let servers: Vec<NodeId> = plan.faults.iter().map(|fault| struck(&fault.what)[0]).collect();
+        let servers: Vec<NodeId> = plan.faults.iter().map(|fault| struck(fault)[0]).collect();
         assert_eq!(servers, (1..=5).map(NodeId).collect::<Vec<_>>()[..servers.len()], "seed {seed}");
         for (one, next) in plan.faults.iter().zip(plan.faults.iter().skip(1)) {
-            let back_ns = one.when.earliest_ns() + one.lasts_us * 1_000;
-            assert!(next.when.earliest_ns() >= back_ns, "seed {seed}: two servers are down at once");
+            let back_ns = one.from_ns + one.lasts_us * 1_000;
+            assert!(next.from_ns >= back_ns, "seed {seed}: two servers are down at once");
         }
     }
 }
@@ -44,14 +47,14 @@ fn a_deployment_restarts_the_servers_one_after_the_other() {
 fn an_outage_takes_a_minority_and_a_client_that_gives_up_is_a_client() {
     for seed in 1..=50 {
         let zone = plan(seed, Incident::ZoneOutage);
-        assert!((1..=2).contains(&struck(&zone.faults[0].what).len()), "seed {seed}: {zone:?}");
+        assert!((1..=2).contains(&struck(&zone.faults[0]).len()), "seed {seed}: {zone:?}");
         let client = plan(seed, Incident::ClientGivesUp);
-        assert!(struck(&client.faults[0].what)[0] > NodeId(5), "seed {seed}: {client:?}");
+        assert!(struck(&client.faults[0])[0] > NodeId(5), "seed {seed}: {client:?}");
         let full = plan(seed, Incident::DiskFull);
-        assert!(struck(&full.faults[0].what)[0] <= NodeId(5), "seed {seed}: {full:?}");
+        assert!(struck(&full.faults[0])[0] <= NodeId(5), "seed {seed}: {full:?}");
     }
     let single = PlanConfig::none().with(Incident::ZoneOutage).for_nodes(1, 1);
-    assert!((1..=50).all(|seed| struck(&Plan::derive(seed, &single).faults[0].what) == [NodeId(1)]));
+    assert!((1..=50).all(|seed| struck(&Plan::derive(seed, &single).faults[0]) == [NodeId(1)]));
 }
 
 #[test]

@@ -41,6 +41,7 @@ fn between(id: u32, what: impl Into<Fault>) -> PlannedFault {
 }
 
 fn plan(faults: Vec<PlannedFault>) -> Plan {
+    let faults = faults.into_iter().map(Into::into).collect();
     Plan { servers: 3, faults, heal_at_ns: 400 * MS, ..Plan::default() }
 }
 
@@ -442,13 +443,13 @@ fn a_kind_with_its_own_sequence_moves_no_other() {
     let all = Plan::derive(7, &all).faults;
     for kind in &beside {
         let both = Plan::derive(7, &kinds(kind)).faults;
-        let of_kind: Vec<_> = both.iter().filter(|fault| fault.what.kind() == *kind).collect();
+        let of_kind: Vec<_> = both.iter().filter(|fault| fault.action.kind() == Some(*kind)).collect();
         assert!((15..40).contains(&of_kind.len()), "{kind:?}: {} in 6 s", of_kind.len());
         assert_eq!(
-            both.iter().filter(|f| f.what.kind() == FaultKind::Kill).collect::<Vec<_>>(),
+            both.iter().filter(|f| f.action.kind() == Some(FaultKind::Kill)).collect::<Vec<_>>(),
             kills.iter().collect::<Vec<_>>()
         );
-        assert_eq!(all.iter().filter(|f| f.what.kind() == *kind).collect::<Vec<_>>(), of_kind);
+        assert_eq!(all.iter().filter(|f| f.action.kind() == Some(*kind)).collect::<Vec<_>>(), of_kind);
     }
     let mut ids: Vec<u32> = all.iter().map(|fault| fault.id).collect();
     ids.sort_unstable();

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use sim_io::fs::FSYNC_IN_FLIGHT;
 use sim_io::nemesis::faults::*;
-use sim_io::nemesis::{self, Aim, Plan, PlanConfig, PlannedFault, Target, When};
+use sim_io::nemesis::{self, Action, Aim, Plan, PlanConfig, PlannedFault, Target, When};
 use sim_io::net::{Net, NetConfig, UdpSocket, addr_of};
 use sim_io::records::{DatagramSent, FaultBegan};
+use sim_io::{Scenario, Simulation};
 use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::probe::{Moment, Role};
 use sim_runtime::time::sleep;
@@ -37,6 +38,7 @@ fn fault(id: u32, at_ms: u64, lasts_ms: u64, what: impl Into<Fault>) -> PlannedF
 }
 
 fn plan(servers: u16, faults: Vec<PlannedFault>) -> Plan {
+    let faults = faults.into_iter().map(Into::into).collect();
     Plan { servers, clients: 1, faults, heal_at_ns: 1_000 * MS, ..Plan::default() }
 }
 
@@ -319,14 +321,16 @@ fn plans_are_functions_of_the_seed_and_reach_every_kind() {
     let plans: Vec<Plan> = (1..=200).map(|seed| Plan::derive(seed, &reference())).collect();
     assert_eq!(plans[6], Plan::derive(7, &reference()));
     assert_ne!(plans[6].faults, plans[7].faults);
-    let kinds = |kind| plans.iter().flat_map(|plan| &plan.faults).filter(|f| f.what.kind() == kind).count();
+    let kinds =
+        |kind| plans.iter().flat_map(|plan| &plan.faults).filter(|f| f.action.kind() == Some(kind)).count();
     for kind in FaultKind::ALL {
         let is_on = reference().kinds.contains_key(&kind);
         assert!(if is_on { kinds(kind) > 50 } else { kinds(kind) == 0 }, "{kind:?}");
     }
     for fault in plans.iter().flat_map(|plan| &plan.faults) {
         assert!(fault.lasts_us >= 1_000 && fault.lasts_us <= 1_000_000, "{fault:?}");
-        let victims = match &fault.what {
+        let Action::BuiltIn(what) = &fault.action else { panic!("{fault:?}") };
+        let victims = match what {
             Fault::Kill(Kill { target }) | Fault::PowerOff(PowerOff { target }) => target,
             Fault::Pause(Pause { target }) | Fault::Freeze(Freeze { target }) => target,
             _ => continue,
@@ -341,8 +345,8 @@ fn plans_are_functions_of_the_seed_and_reach_every_kind() {
 fn switching_a_kind_on_does_not_move_the_faults_in_time() {
     let times = |config: &PlanConfig| -> Vec<u64> {
         let faults = Plan::derive(7, config).faults.into_iter();
-        let shared = faults.filter(|fault| !fault.what.kind().has_own_sequence());
-        shared.map(|fault| fault.when.earliest_ns()).collect()
+        let shared = faults.filter(|fault| !fault.action.is(FaultKind::has_own_sequence));
+        shared.map(|fault| fault.from_ns).collect()
     };
     let kills = PlanConfig::only(&[FaultKind::Kill]).for_nodes(5, 3);
     assert_eq!(times(&kills), times(&reference()));
@@ -370,13 +374,14 @@ fn taking_one_fault_out_leaves_the_links_as_they_were() {
 #[test]
 fn simpler_plans_have_less_of_something_and_the_boldest_comes_first() {
     let plan = Plan::derive(7, &reference());
-    let simpler = plan.simpler();
+    let simulation = Simulation::new("any");
+    let simpler = simulation.simpler(&plan);
     assert!(simpler[0].faults.len() <= plan.faults.len().div_ceil(2));
     assert!(simpler.iter().all(|other| *other != plan));
     for fault in &plan.faults {
         assert!(simpler.contains(&plan.without(fault.id)), "without fault {}", fault.id);
     }
-    assert!(Plan::none(1).simpler().is_empty());
+    assert!(simulation.simpler(&Plan::default()).is_empty());
 }
 
 #[test]

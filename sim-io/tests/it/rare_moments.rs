@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
-use sim_io::nemesis::{PlannedCustomFault, When};
+use sim_io::nemesis::{Entry, PlannedCustomFault, Trigger};
 use sim_io::net::UdpSocket;
 use sim_io::time::sleep;
 use sim_io::{FaultKind, PlanConfig, Scenario, Simulation, fs};
@@ -34,8 +34,8 @@ fn first_failure(simulation: &Simulation) -> Option<u64> {
     (1..=40).find(|seed| simulation.run_seed(*seed).findings.category().is_failure())
 }
 
-fn is_at_a_class(when: &When) -> bool {
-    matches!(when, When::Window { name, .. } if name.name().starts_with("io: new class"))
+fn is_at_a_class(fault: &Entry) -> bool {
+    matches!(fault.trigger, Trigger::Class { .. })
 }
 
 #[test]
@@ -55,9 +55,9 @@ fn a_timeline_that_names_the_calls_repeats_the_run() {
     let mut named = 0;
     for seed in 1..=30 {
         let mut timeline = simulation.timeline(seed);
-        timeline.plan.faults.retain(|fault| is_at_a_class(&fault.when));
+        timeline.plan.faults.retain(is_at_a_class);
         let concrete = simulation.concrete(&timeline).swap_remove(0);
-        assert!(!concrete.plan.faults.iter().any(|fault| is_at_a_class(&fault.when)));
+        assert!(!concrete.plan.faults.iter().any(is_at_a_class));
         named += concrete.plan.faults.len();
         let [planned, repeated] = [&timeline, &concrete].map(|timeline| simulation.replay(timeline));
         assert_eq!(planned.behaviour, repeated.behaviour, "seed {seed}");
@@ -74,10 +74,11 @@ fn the_faults_are_of_enabled_kinds_and_change_no_other() {
             let mut timeline = with.timeline(seed);
             assert_eq!(timeline.plan, with.plan(seed, &timeline.config));
             assert!(PlannedCustomFault::all_in(&timeline).is_empty());
-            let added: Vec<_> = timeline.plan.faults.extract_if(.., |fault| fault.when.is_aimed()).collect();
+            let added: Vec<_> =
+                timeline.plan.faults.extract_if(.., |fault| fault.trigger.is_aimed()).collect();
             assert_eq!(timeline, without.timeline(seed), "seed {seed}");
             seeds += u32::from(!added.is_empty());
-            struck_by.extend(added.iter().map(|fault| fault.what.kind()));
+            struck_by.extend(added.iter().filter_map(|fault| fault.action.kind()));
         }
         let pauses = kinds.contains(&FaultKind::Pause);
         assert_eq!(struck_by, BTreeSet::from_iter(pauses.then_some(FaultKind::Pause)));
@@ -117,7 +118,7 @@ fn a_fault_follows_a_broken_premise_of_a_process_and_not_of_a_workload() {
             .faults(faults)
             .duration(Duration::from_secs(1))
             .draw_faults(|_, timeline| {
-                timeline.plan.faults.retain(|fault| matches!(fault.when, When::Point { .. }))
+                timeline.plan.faults.retain(|fault| matches!(fault.trigger, Trigger::Premise { .. }))
             });
         let coverage = simulation.run_seed(4).coverage;
         assert_eq!(coverage.get("aimed faults never fired"), 0);
@@ -127,7 +128,7 @@ fn a_fault_follows_a_broken_premise_of_a_process_and_not_of_a_workload() {
             .next()
             .filter(|_| coverage.get("isolations") > 0);
         let faults = began.into_iter().flat_map(|timeline| timeline.plan.faults);
-        faults.flat_map(|fault| fault.what.nodes()).map(|node| node.0).collect::<BTreeSet<_>>()
+        faults.flat_map(|fault| fault.action.nodes()).map(|node| node.0).collect::<BTreeSet<_>>()
     };
     assert_eq!(struck(2), BTreeSet::from([2]));
     assert_eq!([struck(4), struck(0)], [BTreeSet::new(), BTreeSet::new()]);

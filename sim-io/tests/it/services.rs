@@ -154,7 +154,13 @@ fn every_fourth_seed_ends_with_a_long_outage_or_idle_time() {
             continue;
         }
         let added_us = (timeline.plan.heal_at_ns - usual.timeline(seed).plan.heal_at_ns) / 1_000;
-        let last = timeline.plan.faults.iter().max_by_key(|fault| fault.when.earliest_ns()).unwrap();
+        let last = timeline
+            .plan
+            .faults
+            .iter()
+            .filter(|fault| fault.action.is_built_in())
+            .max_by_key(|fault| fault.from_ns)
+            .unwrap();
         assert!((1_000_000..=LONGEST.as_micros() as u64).contains(&added_us), "seed {seed}");
         assert_eq!(
             (long.check(&timeline), timeline.config.faults.heal_at_ms),

@@ -26,7 +26,7 @@ fn story(simulation: Simulation, faults: &[PlannedFault]) -> String {
     let simulation = simulation.network(NetConfig::reliable()).duration(ms(500)).grace(ms(3_000));
     let timelines = (1..50).map(|seed| {
         let mut timeline = simulation.timeline(seed);
-        timeline.plan.faults = faults.to_vec();
+        timeline.plan.faults = faults.iter().cloned().map(Into::into).collect();
         timeline
     });
     let mut failing =

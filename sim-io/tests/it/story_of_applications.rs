@@ -152,7 +152,7 @@ fn story(simulation: Simulation, model: Model, faults: &[PlannedFault]) -> Strin
     let simulation = simulation.invariant(move || checks::history(model, Options::default()));
     let simulation = simulation.network(NetConfig::reliable()).duration(ms(600)).grace(ms(2_000));
     let mut timeline = simulation.timeline(1);
-    timeline.plan.faults = faults.to_vec();
+    timeline.plan.faults = faults.iter().cloned().map(Into::into).collect();
     let story = simulation.tell(&timeline).1.to_string();
     println!("{story}");
     story

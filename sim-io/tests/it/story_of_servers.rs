@@ -132,7 +132,7 @@ fn story(is_lazy: bool, what: impl Into<Fault>) -> Story {
     fault.lasts_us = 80_000;
     let timelines = (1..20).map(|seed| {
         let mut timeline = stores.timeline(seed);
-        timeline.plan.faults = vec![fault.clone()];
+        timeline.plan.faults = vec![fault.clone().into()];
         timeline
     });
     let mut failing = timelines.filter(|timeline| stores.replay(timeline).findings.category().is_failure());
@@ -217,7 +217,8 @@ fn a_stale_answer_is_told_with_the_fault_during_which_it_was_given() {
     let stores = stores.network(NetConfig::reliable()).duration(Duration::from_millis(1_000));
     let mut timeline = stores.timeline(1);
     let sides = vec![vec![NodeId(1), NodeId(4)], vec![NodeId(2), NodeId(3)]];
-    timeline.plan.faults = vec![PlannedFault { lasts_us: 400_000, ..fault(1, 500, Partition { sides }) }];
+    timeline.plan.faults =
+        vec![PlannedFault { lasts_us: 400_000, ..fault(1, 500, Partition { sides }) }.into()];
     let story = stores.tell(&timeline).1.to_string();
     assert_says(
         &story,

@@ -101,7 +101,7 @@ pub fn server() -> Target {
 
 fn with_faults(faults: Vec<PlannedFault>) -> SimulationTimeline {
     let mut timeline = register_service().timeline(1);
-    timeline.plan.faults = faults;
+    timeline.plan.faults = faults.into_iter().map(Into::into).collect();
     timeline
 }
 
@@ -237,7 +237,7 @@ fn a_truncation_that_outlives_an_earlier_rename_is_named() {
         Simulation::new("compactor").processes(1, |_| compactor()).duration(Duration::from_millis(200));
     let timelines = (1..30).map(|seed| {
         let mut timeline = simulation.timeline(seed);
-        timeline.plan.faults = vec![fault(1, 100, PowerOff { target: server() })];
+        timeline.plan.faults = vec![fault(1, 100, PowerOff { target: server() }).into()];
         timeline
     });
     let mut failing =

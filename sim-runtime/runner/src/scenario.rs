@@ -41,6 +41,14 @@ pub struct Timeline<C, P> {
     pub overrides: Vec<Override>,
 }
 
+impl<C: Clone, P> Timeline<C, P> {
+    /// Returns a copy with another plan.
+    #[must_use]
+    pub fn with_plan(&self, plan: P) -> Self {
+        Self { seed: self.seed, config: self.config.clone(), plan, overrides: self.overrides.clone() }
+    }
+}
+
 /// A program under test with its world and its judges.
 pub trait Scenario: Sync {
     /// What is run.
@@ -121,8 +129,7 @@ pub trait Scenario: Sync {
         failure: &Failure,
     ) -> Vec<Timeline<Self::Config, Self::Plan>> {
         let _ = failure;
-        let with = |plan| Timeline { plan, ..timeline.clone() };
-        self.simpler(&timeline.plan).into_iter().map(with).collect()
+        self.simpler(&timeline.plan).into_iter().map(|plan| timeline.with_plan(plan)).collect()
     }
 
     /// Those of the reductions that remove much at once. Each is tried under many more seeds before shrinking ends.
@@ -173,7 +180,7 @@ pub trait Scenario: Sync {
         Box::new(General::default())
     }
 
-    /// A change of the plan that a search may try after a moment on `node` at `at_ns`, for [`Scenario::edit_plan`]: a
+    /// A change of the plan that a search may try after a moment on `node` at `at_ns`, for [`Scenario::edit_timeline`]: a
     /// fault more, less, elsewhere in time. Plain data, without absolute times; none where the plan has nothing to change.
     fn plan_edit(
         &self,
@@ -186,21 +193,8 @@ pub trait Scenario: Sync {
         None
     }
 
-    /// The plan of `timeline`, changed as `edit` says after a moment on `node` at `at_ns`, and the same before; `None`
-    /// when that is not understood.
-    fn edit_plan(
-        &self,
-        timeline: &Timeline<Self::Config, Self::Plan>,
-        node: NodeId,
-        at_ns: u64,
-        edit: &Value,
-    ) -> Option<Self::Plan> {
-        let _ = (timeline, node, at_ns, edit);
-        None
-    }
-
-    /// `timeline` with such an edit, which is what a search runs. By default only the plan changes, by
-    /// [`Scenario::edit_plan`]; a scenario that has faults outside its plan changes those, too.
+    /// Returns `timeline` with its plan changed as `edit` says after a moment on `node` at `at_ns`, and the same before.
+    /// Returns `None` if the edit is not understood.
     fn edit_timeline(
         &self,
         timeline: &Timeline<Self::Config, Self::Plan>,
@@ -208,7 +202,8 @@ pub trait Scenario: Sync {
         at_ns: u64,
         edit: &Value,
     ) -> Option<Timeline<Self::Config, Self::Plan>> {
-        Some(Timeline { plan: self.edit_plan(timeline, node, at_ns, edit)?, ..timeline.clone() })
+        let _ = (timeline, node, at_ns, edit);
+        None
     }
 
     /// From when on nothing is worth a search any more: the faults are over.

@@ -2,7 +2,6 @@
 
 use hotstuff::{HotStuff, Property};
 use sim_io::byzantine::{Adversary, Behaviour, Traitors};
-use sim_io::nemesis::PlannedCustomFault;
 use sim_io::runner::shrink::{Settings, shrink};
 use sim_io::{Category, Scenario};
 
@@ -21,7 +20,7 @@ fn a_fork_shrinks_and_its_explanation_says_who_told_what_to_whom() {
     let seed = (1..=200).find(forks).expect("two traitors of four fork it");
     let settings = Settings { seeds: 1, many_seeds: 1, ..Settings::default() };
     let small = shrink(&simulation, simulation.timeline(seed), &settings, |_| {}).expect("it fails").timeline;
-    assert!(small.plan.faults.len() + PlannedCustomFault::all_in(&small).len() <= 4, "{small:#?}");
+    assert!(small.plan.faults.len() <= 4, "{small:#?}");
     assert_eq!(with(1).replay(&small).findings.first(), None);
 
     let stored = serde_json::from_value(serde_json::to_value(&small).expect("data")).expect("a timeline");

@@ -278,7 +278,7 @@ fn in_words(edits: &EditScript) -> String {
         Change::Condition { condition, set: Set::Disabled, .. } => format!("nothing more of `{condition}`"),
         Change::Condition { condition, .. } => format!("other values of `{condition}`"),
         Change::Plan(edit) => match serde_json::from_value(edit.clone()) {
-            Ok(PlanEdit::Insert(fault)) => format!("one more fault ({})", fault.what.kind().name()),
+            Ok(PlanEdit::Insert(fault)) => format!("one more fault ({})", fault.action.name()),
             Ok(PlanEdit::Remove { nth }) => format!("without {}", following(nth)),
             Ok(PlanEdit::Move { nth, delay_us }) => {
                 format!("{} begins {} ms later", following(nth), delay_us / 1_000)

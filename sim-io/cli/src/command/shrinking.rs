@@ -16,10 +16,8 @@ use serde::Serialize;
 use sim_io::circumstances::Circumstances;
 use sim_io::diagnoser::causes::{Cause, shrink_to_causes};
 use sim_io::holds;
-use sim_io::nemesis::{Plan, PlannedCustomFault};
-use sim_io::simulation::{
-    Core, CoreConfig, CoreTimeline, ENDLESS_OPERATIONS, IDLE, PROBING, SimulationConfig,
-};
+use sim_io::nemesis::Plan;
+use sim_io::simulation::{Core, CoreConfig, CoreTimeline, ENDLESS_OPERATIONS, SimulationConfig};
 use sim_io::story::{Limit, Story, Style};
 use sim_runner::interruption::is_overdue;
 use sim_runner::overrun::{self, Cutoff};
@@ -405,16 +403,13 @@ impl Size {
         let SimulationConfig { processes, workloads, operations, omitted, recovers, .. } = &timeline.config;
         let omitted = omitted.iter().filter(|(_, operation)| operation <= operations).count();
         let planned = operations.saturating_mul(u64::from(*workloads)).saturating_sub(omitted as u64);
-        let custom = PlannedCustomFault::all_in(timeline);
-        let steering = custom.iter().filter(|fault| [IDLE, PROBING].contains(&fault.name)).count();
-        let custom = custom.len();
         Self {
             nodes: *processes,
             clients: *workloads,
             operations: (*operations < ENDLESS_OPERATIONS).then_some(planned),
             final_reads: *recovers,
-            faults: timeline.plan.faults.len() + custom - steering,
-            overrides: timeline.overrides.len() - custom,
+            faults: timeline.plan.faults.iter().filter(|fault| !fault.action.steers_workloads()).count(),
+            overrides: timeline.overrides.len(),
             duration_ms: timeline.plan.heal_at_ns / 1_000_000,
         }
     }

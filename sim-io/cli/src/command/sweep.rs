@@ -12,7 +12,6 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use serde_json::json;
-use sim_io::nemesis::PlannedCustomFault;
 use sim_io::simulation::{AnyParameters, Core, CoreTimeline};
 use sim_io::sweep::{Sweep, SweepFault, SweepProgress, SweepReport};
 use sim_runner::known;
@@ -184,8 +183,8 @@ impl SweepOptions {
             )?;
         }
         if self.no_planned_faults && report.classes.is_empty() && report.pilot_failure.is_none() {
-            for fault in PlannedCustomFault::all_in(&saved.timeline()) {
-                say!(out, "note: `--no-planned-faults` has also removed `{}`", fault.name);
+            for fault in saved.timeline().plan.faults.iter().filter(|fault| !fault.action.is_built_in()) {
+                say!(out, "note: `--no-planned-faults` has also removed `{}`", fault.action.name());
             }
         }
         if !self.quiet {
@@ -244,7 +243,6 @@ impl SweepOptions {
         let command = match &self.what {
             _ if self.no_planned_faults => {
                 timeline.plan.faults.clear();
-                PlannedCustomFault::take_from(&mut timeline);
                 let name = format!("pilot-{}.json", timeline.seed);
                 let finds = Finds::new(simulation, origin, &self.out);
                 reproduce_file(&finds.save(&name, &origin.file(simulation, timeline))?)

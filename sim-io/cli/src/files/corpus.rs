@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use sim_runtime::rng::hash_bytes;
 use sim_runtime::verdict::Category;
 
-use super::frozen::NoteStarts;
+use super::stored::NoteStarts;
 use crate::seed_or_file::is_json;
 use crate::status::Error;
 

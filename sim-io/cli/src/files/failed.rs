@@ -15,7 +15,7 @@ use sim_io::story::Outline;
 use sim_runtime::freedom::Occurrence;
 use sim_runtime::verdict::{Category, Failure, Findings};
 
-use super::frozen::{self, NoteStarts};
+use super::stored::{self, NoteStarts};
 
 /// A run that was not a pass.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -70,7 +70,7 @@ pub struct Failed {
 impl Failed {
     /// Adds what the result of an earlier release says only in words.
     pub(crate) fn migrate(&mut self) {
-        self.is_of_first_start |= frozen::tells_of_first_start(&self.evidence);
+        self.is_of_first_start |= stored::tells_of_first_start(&self.evidence);
     }
 
     /// The evidence, after that of the rule that was broken first.
@@ -301,7 +301,7 @@ mod tests {
     #[test]
     fn a_failure_of_a_first_start_comes_last_also_in_the_result_of_an_earlier_release() {
         let mut runs = [run(1, "", "A"), run(2, "", "B")];
-        runs[0].evidence = format!("db was killed during its first start{}", frozen::MARK_OF_FIRST_START);
+        runs[0].evidence = format!("db was killed during its first start{}", stored::MARK_OF_FIRST_START);
         assert_eq!(seeds(&runs), [[1], [2]]);
 
         runs.iter_mut().for_each(Failed::migrate);

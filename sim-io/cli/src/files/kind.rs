@@ -10,10 +10,10 @@ use std::path::Path;
 use serde_json::Value;
 use sim_runner::page::is_page;
 
-use super::frozen::is_released_summary;
 use super::input::decode;
+use super::stored::is_released_summary;
 
-pub(crate) use super::frozen::{EXPORT_LAYOUT, EXPORT_README, JUNIT_HEAD};
+pub(crate) use super::stored::{EXPORT_LAYOUT, EXPORT_README, JUNIT_HEAD};
 
 /// The kind of an output. It may replace an earlier one of the same kind.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

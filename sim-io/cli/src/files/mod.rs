@@ -23,7 +23,7 @@ pub(crate) mod files_read;
 pub(crate) mod processor;
 pub(crate) mod milestones;
 pub(crate) mod timeline;
-pub(crate) mod frozen;
+pub(crate) mod stored;
 pub(crate) mod corpus;
 // Results of searches, and their sum over shards and over stops.
 pub(crate) mod parts;

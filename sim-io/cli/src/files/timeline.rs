@@ -88,6 +88,7 @@ pub struct TimelineFile<P> {
     pub expected: Option<Expected>,
     seed: u64,
     config: SimulationConfig<P>,
+    /// Has only the built-in faults.
     plan: Plan,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     custom_faults: Vec<PlannedCustomFault>,

@@ -9,8 +9,8 @@ use sim_runtime::words::seconds;
 
 use super::evidence::folded;
 use crate::files::corpus::FailedFile;
-use crate::files::frozen;
 use crate::files::outcome::{Failed, Outcome, ShrunkRun};
+use crate::files::stored;
 use crate::invocation::command_line;
 use crate::numbers::{counted, grouped};
 
@@ -231,7 +231,7 @@ fn run_of_file<'a>(outcome: &'a Outcome, file: &Path, evidence: &str) -> Run<'a>
 
 fn whole_run<'a>(outcome: &'a Outcome, failed: &'a Failed) -> Run<'a> {
     let seed = failed.seed;
-    let line = |command: &str| frozen::with_subcommand(&failed.reproduce, seed, command);
+    let line = |command: &str| stored::with_subcommand(&failed.reproduce, seed, command);
     let explain = match failed.verdict {
         Category::Hung => None,
         Category::Nondeterministic => Some(line("replay") + " --trace"),

@@ -169,7 +169,7 @@ fn a_failure_that_needs_a_fault_is_not_certain_before_it() {
     timeline.plan.faults.truncate(1);
 
     let text = section(&simulation.tell_with_certainty(&timeline).1);
-    let at_ms = timeline.plan.faults[0].when.earliest_ns() / 1_000_000;
+    let at_ms = timeline.plan.faults[0].from_ns / 1_000_000;
     assert!(text.starts_with(&format!("The failure became certain at {at_ms}.")), "{text}");
     assert!(text.contains("and 0 of 24 one step earlier") && text.contains("kill"), "{text}");
 }

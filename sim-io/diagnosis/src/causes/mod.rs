@@ -43,9 +43,8 @@ use sim_runtime::rng::mix;
 use sim_runtime::verdict::Category;
 use sim_world::circumstances::Circumstances;
 use sim_world::circumstances::calendar::{DAY, end_of};
-use sim_world::frozen::Plan;
 use sim_world::holds::{is_hold, is_selection};
-use sim_world::plan::FullPlan;
+use sim_world::plan::Plan;
 
 pub use self::classes::{Classification, Classifier, Sighting};
 use self::holds::cause_in_holds;
@@ -264,13 +263,13 @@ fn changed(timeline: &CoreTimeline, change: impl FnOnce(&mut Circumstances)) -> 
 }
 
 fn without_holds(timeline: &CoreTimeline) -> CoreTimeline {
-    let mut plan = FullPlan::of(timeline);
+    let mut plan = timeline.plan.clone();
     if !plan.faults.iter().any(is_hold) {
         return timeline.clone();
     }
 
     plan.faults.retain(|fault| !is_hold(fault));
-    let mut unheld = plan.put_in(timeline);
+    let mut unheld = timeline.with_plan(plan);
     unheld.overrides.retain(|edit| !is_selection(edit));
     unheld
 }

@@ -11,8 +11,8 @@ use sim_runtime::World;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 use sim_world::circumstances::{Current, Delay, PauseInDependency};
-use sim_world::frozen::Plan;
 use sim_world::holds::{HeldLine, Hold, Holds};
+use sim_world::plan::Plan;
 use sim_world::test_results::{TestLog, TestResults};
 use sim_world::thread_log::ThreadLog;
 

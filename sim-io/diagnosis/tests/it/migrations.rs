@@ -80,7 +80,7 @@ fn story(statements: &'static [&str], fault: PlannedFault) -> String {
         });
     let simulation = simulation.network(NetConfig::reliable()).duration(Duration::from_secs(1));
     let mut timeline = simulation.timeline(1);
-    timeline.plan.faults = vec![fault];
+    timeline.plan.faults = vec![fault.into()];
     simulation.tell(&timeline).1.to_string()
 }
 

@@ -9,7 +9,7 @@ use sim_io::nemesis::When;
 use sim_io::{FaultKind, NodeId};
 use sim_runtime::rng::Stream;
 
-use super::planner::{Plan, Planned, Planner, Seed, Strike, Timeline};
+use super::planner::{Plan, Planner, Seed, Strike, Timeline};
 use super::upgrade::{self, CHOSEN_SYNC};
 use super::weights::{
     PERCENT_UNTIL_ROLLBACK, PERCENT_UNTIL_UPGRADE, PERCENTS_OF_INTERRUPTION, SHARES_OF_KILL_OF_DEPLOYED_HOST,
@@ -48,7 +48,7 @@ impl Planner for Deploy {
             let at_ns = (faults.first_ms + lasts_ms * percent / 100) * MS;
             let syncs = seed.pace.syncs_of_upgrade;
             let sync = (seed.has(interruption) && syncs > 0).then(|| stream.range(1, syncs));
-            plan.faults.push(Planned::Custom(upgrade::planned(seed.cluster, version, at_ns, sync)));
+            plan.faults.push(upgrade::planned(seed.cluster, version, at_ns, sync).into());
 
             if seed.has(interruption) {
                 let strike = interrupt(seed, &mut stream, at_ns, sync.is_some());

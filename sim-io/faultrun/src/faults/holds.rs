@@ -6,7 +6,7 @@ use sim_io::NodeId;
 use sim_io::holds::{HOLD_THREADS, LONGEST_US};
 use sim_io::nemesis::{PlannedCustomFault, Target, When};
 
-use super::planner::{Plan, Planned, Seed};
+use super::planner::{Plan, Seed};
 use crate::load::CALLED;
 use crate::model::cluster::Cluster;
 use crate::model::faults::Fault;
@@ -36,7 +36,7 @@ pub(super) fn add(seed: &Seed<'_>, plan: &mut Plan) {
     if plan.config.parameters.pairs.is_some() {
         let mut whole = window(When::At { at_ns: 0 }, super::pairs::LONGEST_RUN);
         whole.id = ID_WITH_PAIRS;
-        return plan.faults.push(Planned::Custom(whole));
+        return plan.faults.push(whole.into());
     }
 
     let first_ns = plan.config.faults.first_ms * MS;
@@ -48,6 +48,6 @@ pub(super) fn add(seed: &Seed<'_>, plan: &mut Plan) {
         } else {
             When::At { at_ns: after_ns }
         };
-        plan.faults.push(Planned::Custom(window(when, WINDOW)));
+        plan.faults.push(window(when, WINDOW).into());
     }
 }

@@ -1,7 +1,7 @@
 //! Mixed faults: faults of all enabled kinds, which the simulator draws at random times, and those that faultrun adds to them.
 
 use sim_io::nemesis::faults::{Kill, PowerOff};
-use sim_io::nemesis::{self, Target};
+use sim_io::nemesis::{self, Action, Target};
 
 use super::planner::{Plan, Planner, Seed, Timeline};
 use super::weights::BUDGETS_OF_MIXED_RESTARTS;
@@ -44,10 +44,10 @@ fn limit_restarts(costs: &Costs, timeline: &mut Timeline) {
 
     let mut left = BUDGETS_OF_MIXED_RESTARTS * costs.budget_of_rounds();
     timeline.plan.faults.reverse();
-    timeline.plan.faults.retain(|fault| match &fault.what {
-        nemesis::Fault::Kill(Kill { target }) | nemesis::Fault::PowerOff(PowerOff { target })
-            if fault.id < FIRST_OF_INCIDENTS =>
-        {
+    timeline.plan.faults.retain(|fault| match &fault.action {
+        Action::BuiltIn(
+            nemesis::Fault::Kill(Kill { target }) | nemesis::Fault::PowerOff(PowerOff { target }),
+        ) if fault.id < FIRST_OF_INCIDENTS => {
             left.checked_sub(cost(target)).map(|rest| left = rest).is_some()
         }
         _ => true,

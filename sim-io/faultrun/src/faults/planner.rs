@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use sim_io::FaultKind::{self, *};
-use sim_io::nemesis::{self, Links, PlannedCustomFault, PlannedFault, Target, When, faults};
+use sim_io::nemesis::{self, Entry, Links, PlannedFault, Target, When, faults};
 use sim_io::simulation::{Draws, SimulationTimeline};
 use sim_io::{FaultName, NodeId};
 use sim_runtime::condition::Override;
@@ -80,14 +80,9 @@ pub(super) struct Plan {
     /// When all faults end at the latest.
     pub(super) heal_at_ns: u64,
     /// A fault with the id 0 gets a free one.
-    pub(super) faults: Vec<Planned>,
+    pub(super) faults: Vec<Entry>,
     /// Conditions that the seed does not draw.
     pub(super) overrides: Vec<Override>,
-}
-
-pub(super) enum Planned {
-    BuiltIn(PlannedFault),
-    Custom(PlannedCustomFault),
 }
 
 impl Plan {
@@ -107,16 +102,12 @@ impl Plan {
         timeline.overrides.extend(self.overrides);
 
         for fault in self.faults {
-            match fault {
-                Planned::BuiltIn(fault) => {
-                    let kind = fault.what.kind();
-                    if !timeline.plan.kinds.contains(&kind) {
-                        timeline.plan.kinds.push(kind);
-                    }
-                    fault.add_to(timeline);
-                }
-                Planned::Custom(fault) => fault.add_to(timeline),
+            if let Some(kind) = fault.action.kind()
+                && !timeline.plan.kinds.contains(&kind)
+            {
+                timeline.plan.kinds.push(kind);
             }
+            timeline.plan.add(fault);
         }
     }
 }
@@ -133,7 +124,7 @@ pub(super) struct Strike {
 
 impl Strike {
     /// Returns it as an entry of a plan. With the id 0, it gets a free one.
-    pub(super) fn planned(self, cluster: &Cluster, id: u32) -> Planned {
+    pub(super) fn planned(self, cluster: &Cluster, id: u32) -> Entry {
         let target = Target::Nodes(self.hosts.clone());
         let what: nemesis::Fault = match self.kind {
             PowerOff => faults::PowerOff { target }.into(),
@@ -145,7 +136,7 @@ impl Strike {
             ResetConnections => faults::ResetConnections { links: Links::Of(target) }.into(),
             other => panic!("the fault `{}` needs more than its hosts", other.name()),
         };
-        Planned::BuiltIn(PlannedFault { id, when: self.when, what, lasts_us: self.lasts.as_micros() as u64 })
+        PlannedFault { id, when: self.when, what, lasts_us: self.lasts.as_micros() as u64 }.into()
     }
 }
 

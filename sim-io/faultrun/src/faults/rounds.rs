@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use sim_io::FaultKind::*;
 use sim_io::fs::FSYNC_IN_FLIGHT;
-use sim_io::nemesis::{PlannedCustomFault, Target, When};
+use sim_io::nemesis::{Entry, PlannedCustomFault, Target, When};
 use sim_io::{FaultName, NodeId};
 use sim_runtime::rng::Stream;
 
@@ -14,7 +14,7 @@ use super::conductor::{LAST_ROUND_ENDS, SHORTEST_WAIT};
 use super::focus::{
     self, CLIENT_PAUSES, Family, Focus, KILLS, OUTAGES, POWER_LOSSES, PROCESS_KILLS, RESETS, RESTARTS, Turn,
 };
-use super::planner::{Plan, Planned, Planner, Seed, Strike, Timeline};
+use super::planner::{Plan, Planner, Seed, Strike, Timeline};
 use super::weights;
 use crate::load::{ACKNOWLEDGED, CALLED};
 use crate::model::SimulationConfig;
@@ -223,7 +223,7 @@ impl Draft<'_> {
     }
 
     /// Draws the loss of a disk or a host. It does most harm when another replica has been `away`.
-    fn loss(&mut self, away: &[NodeId]) -> Option<Planned> {
+    fn loss(&mut self, away: &[NodeId]) -> Option<Entry> {
         let on_hosts = |loss| {
             let hosts = self.focus.targets(self.seed.cluster, loss).into_iter();
             hosts.filter(|host| !away.contains(host)).map(move |host| (loss, host))
@@ -236,7 +236,7 @@ impl Draft<'_> {
         let (loss, host) = *self.stream.pick(&losses);
         let when = When::Point { name: LAST_ROUND_ENDS, after_ns: 0, delay_us: 0 };
         let target = Target::Nodes(vec![host]);
-        Some(Planned::Custom(PlannedCustomFault::new(name_of(loss), when, target, self.seed.pace.recovery)))
+        Some(PlannedCustomFault::new(name_of(loss), when, target, self.seed.pace.recovery).into())
     }
 }
 
@@ -253,7 +253,7 @@ impl Draft<'_> {
         let ready = self.seed.measured_ready + delay_by_first_start;
 
         // The plan has no outage to wait for, so half the usual time suffices. Commands are spread over all of it.
-        let has_commands = !PlannedCustomFault::all_in(drawn).is_empty();
+        let has_commands = drawn.plan.faults.iter().any(|fault| !fault.action.is_built_in());
         let keeps_duration = has_commands || cluster.test.duration.is_some();
         let lasts = if keeps_duration { pace.duration } else { pace.duration / 2 };
 
@@ -326,7 +326,7 @@ impl Draft<'_> {
         }
     }
 
-    fn planned(&mut self, id: u32, when: When, Round { fault, hosts, lasts }: Round) -> Planned {
+    fn planned(&mut self, id: u32, when: When, Round { fault, hosts, lasts }: Round) -> Entry {
         let mut custom = match fault {
             Kind(kind) => return Strike { kind: *kind, hosts, when, lasts }.planned(self.seed.cluster, id),
             Fault::KillProcess => PlannedCustomFault::new(name_of(fault), when, Target::Nodes(hosts), lasts)
@@ -335,7 +335,7 @@ impl Draft<'_> {
             _ => PlannedCustomFault::new(name_of(fault), when, Target::Hit, lasts),
         };
         custom.id = id;
-        Planned::Custom(custom)
+        custom.into()
     }
 }
 

@@ -16,8 +16,7 @@ use sim_runtime::rng::hash_name;
 use super::large::{Removed, without_runs_of_faults};
 use super::suspects::{Clues, Suspect};
 use super::{Reductions, ends_at, keep_working_time, with_nodes, without_faults};
-use crate::frozen::Plan;
-use crate::plan::{Entry, FullPlan, Trigger};
+use crate::plan::{Entry, Plan, Trigger};
 use crate::simulation::{CoreConfig, CoreTimeline, MS};
 
 type Reduction = LargeReduction<CoreConfig, Plan>;
@@ -68,7 +67,7 @@ impl Reductions<'_> {
     }
 
     /// `plan` with some of its faults, chosen by suspicion, kind and node.
-    fn selections(&self, case: &Case<'_>, plan: &FullPlan) -> Vec<FullPlan> {
+    fn selections(&self, case: &Case<'_>, plan: &Plan) -> Vec<Plan> {
         let mut ranked: Vec<&Suspect<'_>> =
             case.suspects.iter().filter(|one| !one.fault.action.steers_workloads()).collect();
         ranked.compact_sort_by_key(|suspect| std::cmp::Reverse(suspect.needed.to_bits()));
@@ -117,8 +116,8 @@ struct Case<'a> {
 impl Case<'_> {
     /// The planned faults that struck. One that waits for the nth new class of call waits for the call that it found instead,
     /// because the removal of any earlier fault changes that numbering.
-    fn struck_plan(&self) -> FullPlan {
-        let mut plan = FullPlan::of(self.timeline);
+    fn struck_plan(&self) -> Plan {
+        let mut plan = self.timeline.plan.clone();
         plan.faults.retain_mut(|fault| {
             let Some(struck) = self.suspects.iter().find(|suspect| suspect.fault.id == fault.id) else {
                 return false;
@@ -147,8 +146,8 @@ impl Case<'_> {
     }
 
     /// `None` if `plan` has all faults of the timeline.
-    fn with_plan(&self, plan: FullPlan) -> Option<Reduction> {
-        if plan.faults.len() == FullPlan::of(self.timeline).faults.len() {
+    fn with_plan(&self, plan: Plan) -> Option<Reduction> {
+        if plan.faults.len() == self.timeline.plan.faults.len() {
             return None;
         }
         let is_gone = |fault: &Entry| plan.faults.iter().all(|other| other.id != fault.id);
@@ -157,7 +156,7 @@ impl Case<'_> {
         let seeds = if removed.gain >= 1.0 { self.seeds } else { 1 + u32::from(first.is_some()) };
         removed.gain = removed.gain.max(SMALL_GAIN);
         let from_ns = first.map_or(0, |suspect| suspect.fault.from_ns);
-        Some(self.reduction(plan.put_in(self.timeline), removed, from_ns, seeds))
+        Some(self.reduction(self.timeline.with_plan(plan), removed, from_ns, seeds))
     }
 
     /// Rounds can end before the time of the plan.
@@ -208,12 +207,12 @@ impl Case<'_> {
         removed.gain += GAIN_OF_ALL_TIME * share;
         let seeds = if has_fault { 2 } else { 1 };
         // A round can begin long after its time in the plan.
-        let mut plan = FullPlan::of(self.timeline);
+        let mut plan = self.timeline.plan.clone();
         plan.faults.retain(|it| {
             !self.suspects.iter().any(|one| one.fault.id == it.id && one.fault.from_ns >= end_ns)
         });
         Some(
-            self.reduction(ends_at(&plan.put_in(self.timeline), end_ms), removed, end_ns, seeds)
+            self.reduction(ends_at(&self.timeline.with_plan(plan), end_ms), removed, end_ns, seeds)
                 .keeping_the_beginning(),
         )
     }

@@ -13,8 +13,7 @@ use sim_runtime::rng::{hash_name, mix};
 use sim_runtime::verdict::Failure;
 
 use super::{FEW_FAULTS, Reductions, ends_at, keep_working_time, with_configs, with_plans};
-use crate::frozen::Plan;
-use crate::plan::FullPlan;
+use crate::plan::Plan;
 use crate::simulation::{CoreConfig, CoreTimeline, MS, SimulationConfig};
 
 /// Most failures need about so many faults.
@@ -36,13 +35,13 @@ impl Reductions<'_> {
         timeline: &CoreTimeline,
         failure: &Failure,
     ) -> Vec<LargeReduction<CoreConfig, Plan>> {
-        let (plan, config) = (FullPlan::of(timeline), &timeline.config);
+        let (plan, config) = (&timeline.plan, &timeline.config);
         let reduction = |mut smaller: CoreTimeline, removed: Removed| {
             keep_working_time(&mut smaller, timeline);
             LargeReduction::new(smaller, removed.parts, removed.gain)
         };
         let mut large = Vec::new();
-        for end_ms in ends_ms(&plan, failure) {
+        for end_ms in ends_ms(plan, failure) {
             let cut = ends_at(timeline, end_ms);
             let mut removed = Removed::between(timeline, &cut, failure);
             // The time after the failure was seen is not needed.
@@ -64,7 +63,7 @@ impl Reductions<'_> {
             let (mut removed, left_ns) = (Removed::default(), sooner.heal_at_ns);
             let share = 1.0 - left_ns as f64 / plan.heal_at_ns as f64;
             removed.time("waiting", left_ns / MS..plan.heal_at_ns / MS, share);
-            large.push(reduction(sooner.put_in(timeline), removed));
+            large.push(reduction(timeline.with_plan(sooner), removed));
         }
         let work_ms = (plan.heal_at_ns.min(failure.time_ns) / MS).saturating_sub(config.work_from_ms);
         for left_ms in [work_ms / 4, work_ms / 2].into_iter().filter(|ms| *ms > 0 && config.workloads > 0) {
@@ -96,8 +95,8 @@ pub(super) struct Removed {
 impl Removed {
     /// The faults, nodes and operations that `smaller` lacks.
     fn between(timeline: &CoreTimeline, smaller: &CoreTimeline, failure: &Failure) -> Self {
-        let (faults, mut removed) = (FullPlan::of(timeline).faults, Self::default());
-        let left: OrderedSet<u32> = FullPlan::of(smaller).faults.iter().map(|fault| fault.id).collect();
+        let (faults, mut removed) = (&timeline.plan.faults, Self::default());
+        let left: OrderedSet<u32> = smaller.plan.faults.iter().map(|fault| fault.id).collect();
         let needed = NEEDED_FAULTS / (NEEDED_FAULTS + faults.len() as f64);
         for fault in faults.iter().filter(|fault| !left.contains(&fault.id)) {
             removed.gain += 1.0;
@@ -132,7 +131,7 @@ impl Removed {
 }
 
 /// Earlier ends of the faults: when the failure was seen, before some of the faults, after the last one, and after parts of the time.
-fn ends_ms(plan: &FullPlan, failure: &Failure) -> OrderedSet<u64> {
+fn ends_ms(plan: &Plan, failure: &Failure) -> OrderedSet<u64> {
     let now_ms = plan.heal_at_ns / MS;
     let mut starts_ms: Vec<u64> = plan.faults.iter().map(|fault| fault.from_ns / MS).collect();
     starts_ms.compact_sort();
@@ -144,7 +143,7 @@ fn ends_ms(plan: &FullPlan, failure: &Failure) -> OrderedSet<u64> {
 }
 
 /// Without all faults, and without each half, quarter and so on of them in the order of time, the later ones first.
-pub(super) fn without_runs_of_faults(plan: &FullPlan) -> Vec<FullPlan> {
+pub(super) fn without_runs_of_faults(plan: &Plan) -> Vec<Plan> {
     let mut faults: Vec<_> = plan.faults.iter().map(|fault| (fault.from_ns, fault.id)).collect();
     faults.compact_sort();
     let halved = |length: &usize| (*length > 1).then(|| length.div_ceil(2));

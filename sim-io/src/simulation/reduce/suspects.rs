@@ -8,7 +8,7 @@
 //!
 //! These are first guesses, which decide only the order of the runs: shrinking corrects them with each.
 
-use crate::plan::{Entry, FullPlan};
+use crate::plan::{Entry, Plan};
 
 /// The expected number of faults that a failure needs.
 const NEEDED_FAULTS: f64 = 1.5;
@@ -24,7 +24,7 @@ const STEERING: f64 = 0.3;
 #[derive(Clone, Debug)]
 pub(in crate::simulation) struct Clues {
     /// The faults that began, with their times and nodes.
-    pub struck: FullPlan,
+    pub struck: Plan,
     /// The times of the records that the check has named, or else of the failure. At least one.
     pub evidence_ns: Vec<u64>,
     /// The parameters that the failure has proposed for a smaller run.
@@ -102,7 +102,7 @@ mod tests {
             lasts_us: 10_000,
         };
         let faults = [(1, 100), (2, 495), (3, 600)].map(kill).into();
-        let struck = FullPlan { faults, heal_at_ns: 1_000 * MS, ..FullPlan::default() };
+        let struck = Plan { faults, heal_at_ns: 1_000 * MS, ..Plan::default() };
         let clues = Clues { struck, evidence_ns: vec![490 * MS, 510 * MS], simpler_parameters: None };
         let needed: Vec<f64> = clues.suspects(400 * MS).iter().map(|suspect| suspect.needed).collect();
         assert!(needed[1] > 3.0 * needed[0] && needed[0] > 3.0 * needed[2], "{needed:?}");

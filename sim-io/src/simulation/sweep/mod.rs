@@ -50,7 +50,7 @@ use super::{
     AnyParameters, Core, CoreTimeline, LONGEST, Parameters, Simulation, SimulationTimeline, erase_timeline,
 };
 use crate::moments::Moments;
-use crate::plan::{FullPlan, PlanConfig};
+use crate::plan::PlanConfig;
 use pilot::Pilot;
 use strikes::Strikes;
 
@@ -148,7 +148,7 @@ impl<P: Parameters> Sweep<P> {
 
     /// Removes the planned faults of the timeline, so that each run has only the fault of the sweep.
     pub fn without_planned_faults(mut self) -> Self {
-        self.core.timeline = FullPlan::of(&self.core.timeline).without_faults().put_in(&self.core.timeline);
+        self.core.timeline.plan.faults.clear();
         self
     }
 

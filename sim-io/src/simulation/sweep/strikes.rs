@@ -12,10 +12,10 @@ use sim_runtime::rng::mix;
 use super::fault::{Choice, SweepFault};
 use super::pilot::{Pilot, PilotMoment};
 use crate::draw::probe_from;
-use crate::frozen::ids::FIRST_OF_SWEEPS;
 use crate::fs::WorstCase;
 use crate::plan::faults::{Isolate, Kill, Pause, PowerOff};
-use crate::plan::{Action, Entry, FullPlan, MomentFault, Target, Trigger};
+use crate::plan::ids::FIRST_OF_SWEEPS;
+use crate::plan::{Action, Entry, MomentFault, Target, Trigger};
 use crate::simulation::CoreTimeline;
 
 /// A node that is back soon meets the messages and timers of its last incarnation.
@@ -38,7 +38,6 @@ pub(super) struct Strike {
 pub(super) struct Strikes {
     pub base: CoreTimeline,
     /// The faults of `base`.
-    plan: FullPlan,
     pub pilot: Pilot,
     pub choice: Choice,
     /// By class: the number of its moments.
@@ -83,10 +82,8 @@ impl Strikes {
             }
         }
         ranked.compact_sort_by_key(|(rank, _)| *rank);
-        let plan = FullPlan::of(&base);
         Self {
-            adds_probes: has_probes && !plan.is_probed(),
-            plan,
+            adds_probes: has_probes && !base.plan.is_probed(),
             base,
             pilot,
             choice,
@@ -126,14 +123,14 @@ impl Strikes {
             }
         };
         let (id, lasts_us) = (self.free_id(strike), self.lasts_us(strike.fault, at_ns));
-        let mut plan = self.plan.clone();
-        plan.faults.push(Entry { id, from_ns: at_ns, trigger: Trigger::call(aim, node), action, lasts_us });
+        let mut plan = self.base.plan.clone();
+        plan.add(Entry { id, from_ns: at_ns, trigger: Trigger::call(aim, node), action, lasts_us });
         if self.adds_probes {
             probe_from(&mut plan, at_ns.saturating_sub(1), &self.base.config);
         }
-        let mut timeline = plan.put_in(&self.base);
+        let mut timeline = self.base.with_plan(plan);
         // Shrinking may move the fault to an earlier time.
-        let from_ns = if self.plan.faults.is_empty() { 0 } else { at_ns };
+        let from_ns = if self.base.plan.faults.is_empty() { 0 } else { at_ns };
         timeline.overrides.extend(strike.worst_case.iter().flat_map(|case| case.overrides(from_ns)));
 
         let config = &mut timeline.config;
@@ -148,7 +145,7 @@ impl Strikes {
     fn free_id(&self, strike: Strike) -> u32 {
         let first = FIRST_OF_SWEEPS + (strike.moment % FIRST_OF_SWEEPS as usize) as u32;
         (first..)
-            .find(|id| self.plan.faults.iter().all(|fault| fault.id != *id))
+            .find(|id| self.base.plan.faults.iter().all(|fault| fault.id != *id))
             .expect("there are more ids than faults")
     }
 

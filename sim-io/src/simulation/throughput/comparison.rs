@@ -22,9 +22,9 @@ use super::THROUGHPUT;
 use super::fault::{MOST_WINDOWS, MinorityFault};
 use super::watch::{PremiseWatch, Seen};
 use crate::checks::{OPERATIONS_FAILED, OPERATIONS_OK};
-use crate::frozen::ids::FIRST_OF_MINORITY;
 use crate::nemesis::{self, Begun, Pacing};
-use crate::plan::{Action, Entry, FullPlan, Table, Trigger};
+use crate::plan::ids::FIRST_OF_MINORITY;
+use crate::plan::{Action, Entry, Plan, Table, Trigger};
 use crate::simulation::{CoreRun, MS, Quorum, lasting};
 
 /// The limit for the first operation, and for the calm period.
@@ -156,7 +156,7 @@ impl Comparison {
 
     /// The faults of the minority, for the story.
     pub(in crate::simulation) fn struck(&self) -> Vec<Entry> {
-        self.begun.in_place_of(FullPlan::default()).faults
+        self.begun.in_place_of(Plan::default()).faults
     }
 
     /// Runs on the host, after the faults of the plan.
@@ -313,12 +313,12 @@ impl Comparison {
             action: Action::BuiltIn(fault),
             lasts_us: lasts_ns / 1_000,
         };
-        let plan = FullPlan {
+        let plan = Plan {
             servers: config.processes,
             clients: config.workloads,
             faults: (FIRST_OF_MINORITY..).zip(fault.faults(minority, healthy, config)).map(entry).collect(),
             heal_at_ns: from_ns + lasts_ns,
-            ..FullPlan::default()
+            ..Plan::default()
         };
 
         let mut samples = vec![self.sample()];

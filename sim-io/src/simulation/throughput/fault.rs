@@ -8,7 +8,9 @@ use sim_runtime::rng::Stream;
 use crate::nemesis::faults::{
     CutOneWay, DiskStall, Isolate, Kill, Pause, PowerOff, ResetConnections, SlowDisk, SlowLinks,
 };
-use crate::nemesis::{Fault, FaultKind, FaultName, Links, PlanConfig, PlannedCustomFault, Target, When};
+use crate::nemesis::{
+    Action, Custom, Fault, FaultKind, FaultName, Links, PlanConfig, PlannedCustomFault, Target, When,
+};
 use crate::simulation::{AnyParameters, CoreConfig, CoreTimeline, CustomFault, Draws};
 
 const COMPARISON: FaultName = FaultName::new("comparison of throughput");
@@ -108,11 +110,14 @@ pub(in crate::simulation) fn add_comparison(draws: &Draws, usual: &PlanConfig, t
 }
 
 /// The entry of one timeline.
-pub(super) struct MinorityFault(PlannedCustomFault);
+pub(super) struct MinorityFault(Custom);
 
 impl MinorityFault {
     pub(super) fn of(timeline: &CoreTimeline) -> Option<Self> {
-        PlannedCustomFault::all_in(timeline).into_iter().find(|fault| fault.name == COMPARISON).map(Self)
+        timeline.plan.faults.iter().find_map(|fault| match &fault.action {
+            Action::Custom(fault) if fault.name == COMPARISON => Some(Self(fault.clone())),
+            _ => None,
+        })
     }
 
     fn value(&self, parameter: &str) -> u64 {

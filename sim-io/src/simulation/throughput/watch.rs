@@ -10,7 +10,7 @@ use sim_runtime::trace::{Kind, NodeDown, Payload};
 use sim_runtime::verdict::Findings;
 
 use super::THROUGHPUT;
-use crate::frozen::ids::{FIRST_OF_MINORITY, FIRST_SCRIPTED};
+use crate::plan::ids::{FIRST_OF_MINORITY, FIRST_SCRIPTED};
 use crate::records::{DatagramDelivered, FaultBegan, FlightDelivered};
 
 /// What has happened since [`Seen::forget`].

@@ -73,7 +73,7 @@ fn notes<F: Future<Output = io::Result<()>> + 'static>(
         .duration(Duration::from_millis(400))
         .traitors(Traitors::up_to(1).only(&[]));
     let mut timeline = simulation.timeline(1);
-    timeline.plan.faults.extend_from_slice(faults);
+    faults.iter().for_each(|fault| timeline.plan.add(fault.clone()));
     behaviours.iter().for_each(|fault| fault.clone().add_to(&mut timeline));
     simulation.record(&timeline, |recorded| {
         assert_eq!(recorded.report.findings.first(), None);

@@ -42,7 +42,7 @@ fn a_fault_is_active_on_its_node_for_its_interval_and_across_a_restart() {
     let simulation = simulation.custom_fault(stale());
     let mut timeline =
         scripted(&simulation, &[stale_at(10, &[2], 30).with("lag", 7), stale_at(50, &[1], 10)]);
-    timeline.plan.faults.push(kill(20, 2, 10));
+    timeline.plan.add(kill(20, 2, 10));
     assert_eq!(
         log(&simulation, &timeline),
         ["15 n2 life 1 lag 7", "35 n2 life 2 lag 7", "55 n1 life 1 lag 1"]
@@ -74,7 +74,7 @@ fn a_task_runs_on_the_node_until_the_fault_ends_or_the_node_dies() {
     }));
     let faults = [stale_at(10, &[1], 15), stale_at(100, &[2], 50), stale_at(160, &[2], 500)];
     let mut timeline = scripted(&simulation, &faults);
-    timeline.plan.faults.push(kill(105, 2, 100));
+    timeline.plan.add(kill(105, 2, 100));
     assert_eq!(log(&simulation, &timeline), ["10 n1", "20 n1", "100 n2"]);
     assert_eq!(simulation.replay(&timeline).coverage.get("custom fault: stale_reads"), 2);
 }

@@ -2,6 +2,7 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use sim_runtime::condition::{Override, Set};
 use sim_runtime::rng::Stream;
 
 use super::*;
@@ -57,13 +58,15 @@ fn invalid_timelines_are_refused_by_the_check_and_by_a_run() {
 fn a_damaged_fault_is_refused_or_runs_and_is_never_dropped() {
     let simulation = idle().custom_fault(stale());
     let whole = scripted(&simulation, &[stale_at(10, &[2], 30).with("lag", 7)]);
+    let json = serde_json::to_string(&custom(&whole)[0]).expect("plain data");
     let (mut stream, mut accepted) = (Stream::derive(1, "damage"), 0);
     for _ in 0..2_000 {
-        let mut timeline = whole.clone();
-        let text = &mut timeline.overrides[0].condition;
-        let at = stream.range(text.find('{').expect("JSON") as u64 + 1, text.len() as u64 - 1) as usize;
+        let mut text = json.clone();
+        let at = stream.range(1, text.len() as u64 - 1) as usize;
         let damage: &&str = stream.pick(&["", "0", "9", "-", "\"", "}", "é", "99999999999999"]);
         text.replace_range(at..=at, damage);
+        let Ok(fault) = serde_json::from_str::<PlannedCustomFault>(&text) else { continue };
+        let timeline = scripted(&simulation, &[fault]);
         if simulation.check(&timeline).is_ok() {
             accepted += 1;
             assert_eq!(custom(&timeline).len(), 1);
@@ -86,4 +89,18 @@ fn a_mistaken_query_fails_the_run() {
         let findings = simulation.run_seed(1).findings;
         assert!(findings.first().is_some_and(|failure| failure.evidence.contains(error)), "{findings:?}");
     }
+}
+
+#[test]
+fn a_fault_among_the_overrides_is_read_or_refused() {
+    let simulation = idle().custom_fault(stale());
+    let whole = scripted(&simulation, &[stale_at(10, &[2], 30)]);
+    let mut old = whole.clone();
+    let json = serde_json::to_string(&PlannedCustomFault::take_from(&mut old)[0]).expect("plain data");
+    let condition = format!("custom fault {json}");
+    old.overrides.push(Override { condition, key: None, from_ns: 0, to_ns: u64::MAX, set: Set::Bits(0) });
+
+    assert!(simulation.check(&old).is_err_and(|why| why.contains("read_timeline")));
+    let text = serde_json::to_string(&old).expect("plain data");
+    assert_eq!(sim_io::simulation::read_timeline(&text).expect("it is a timeline"), whole);
 }

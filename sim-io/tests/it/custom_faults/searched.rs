@@ -35,7 +35,7 @@ fn shrinking_removes_shortens_weakens_and_renumbers() {
         [stale_at(100, &[1], 50), stale_at(900, &[2, 3], 800).with("lag", 20), stale_at(500, &[3], 50)];
     let small = shrunk(&simulation, scripted(&simulation, &faults));
     let [fault] = &custom(&small)[..] else { panic!("{small:#?}") };
-    assert_eq!((small.config.processes, small.plan.faults.len()), (2, 0));
+    assert_eq!((small.config.processes, small.plan.faults.len()), (2, 1));
     assert_eq!((&fault.target, fault.values["lag"], fault.lasts_us), (&nodes(&[2]), 12, 25_000));
     assert!(fault.when.earliest_ns() < 100 * MS, "{fault:?}");
     assert_eq!(shrunk(&simulation, small.clone()), small);

@@ -3,68 +3,46 @@
 //! Invariants: what begins up to the moment stays as it is; only kinds that the plan's configuration has are put in.
 //! Not here: which moments (`sim_runner::explore`).
 
-use serde_json::Value;
+use serde::{Deserialize, Serialize};
 use sim_ordered::CompactSort;
-#[cfg(doc)]
-use sim_runner::scenario::Scenario;
 use sim_runtime::NodeId;
 use sim_runtime::rng::{Stream, mix};
 
 use super::fault::FaultDraws;
 use super::kind::DrawnKind;
 use super::sequences::plain_plan;
-use crate::frozen::{Plan, PlanEdit};
-use crate::plan::{Edit, Entry, FullPlan, PlanConfig, Table, Target};
+use crate::plan::{Entry, Plan, PlanConfig, Table, Target};
 
-impl PlanEdit {
-    /// One that `plan`, derived from `config`, allows after a moment on `node` at `at_ns`; none where there is nothing to
-    /// change.
-    pub fn draw(
-        plan: &Plan,
-        config: &PlanConfig,
-        node: NodeId,
-        at_ns: u64,
-        stream: &mut Stream,
-    ) -> Option<Self> {
-        Edit::draw(&plan.full(), config, &Table::default(), node, at_ns, stream)?.built_in()
-    }
-
-    /// As [`PlanEdit::draw`], as plain data: [`Scenario::plan_edit`] of whatever has such a plan.
-    pub fn draw_data(
-        plan: &Plan,
-        config: &PlanConfig,
-        node: NodeId,
-        at_ns: u64,
-        stream: &mut Stream,
-    ) -> Option<Value> {
-        let edit = Self::draw(plan, config, node, at_ns, stream)?;
-        Some(serde_json::to_value(edit).expect("an edit is plain data"))
-    }
-
-    /// As [`PlanEdit::apply`], from plain data, `None` also where that is no edit: [`Scenario::edit_plan`] of whatever has
-    /// such a plan.
-    pub fn apply_data(
-        edit: &Value,
-        plan: &Plan,
-        config: &PlanConfig,
-        node: NodeId,
-        at_ns: u64,
-    ) -> Option<Plan> {
-        let edit: Self = serde_json::from_value(edit.clone()).ok()?;
-        edit.apply(plan, config, node, at_ns)
-    }
-
-    /// `plan` with this change after a moment on `node` at `at_ns`; `None` when there is no such fault.
-    pub fn apply(&self, plan: &Plan, config: &PlanConfig, node: NodeId, at_ns: u64) -> Option<Plan> {
-        let edit = Edit::from(self.clone());
-        edit.apply(&plan.full(), config, &Table::default(), node, at_ns).map(FullPlan::built_in)
-    }
+/// A change of a plan after a moment on a node. The recipes of a search hold it as JSON.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum PlanEdit {
+    /// One fault more. Its time counts from the moment. Unless it is aimed, [`Target::Hit`] is the moment's node.
+    Insert(Entry),
+    /// Removes a fault that begins after the moment.
+    Remove {
+        /// Which of them, from 0.
+        nth: usize,
+    },
+    /// Moves a fault that begins after the moment.
+    Move {
+        /// Which of them, from 0.
+        nth: usize,
+        /// Its new distance from the moment.
+        delay_us: u64,
+    },
+    /// Draws all faults after the moment anew.
+    Redraw {
+        /// The seed of these draws.
+        seed: u64,
+    },
 }
 
-impl Edit {
-    /// See [`PlanEdit::draw`].
+impl PlanEdit {
+    /// Draws an edit that `plan`, derived from `config`, allows after a moment on `node` at `at_ns`. Returns `None` if there is
+    /// nothing to change.
     pub fn draw(
-        plan: &FullPlan,
+        plan: &Plan,
         config: &PlanConfig,
         table: &Table,
         node: NodeId,
@@ -90,15 +68,15 @@ impl Edit {
         }
     }
 
-    /// See [`PlanEdit::apply`].
+    /// Returns `plan` with this change after a moment on `node` at `at_ns`, or `None` if there is no such fault.
     pub fn apply(
         &self,
-        plan: &FullPlan,
+        plan: &Plan,
         config: &PlanConfig,
         table: &Table,
         node: NodeId,
         at_ns: u64,
-    ) -> Option<FullPlan> {
+    ) -> Option<Plan> {
         let mut edited = plan.clone();
         // What begins with the moment itself is before it.
         let after_ns = at_ns + 1;
@@ -127,6 +105,7 @@ impl Edit {
                 edited.faults.extend(renamed);
             }
         }
+        edited.put_built_in_first();
         Some(edited)
     }
 }
@@ -155,7 +134,7 @@ fn inserted(config: &PlanConfig, kind: DrawnKind<'_>, node: NodeId, stream: &mut
     fault
 }
 
-impl FullPlan {
+impl Plan {
     /// The places of the faults that begin after `at_ns`, in the order of time.
     fn later_than(&self, at_ns: u64) -> Vec<usize> {
         let begins = |at: &usize| (self.faults[*at].from_ns, self.faults[*at].id);

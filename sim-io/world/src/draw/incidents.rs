@@ -5,14 +5,14 @@
 use sim_runtime::NodeId;
 use sim_runtime::rng::Stream;
 
-use crate::frozen::ids;
 use crate::plan::faults::{DiskFull, Kill, PowerOff, StartTwice};
-use crate::plan::{Action, Entry, FullPlan, Incident, PlanConfig, Target, Trigger};
+use crate::plan::ids;
+use crate::plan::{Action, Entry, Incident, Plan, PlanConfig, Target, Trigger};
 
 const MS: u64 = 1_000_000;
 
 /// Adds the faults of all incidents, and their kinds.
-pub(super) fn add(plan: &mut FullPlan, seed: u64, config: &PlanConfig) {
+pub(super) fn add(plan: &mut Plan, seed: u64, config: &PlanConfig) {
     for incident in &config.incidents {
         for fault in faults_of(*incident, seed, config) {
             if let Some(kind) = fault.action.kind()

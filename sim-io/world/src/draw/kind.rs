@@ -7,8 +7,8 @@ use std::ops::Range;
 use sim_runtime::rng::Stream;
 
 use super::fault::FaultDraws;
-use crate::frozen::ids;
 use crate::plan::faults::*;
+use crate::plan::ids;
 use crate::plan::{Action, Custom, CustomKind, Entry, Impact, PlanConfig, Table, Target, Trigger, Values};
 
 /// A kind of fault that seeds draw.

@@ -27,7 +27,7 @@
 //! A stream is derived from the seed and its name, so one more stream changes no other. Within the stream of one fault the order is:
 //! its kind (for outages), its duration, its trigger, then its targets and parameters (`kind`, `fault`).
 //!
-//! Invariant: the names of streams, the order of draws in each, and the ids of faults (`frozen/ids.rs`) define what a seed means. A
+//! Invariant: the names of streams, the order of draws in each, and the ids of faults (`plan/ids.rs`) define what a seed means. A
 //! change of any of them gives released seeds other runs.
 //!
 //! Beside the stages: `choices` has the settings, `draws` the streams of a configuration, `permitted` the faults that rare moments
@@ -57,6 +57,7 @@ use sim_runtime::schedule::Schedule;
 pub(crate) use choices::SeedFilter;
 pub use choices::{Candidates, Choices, Probing};
 pub use draws::Draws;
+pub use edit::PlanEdit;
 pub use long_outage::Longest;
 pub use permitted::{Added, Enabled, Search};
 pub use probing::probe_from;
@@ -64,7 +65,7 @@ pub use stages::Stages;
 
 use crate::config::{CoreConfig, CoreTimeline};
 use crate::net::TcpConfig;
-use crate::plan::{FullPlan, PlanConfig, Table};
+use crate::plan::{Plan, PlanConfig, Table};
 use long_outage::LongOutage;
 
 /// A seed whose faults are not drawn yet.
@@ -132,8 +133,10 @@ impl Choices {
 
     /// Draws the faults of a seed.
     pub fn timeline(&self, configured: Configured) -> CoreTimeline {
-        let (plan, draws, config) = self.draw_plan(configured);
-        let mut timeline = plan.into_timeline(draws.seed, config);
+        let (mut plan, draws, config) = self.draw_plan(configured);
+        plan.put_built_in_first();
+
+        let mut timeline = CoreTimeline { seed: draws.seed, config, plan, overrides: Vec::new() };
         if let Some(draw_faults) = &self.draw_faults
             && !draws.compares_throughput
         {
@@ -148,11 +151,11 @@ impl Choices {
     }
 
     /// The faults of a seed before the program's `draw_faults`.
-    pub fn drawn_plan(&self, configured: Configured) -> FullPlan {
+    pub fn drawn_plan(&self, configured: Configured) -> Plan {
         self.draw_plan(configured).0
     }
 
-    fn draw_plan(&self, configured: Configured) -> (FullPlan, Draws, CoreConfig) {
+    fn draw_plan(&self, configured: Configured) -> (Plan, Draws, CoreConfig) {
         let Configured { draws, config, mut table, stages, long_outage } = configured;
         let seed = draws.seed;
         let heal_at_ms = long_outage.map_or(config.faults.heal_at_ms, |long| long.from_ms);
@@ -162,7 +165,7 @@ impl Choices {
 
         let mut plan = sequences::plain_plan(seed, usual, &table);
         if draws.compares_throughput {
-            return (FullPlan { kinds: Vec::new(), ..plan.without_faults() }, draws, config);
+            return (Plan { kinds: Vec::new(), ..plan.without_faults() }, draws, config);
         }
         let has_rare_moments = stages.has_rare_moments();
         if has_rare_moments {

@@ -12,8 +12,8 @@ use super::fault::FaultDraws;
 use super::kind::DrawnKind;
 use super::permitted::{Added, Enabled, Search};
 use crate::config::CoreConfig;
-use crate::frozen::ids;
-use crate::plan::{Action, Entry, FaultKind, FullPlan, Impact, MomentFault, PlanConfig, Target, Trigger};
+use crate::plan::ids;
+use crate::plan::{Action, Entry, FaultKind, Impact, MomentFault, Plan, PlanConfig, Target, Trigger};
 
 const MOMENTS: u32 = 8;
 /// Most broken premises do no harm whatever follows. A fault that waits in vain costs next to nothing.
@@ -55,7 +55,7 @@ pub(super) fn is_in_share(seed: u64, percent: u32) -> bool {
 }
 
 /// Adds the faults that wait for classes of moments.
-pub(super) fn aim_at_classes(plan: &mut FullPlan, seed: u64, config: &PlanConfig) {
+pub(super) fn aim_at_classes(plan: &mut Plan, seed: u64, config: &PlanConfig) {
     let families = families(&Enabled::by(config));
     if families.is_empty() || config.first_ms >= config.heal_at_ms {
         return;
@@ -67,7 +67,7 @@ pub(super) fn aim_at_classes(plan: &mut FullPlan, seed: u64, config: &PlanConfig
 }
 
 /// Adds the faults that wait for broken premises.
-pub(super) fn aim_at_premises(plan: &mut FullPlan, seed: u64, config: &PlanConfig) {
+pub(super) fn aim_at_premises(plan: &mut Plan, seed: u64, config: &PlanConfig) {
     let mut kinds = of_nodes(&Enabled::by(config));
     if kinds.is_empty() || config.first_ms >= config.heal_at_ms {
         return;
@@ -86,7 +86,7 @@ pub(super) fn aim_at_premises(plan: &mut FullPlan, seed: u64, config: &PlanConfi
 
 /// Adds errors that wait for classes of writes and syncs, on each disk that returns errors anyway. Errors at random times would almost
 /// never strike a file that is rarely written.
-pub(super) fn aim_at_failing_disks(plan: &mut FullPlan, seed: u64, config: &PlanConfig, disks: &CoreConfig) {
+pub(super) fn aim_at_failing_disks(plan: &mut Plan, seed: u64, config: &PlanConfig, disks: &CoreConfig) {
     if config.is_none() || config.first_ms >= config.heal_at_ms {
         return;
     }
@@ -97,7 +97,7 @@ pub(super) fn aim_at_failing_disks(plan: &mut FullPlan, seed: u64, config: &Plan
     for (slot, node) in (MOMENTS + PREMISES..).zip(nodes) {
         let (id, mut draws) = draws_of(slot, seed, config);
         let nth = draws.stream.range(1, MOST_CLASSES_OF_A_DISK) as u32;
-        let trigger = Trigger::Class { nth, node: Some(node), spelling: None };
+        let trigger = Trigger::Class { nth, node: Some(node) };
         let (from_ns, action) =
             (any_time_ns(&mut draws), Action::AtMoment(MomentFault::IoError, Target::Hit));
         plan.faults.push(Entry { id, from_ns, trigger, action, lasts_us: 0 });
@@ -119,7 +119,7 @@ fn aim_at_class(faults: &mut Vec<Entry>, mut draws: FaultDraws<'_>, id: u32, fam
         (Some(_), Some(Disturbance::CallerGone)) => draws.stream.range(1, MOST_CLASSES_OF_AWAITED_SYNCS),
         (Some(_), _) => draws.heavy_tailed(1, MOST_CLASSES_OF_A_KIND),
     };
-    let trigger = Trigger::Class { nth: nth as u32, node: None, spelling: None };
+    let trigger = Trigger::Class { nth: nth as u32, node: None };
     let from_ns = any_time_ns(&mut draws);
     let entry = |id, fault, lasts_us| Entry {
         id,

@@ -21,8 +21,8 @@ use sim_runtime::rng::{Stream, mix};
 use super::fault::FaultDraws;
 use super::incidents;
 use super::kind::DrawnKind;
-use crate::frozen::{Plan, ids};
-use crate::plan::{CustomKind, Entry, FullPlan, Incident, PlanConfig, Table};
+use crate::plan::ids;
+use crate::plan::{CustomKind, Entry, Incident, Plan, PlanConfig, Table};
 
 const MS: u64 = 1_000_000;
 
@@ -32,14 +32,14 @@ impl Plan {
     /// # Panics
     /// If a kind is switched on and there is no node that it may strike, or the shortest time between faults is 0.
     pub fn derive(seed: u64, config: &PlanConfig) -> Self {
-        plain_plan(seed, config, &Table::default()).built_in()
+        plain_plan(seed, config, &Table::default())
     }
 }
 
 /// See [`Plan::derive`].
-pub(super) fn plain_plan(seed: u64, config: &PlanConfig, table: &Table) -> FullPlan {
+pub(super) fn plain_plan(seed: u64, config: &PlanConfig, table: &Table) -> Plan {
     expect_targets(config);
-    let mut plan = FullPlan {
+    let mut plan = Plan {
         servers: config.servers,
         clients: config.clients,
         kinds: config.enabled().collect(),

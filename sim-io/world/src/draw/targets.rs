@@ -8,12 +8,12 @@ use sim_runtime::NodeId;
 use sim_runtime::rng::{Stream, mix};
 
 use super::draws::Draws;
-use crate::plan::{Action, Entry, FaultKind, FullPlan, Reach, Target, Trigger};
+use crate::plan::{Action, Entry, FaultKind, Plan, Reach, Target, Trigger};
 
 const SOME_SERVICES_PER_MILLION: u32 = 500_000;
 
 /// Applies `reach`, and the choice of this seed among `services`.
-pub(super) fn fit(plan: &mut FullPlan, draws: &Draws, reach: &Reach, services: &[Vec<NodeId>]) {
+pub(super) fn fit(plan: &mut Plan, draws: &Draws, reach: &Reach, services: &[Vec<NodeId>]) {
     let (servers, left_out) = (plan.servers, left_out(plan, draws, reach, services));
     let mut deployed = reach.deployed.as_ref().map(|nodes| nodes.iter());
     plan.faults.retain_mut(|fault| {
@@ -56,7 +56,7 @@ pub(super) fn fit(plan: &mut FullPlan, draws: &Draws, reach: &Reach, services: &
 }
 
 /// The processes of the services that this seed does not strike.
-fn left_out(plan: &FullPlan, draws: &Draws, reach: &Reach, services: &[Vec<NodeId>]) -> Vec<NodeId> {
+fn left_out(plan: &Plan, draws: &Draws, reach: &Reach, services: &[Vec<NodeId>]) -> Vec<NodeId> {
     let is_struck = |node: &NodeId| {
         node.0 <= plan.servers && plan.kinds.iter().any(|kind: &FaultKind| reach.is_target(*kind, *node))
     };

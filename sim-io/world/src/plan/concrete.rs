@@ -4,10 +4,10 @@
 
 use sim_runtime::NodeId;
 
+use super::Plan;
 use super::action::Action;
 use super::entry::{Entry, Trigger};
 use super::faults::{Fault, Partition};
-use super::full_plan::FullPlan;
 use super::target::Target;
 
 impl Action {
@@ -46,10 +46,13 @@ impl Entry {
     }
 }
 
-impl FullPlan {
-    /// See [`Plan::concrete`](crate::nemesis::Plan::concrete).
+impl Plan {
+    /// Plans with faults as they `came` in a run of this one: all of them; all that came, as they were planned; and for each aimed
+    /// fault, that one as it came.
     pub fn concrete(&self, came: &Self) -> Vec<Self> {
         let as_it_came = |fault: &Entry| came.faults.iter().find(|other| other.id == fault.id);
+        let mut all = came.clone();
+        all.put_built_in_first();
         let mut only_those = self.clone();
         only_those.faults.retain(|fault| as_it_came(fault).is_some());
         let one = |at: usize| {
@@ -58,10 +61,12 @@ impl FullPlan {
             Some(plan)
         };
         let singly = (0..self.faults.len()).filter(|at| self.faults[*at].trigger.is_aimed()).filter_map(one);
-        [came.clone(), only_those].into_iter().chain(singly).collect()
+        [all, only_those].into_iter().chain(singly).collect()
     }
 
-    /// See [`Plan::for_those`](crate::nemesis::Plan::for_those).
+    /// The same plan for the nodes of these numbers, rising, which are numbered anew from 1. Faults of other nodes go, and so do
+    /// their places in partitions.
+    #[must_use]
     pub fn for_those(&self, kept: &[u16]) -> Self {
         let number = |node: NodeId| match node {
             NodeId::HOST => Some(node),
@@ -88,7 +93,7 @@ mod tests {
         let aimed =
             |id| Entry { id, trigger: Trigger::Role(LEADER), ..planned(Kill { target: Target::Hit }) };
         let fixed = |id| Entry { id, ..planned(Kill { target: Target::Nodes(vec![NodeId(1)]) }) };
-        let with = |faults| FullPlan { servers: 3, faults, ..FullPlan::default() };
+        let with = |faults| Plan { servers: 3, faults, ..Plan::default() };
         let plans = with(vec![aimed(1), aimed(2), aimed(3)]).concrete(&with(vec![fixed(1), fixed(3)]));
         let expected = [
             vec![fixed(1), fixed(3)],
@@ -107,7 +112,7 @@ mod tests {
     fn clients_move_up_behind_fewer_servers_and_nobody_is_left_out_by_mistake() {
         let nodes = |numbers: &[u16]| numbers.iter().map(|n| NodeId(*n)).collect::<Vec<_>>();
         let sides = vec![nodes(&[1, 4, 6]), nodes(&[2, 3, 5, 7])];
-        let plan = FullPlan {
+        let plan = Plan {
             servers: 5,
             clients: 2,
             faults: vec![
@@ -116,7 +121,7 @@ mod tests {
                 planned(PowerOff { target: Target::Nodes(nodes(&[3, 5])) }),
                 planned(Isolate { target: Target::Role(LEADER) }),
             ],
-            ..FullPlan::default()
+            ..Plan::default()
         };
         let fewer = plan.for_those(&[1, 2, 3, 6]);
         let left: Vec<_> = fewer.faults.iter().map(|fault| fault.action.clone()).collect();

@@ -189,7 +189,7 @@ impl FaultKind {
     }
 
     /// Whether it makes this condition worse.
-    pub(crate) fn worsens(self, condition: Condition) -> bool {
+    pub fn worsens(self, condition: Condition) -> bool {
         self.properties().condition.is_some_and(|worsened| worsened.name() == condition.name())
     }
 }

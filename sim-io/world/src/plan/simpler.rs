@@ -6,8 +6,8 @@
 use sim_ordered::CompactSort;
 
 use super::entry::Entry;
-use super::full_plan::FullPlan;
 use super::table::Table;
+use super::{Plan, ids};
 
 /// With more faults than this, only built-in ones are made milder: each parameter adds several copies of the plan.
 const FEW_FAULTS: usize = 32;
@@ -21,8 +21,9 @@ const BRIEF_US: u64 = 2_000;
 /// Faults are not moved by less.
 const LEAST_SHIFT_NS: u64 = 1_000_000;
 
-impl FullPlan {
-    /// See [`Plan::simpler`](crate::nemesis::Plan::simpler).
+impl Plan {
+    /// Plans that are one step simpler, the most promising first: without half of the faults, without a quarter, without one;
+    /// then with two in one; then with milder faults; then healed earlier.
     pub fn simpler(&self, table: &Table) -> Vec<Self> {
         let mut plans = Vec::new();
         let total = self.faults.len();
@@ -37,12 +38,13 @@ impl FullPlan {
         }
         plans.extend(self.merged(table));
         for (at, fault) in self.faults.iter().enumerate() {
-            if total > FEW_FAULTS && fault.action.kind().is_none() {
+            if total > FEW_FAULTS && !fault.action.is_built_in() {
                 continue;
             }
             plans.extend(fault.action.milder(self.servers, table).into_iter().map(|action| {
                 let mut plan = self.clone();
-                plan.faults[at].action = action;
+                // A step of a deploy can have been merged with a power loss. As a kill it is such a step again, also in a file.
+                plan.faults[at].action = if ids::is_of_deploy(fault.id) { action.graceful() } else { action };
                 plan
             }));
         }
@@ -85,7 +87,8 @@ impl FullPlan {
         plans
     }
 
-    /// See [`Plan::sooner`](crate::nemesis::Plan::sooner).
+    /// Plans in which a fault, all later ones and the end of the faults come earlier: by most, half and a quarter of the time since
+    /// the fault before.
     pub fn sooner(&self) -> Vec<Self> {
         let mut times: Vec<u64> = self.faults.iter().map(|fault| fault.from_ns).collect();
         times.compact_sort();
@@ -139,13 +142,13 @@ mod tests {
         Target::Nodes(numbers.iter().map(|n| NodeId(*n)).collect())
     }
 
-    fn plan() -> FullPlan {
+    fn plan() -> Plan {
         let faults = vec![
             fault(1, 100, Kill { target: nodes(&[1]) }, 50),
             fault(2, 120, PowerOff { target: nodes(&[3, 1]) }, 10),
             fault(3, 300, Isolate { target: nodes(&[2]) }, 10),
         ];
-        FullPlan { servers: 3, faults, heal_at_ns: 1_000_000_000, ..FullPlan::default() }
+        Plan { servers: 3, faults, heal_at_ns: 1_000_000_000, ..Plan::default() }
     }
 
     #[test]
@@ -167,9 +170,8 @@ mod tests {
 
     #[test]
     fn a_fault_comes_sooner_with_all_that_follow() {
-        let times = |plan: &FullPlan| -> Vec<u64> {
-            plan.faults.iter().map(|fault| fault.from_ns / 1_000_000).collect()
-        };
+        let times =
+            |plan: &Plan| -> Vec<u64> { plan.faults.iter().map(|fault| fault.from_ns / 1_000_000).collect() };
         let sooner: Vec<_> = plan().sooner().iter().map(times).collect();
         let expected: [[u64; 3]; 9] = [
             [12, 32, 212],
@@ -183,7 +185,7 @@ mod tests {
             [100, 120, 255],
         ];
         assert_eq!(sooner, expected);
-        let until_end = |plan: &FullPlan| plan.heal_at_ns - plan.faults[2].from_ns;
+        let until_end = |plan: &Plan| plan.heal_at_ns - plan.faults[2].from_ns;
         assert!(plan().sooner().iter().all(|sooner| until_end(sooner) == until_end(&plan())));
     }
 }

@@ -16,15 +16,17 @@
 
 use std::ops::Range;
 
-use crate::plan::{FaultKind, FullPlan, Incident, Table};
+use super::config::Incident;
+use super::faults::FaultKind;
+use super::table::Table;
 
 pub(crate) const FIRST_SHARED: u32 = 1;
 pub(crate) const FIRST_AT_RARE_MOMENTS: u32 = 1_900_000_000;
-#[doc(hidden)]
+/// The first id of the faults that sweeps add.
 pub const FIRST_OF_SWEEPS: u32 = 2_000_000_000;
-#[doc(hidden)]
+/// The first id of the faults in a comparison of throughput.
 pub const FIRST_OF_MINORITY: u32 = 3_000_000_000;
-#[doc(hidden)]
+/// The first id of the faults that a test causes itself.
 pub const FIRST_SCRIPTED: u32 = 4_000_000_000;
 
 const BLOCK_SIZE: u32 = 1_000_000;
@@ -36,8 +38,7 @@ fn block_from(first: u32) -> Range<u32> {
     first..first + BLOCK_SIZE
 }
 
-#[doc(hidden)]
-pub fn of_kind(kind: FaultKind) -> Range<u32> {
+pub(crate) fn of_kind(kind: FaultKind) -> Range<u32> {
     block_from(BLOCK_SIZE * kind as u32 + 1)
 }
 
@@ -49,8 +50,8 @@ pub(crate) fn of_incident(incident: Incident) -> Range<u32> {
     block_from(BLOCK_SIZE * (FIRST_INCIDENT_BLOCK + incident as u32))
 }
 
-/// Whether a kill with this id is a graceful stop.
-pub(super) fn is_of_deploy(id: u32) -> bool {
+/// Whether this is the id of a step of a rolling deploy.
+pub(crate) fn is_of_deploy(id: u32) -> bool {
     of_incident(Incident::RollingDeploy).contains(&id)
 }
 
@@ -58,11 +59,4 @@ pub(super) fn is_of_deploy(id: u32) -> bool {
 pub(super) fn after(greatest: Option<u32>) -> u32 {
     let next = greatest.unwrap_or(0).saturating_add(1);
     if is_of_deploy(next) { of_incident(Incident::RollingDeploy).end } else { next }
-}
-
-impl FullPlan {
-    /// The id for one more fault that is no step of a deploy.
-    pub fn free_id(&self) -> u32 {
-        after(self.faults.iter().map(|fault| fault.id).max())
-    }
 }

@@ -1,5 +1,7 @@
-//! Random timelines and plans survive the way through the other form.
+//! Random timelines and entries survive being written and read.
 
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use sim_runner::scenario::Timeline;
 use sim_runtime::NodeId;
 use sim_runtime::condition::{Override, Set};
@@ -7,11 +9,12 @@ use sim_runtime::export::interned;
 use sim_runtime::probe::{Moment, PREMISE_BROKEN, Role};
 use sim_runtime::rng::Stream;
 
-use super::{Plan, PlannedCustomFault, PlannedFault, When, custom_entries};
+use super::{PlannedCustomFault, PlannedFault, When, move_faults_to_plan};
+use crate::draw::PlanEdit;
 use crate::moments::{MomentAim, MomentKind};
 use crate::plan::faults::{Kill, PowerOff};
 use crate::plan::{
-    Action, Custom, Edit, Entry, FaultName, FullPlan, MomentFault, PROBING, Target, Trigger, Values,
+    Action, Custom, CustomKind, Entry, FaultName, MomentFault, PROBING, Plan, Table, Target, Trigger, Values,
 };
 
 const SEEDS: u64 = 500;
@@ -60,7 +63,8 @@ fn timeline(stream: &mut Stream) -> Timeline<(), Plan> {
         servers: 3,
         clients: 2,
         take_turns: stream.chance(500_000),
-        ..Plan::none(stream.below(1_000))
+        heal_at_ns: stream.below(1_000),
+        ..Plan::default()
     };
     let condition = Override {
         condition: "custom fault rate".to_owned(),
@@ -103,8 +107,8 @@ fn entry(stream: &mut Stream) -> Entry {
         Trigger::Point { name: Moment::new("io: write /a"), delay_us: 5 },
         Trigger::Premise { delay_us: 5 },
         Trigger::Role(Role::new("leader")),
-        Trigger::Call { aim, node, spelling: None },
-        Trigger::Class { nth, node, spelling: None },
+        Trigger::Call { aim, node },
+        Trigger::Class { nth, node },
     ];
     let values = Values::from([("size".to_owned(), 3)]);
     let (id, action) = match stream.below(6) {
@@ -124,18 +128,30 @@ fn entry(stream: &mut Stream) -> Entry {
     }
 }
 
+fn through_json<T: Serialize + DeserializeOwned>(value: &T) -> T {
+    serde_json::from_str(&serde_json::to_string(value).expect("plain data")).expect("it was written so")
+}
+
+/// As a timeline file has them: in a list of their own.
+fn with_custom_faults_apart(timeline: &Timeline<(), Plan>) -> Timeline<(), Plan> {
+    let mut written = timeline.clone();
+    let custom = PlannedCustomFault::take_from(&mut written);
+    let mut read = through_json(&written);
+    through_json(&custom).into_iter().for_each(|fault| fault.add_to(&mut read));
+    read
+}
+
 #[test]
-fn a_timeline_is_unchanged_by_the_way_through_the_working_plan() {
+fn a_timeline_is_unchanged_by_being_written_and_read() {
     let mut triggers = Vec::new();
     for seed in 1..=SEEDS {
         let timeline = timeline(&mut Stream::derive(seed, "timeline"));
-        let plan = FullPlan::of(&timeline);
-        triggers.extend(plan.faults.iter().map(|fault| fault.trigger));
-        assert_eq!(plan.put_in(&timeline), timeline, "seed {seed}");
+        triggers.extend(timeline.plan.faults.iter().map(|fault| fault.trigger));
+        assert_eq!(through_json(&timeline), timeline, "seed {seed}");
+        assert_eq!(with_custom_faults_apart(&timeline), timeline, "seed {seed}");
     }
-    let is_respelled = |trigger: &Trigger| matches!(trigger, Trigger::Call { spelling: Some(_), .. });
-    assert!(triggers.iter().any(is_respelled));
-    assert!(triggers.iter().any(|trigger| matches!(trigger, Trigger::Class { spelling: None, .. })));
+    assert!(triggers.iter().any(|trigger| matches!(trigger, Trigger::Call { .. })));
+    assert!(triggers.iter().any(|trigger| matches!(trigger, Trigger::Class { .. })));
     assert!(!triggers.iter().any(|trigger| {
         matches!(trigger, Trigger::Class { nth: 0, .. } | Trigger::Call { aim: MomentAim { nth: 0, .. }, .. })
     }));
@@ -145,42 +161,82 @@ fn a_timeline_is_unchanged_by_the_way_through_the_working_plan() {
 fn an_entry_is_unchanged_by_the_way_through_a_timeline_or_a_recipe() {
     for seed in 1..=SEEDS {
         let entry = entry(&mut Stream::derive(seed, "entry"));
-        let plan = FullPlan { faults: vec![entry.clone()], ..FullPlan::default() };
-        assert_eq!(FullPlan::of(&plan.clone().into_timeline(seed, ())), plan, "seed {seed}");
-        let edit = Edit::Insert(entry);
-        assert_eq!(Edit::of_json(&edit.clone().into_json()), Some(edit), "seed {seed}");
+        let plan = Plan { faults: vec![entry.clone()], ..Plan::default() };
+        let timeline = Timeline { seed, config: (), plan, overrides: Vec::new() };
+        assert_eq!(with_custom_faults_apart(&timeline), timeline, "seed {seed}");
+        let edit = PlanEdit::Insert(entry);
+        assert_eq!(through_json(&edit), edit, "seed {seed}");
     }
+}
+
+#[test]
+fn custom_faults_among_the_overrides_move_to_the_plan() {
+    let as_override = |json: &str| {
+        let condition = format!("custom fault {json}");
+        Override { condition, key: None, from_ns: 0, to_ns: u64::MAX, set: Set::Bits(0) }
+    };
+    for seed in 1..=SEEDS {
+        let timeline = timeline(&mut Stream::derive(seed, "timeline"));
+        let mut old = timeline.clone();
+        let custom = PlannedCustomFault::take_from(&mut old);
+        let texts = custom.iter().map(|fault| serde_json::to_string(fault).expect("plain data"));
+        old.overrides.splice(..0, texts.map(|json| as_override(&json)));
+
+        move_faults_to_plan(&mut old).expect("they are valid");
+        assert_eq!(old, timeline, "seed {seed}");
+
+        old.overrides.push(as_override("{}"));
+        assert!(move_faults_to_plan(&mut old).is_err(), "a damaged fault is never dropped");
+    }
+}
+
+#[test]
+fn a_mistake_in_a_fault_is_named() {
+    let refusal = |what: &str| {
+        let json = format!(r#"{{"id": 1, "when": {{"at": {{"at_ns": 0}}}}, "what": {what}, "lasts_us": 1}}"#);
+        serde_json::from_str::<Entry>(&json).expect_err("it is invalid").to_string()
+    };
+    assert!(refusal(r#"{"kil": {"target": "hit"}}"#).contains("unknown variant `kil`"));
+    assert!(refusal(r#"{"custom": {"target": "hit"}}"#).contains("missing field `name`"));
 }
 
 #[test]
 fn a_recipe_has_the_released_form() {
     let json = r#"{"insert": {"id": 0, "lasts_us": 9, "what": {"custom": {"name": "probing", "target": "hit", "values": {}}},
         "when": {"window": {"name": "io: write#2 /log", "node": 1, "after_ns": 5, "fraction_per_mille": 0}}}}"#;
-    let json = serde_json::from_str(json).expect("it is JSON");
+    let json: serde_json::Value = serde_json::from_str(json).expect("it is JSON");
     let trigger = Trigger::call(MomentAim { kind: MomentKind::Write, nth: 2, object: "/log" }, NodeId(1));
-    let edit =
-        Edit::Insert(Entry { id: 0, from_ns: 5, trigger, action: Action::Probing(Target::Hit), lasts_us: 9 });
-    assert_eq!(Edit::of_json(&json), Some(edit.clone()));
-    assert_eq!(edit.into_json(), json);
+    let edit = PlanEdit::Insert(Entry {
+        id: 0,
+        from_ns: 5,
+        trigger,
+        action: Action::Probing(Target::Hit),
+        lasts_us: 9,
+    });
+    assert_eq!(serde_json::json!(edit), json);
+    assert_eq!(serde_json::from_value::<PlanEdit>(json).expect("it is an edit"), edit);
 }
 
 #[test]
 fn invalid_values_of_a_reserved_fault_are_named() {
     let refusal = |name: FaultName, parameter: &str, value| {
-        let mut timeline = FullPlan::default().into_timeline(1, ());
+        let mut table = Table::default();
+        let mut own = CustomKind::new(PROBING);
+        own.parameters.insert("depth".to_owned(), 0..=1);
+        table.add(own);
+
         let fault = PlannedCustomFault::new(name, When::At { at_ns: 0 }, Target::Hit, Default::default());
-        fault.with(parameter, value).add_to(&mut timeline);
-        custom_entries(&timeline.overrides).find_map(Result::err)
+        table.check(&Entry::from(fault.with(parameter, value)).action).err()
     };
     let (gone, lost) = (MomentFault::CALLER_GONE.name(), MomentFault::Lost.name());
     assert_eq!(refusal(gone, "caller", 7), None);
     assert_eq!(
         refusal(gone, "caller", 8).as_deref(),
-        Some("fault 1: parameter `caller` of `moment: caller gone` is 8: must be in 0..=7")
+        Some("parameter `caller` of `moment: caller gone` is 8: must be in 0..=7")
     );
     assert_eq!(
         refusal(lost, "caller", 0).as_deref(),
-        Some("fault 1: `moment: message lost` has no parameter `caller`")
+        Some("`moment: message lost` has no parameter `caller`")
     );
     // A simulation without probes may define a fault with this name.
     assert_eq!(refusal(PROBING, "depth", 1), None);

@@ -1,4 +1,4 @@
-//! [`When`]: the released form of a time and a [`Trigger`].
+//! [`When`]: a time and a [`Trigger`], as a file has them and as a test writes them.
 //!
 //! An automatic moment is a window with a name such as `io: write#2 /data/log-#`: the second write to such a file, from the
 //! window's `after_ns` on. `io: new class#7` is the first moment of the seventh class from then on.
@@ -9,7 +9,7 @@ use sim_runtime::export::interned;
 use sim_runtime::probe::{Moment, PREMISE_BROKEN, Role};
 
 use crate::moments::{AutomaticAim, MomentAim, MomentKind};
-use crate::plan::{Spelling, Trigger};
+use crate::plan::Trigger;
 
 const CALL: &str = "io: ";
 const NEW_CLASS: &str = "io: new class#";
@@ -68,18 +68,6 @@ impl When {
         }
     }
 
-    /// The same by so much later, or earlier when negative; not before the beginning.
-    pub fn moved(&self, by_ns: i64) -> Self {
-        let mut moved = self.clone();
-        match &mut moved {
-            Self::At { at_ns: from_ns }
-            | Self::Window { after_ns: from_ns, .. }
-            | Self::Point { after_ns: from_ns, .. }
-            | Self::Role { after_ns: from_ns, .. } => *from_ns = from_ns.saturating_add_signed(by_ns),
-        }
-        moved
-    }
-
     pub(super) fn trigger(&self) -> Trigger {
         match *self {
             Self::At { .. } => Trigger::Time,
@@ -91,12 +79,10 @@ impl When {
         }
     }
 
-    #[doc(hidden)]
-    pub fn new(after_ns: u64, trigger: Trigger) -> Self {
-        let automatic = |aim, node, spelling: Option<Spelling>| {
-            let usual = || Spelling { name: Moment::new(interned(&name_of(aim))), fraction_per_mille: 0 };
-            let Spelling { name, fraction_per_mille } = spelling.unwrap_or_else(usual);
-            Self::Window { name, node, after_ns, fraction_per_mille }
+    pub(crate) fn new(after_ns: u64, trigger: Trigger) -> Self {
+        let automatic = |aim, node| {
+            let name = Moment::new(interned(&name_of(aim)));
+            Self::Window { name, node, after_ns, fraction_per_mille: 0 }
         };
         match trigger {
             Trigger::Time => Self::At { at_ns: after_ns },
@@ -106,28 +92,24 @@ impl When {
             Trigger::Point { name, delay_us } => Self::Point { name, after_ns, delay_us },
             Trigger::Premise { delay_us } => Self::Point { name: PREMISE_BROKEN, after_ns, delay_us },
             Trigger::Role(role) => Self::Role { role, after_ns },
-            Trigger::Call { aim, node, spelling } => automatic(AutomaticAim::Call(aim), node, spelling),
-            Trigger::Class { nth, node, spelling } => {
-                automatic(AutomaticAim::NewClass { nth }, node, spelling)
-            }
+            Trigger::Call { aim, node } => automatic(AutomaticAim::Call(aim), node),
+            Trigger::Class { nth, node } => automatic(AutomaticAim::NewClass { nth }, node),
         }
     }
 }
 
 impl Trigger {
-    /// The meaning of a window that a timeline or an [`Aim`](crate::plan::Aim) names.
-    pub fn of_window(name: Moment, node: Option<NodeId>, fraction_per_mille: u32) -> Self {
-        let Some(aim) = aim_of(name.name()) else { return Self::Window { name, node, fraction_per_mille } };
-        let is_usual = fraction_per_mille == 0 && name.name() == name_of(aim);
-        let spelling = (!is_usual).then_some(Spelling { name, fraction_per_mille });
-        match aim {
-            AutomaticAim::Call(aim) => Self::Call { aim, node, spelling },
-            AutomaticAim::NewClass { nth } => Self::Class { nth, node, spelling },
+    /// The meaning of a window that a file or an [`Aim`](crate::plan::Aim) names.
+    pub(crate) fn of_window(name: Moment, node: Option<NodeId>, fraction_per_mille: u32) -> Self {
+        match aim_of(name.name()) {
+            Some(AutomaticAim::Call(aim)) => Self::Call { aim, node },
+            Some(AutomaticAim::NewClass { nth }) => Self::Class { nth, node },
+            None => Self::Window { name, node, fraction_per_mille },
         }
     }
 
     /// The same for a point.
-    pub fn of_point(name: Moment, delay_us: u64) -> Self {
+    pub(crate) fn of_point(name: Moment, delay_us: u64) -> Self {
         if name == PREMISE_BROKEN { Self::Premise { delay_us } } else { Self::Point { name, delay_us } }
     }
 }

@@ -126,12 +126,15 @@ fn encodings_do_not_change_the_verdict() {
     for bytes in [
         format!("\u{feff}; a comment\n{history}").replace('\n', "\r").into_bytes(),
         utf_16(&format!("\u{feff}{history}"), u16::to_le_bytes),
-        utf_16(&history, u16::to_le_bytes),
-        utf_16(&history, u16::to_be_bytes),
+        utf_16(&format!("\u{feff}{history}"), u16::to_be_bytes),
         history.chars().map(|c| c as u8).collect(),
     ] {
         fs::write(&file, bytes).expect("written");
         expect(&bin(&["check-history", text(&file)]), 1, "saw \"é\"");
+    }
+    for bytes in [utf_16(&history, u16::to_le_bytes), utf_16(&history, u16::to_be_bytes)] {
+        fs::write(&file, bytes).expect("written");
+        expect(&bin(&["check-history", text(&file)]), 2, "UTF-16 with a byte order mark");
     }
 }
 

@@ -34,6 +34,12 @@ pub fn name(path: &Path) -> String {
 
 pub fn read(path: &Path, args: &CheckHistoryArgs) -> Result<(Vec<Event>, Source), Error> {
     let bytes = bytes(path, args.max_size).map_err(|error| Error::Read(name(path).into(), error))?;
+    // The readers would report a stray character, or skip all lines.
+    if let [0, ..] | [_, 0, ..] = bytes[..] {
+        let expected = "expected text in UTF-8, or in UTF-16 with a byte order mark";
+        return Err(Error::Other(format!("{}:1: {expected}", name(path))));
+    }
+
     let parse = |text: &str| {
         let format = args.format.unwrap_or_else(|| Format::guess(text));
         let source = match format {
@@ -98,13 +104,9 @@ fn bytes(path: &Path, limit_mib: u32) -> io::Result<Vec<u8>> {
     Err(io::Error::other(format!("expected text or gzip, found {archive}: unpack it first")))
 }
 
-/// UTF-8 or UTF-16, with any line ends. A history begins with ASCII, so UTF-16 shows also without a byte order mark.
+/// The text in UTF-8 or UTF-16, with any line ends.
 fn unicode(bytes: &[u8]) -> Option<String> {
-    let text = match bytes {
-        [1..=0x7f, 0, _, 0, ..] => decode(&[&[0xff, 0xfe], bytes].concat()),
-        [0, 1..=0x7f, 0, ..] => decode(&[&[0xfe, 0xff], bytes].concat()),
-        _ => decode(bytes),
-    }?;
+    let text = decode(bytes)?;
     Some(if text.contains('\r') { text.replace("\r\n", "\n").replace('\r', "\n") } else { text })
 }
 

@@ -2,7 +2,6 @@
 //!
 //! Invariant: a Dockerfile or a source that is not understood stands for the whole context.
 
-use std::fs;
 use std::path::Path;
 
 use glob::{MatchOptions, Pattern};
@@ -25,7 +24,7 @@ struct Rule {
 
 impl BuildContext {
     pub(super) fn of(build: &Build) -> Self {
-        let read = |file: &Path| file.is_file().then(|| fs::read_to_string(file).ok()).flatten();
+        let read = |file: &Path| file.is_file().then(|| sim_cli::files::read_text(file).ok()).flatten();
         let dockerfile = build.dockerfile_inline.clone().or_else(|| read(&build.dockerfile));
         let own_rules = read(format!("{}.dockerignore", build.dockerfile.display()).as_ref());
         let rules = own_rules.or_else(|| read(&build.context.join(".dockerignore")));
@@ -90,8 +89,7 @@ impl BuildContext {
 }
 
 fn lines(text: &str) -> impl Iterator<Item = &str> {
-    let lines = text.trim_start_matches('\u{feff}').lines().map(str::trim);
-    lines.filter(|line| !line.is_empty() && !line.starts_with('#'))
+    text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'))
 }
 
 /// The sources among the arguments of `COPY`.
@@ -160,7 +158,7 @@ mod tests {
             ("*.md\n#b\n.\ndeep", "b src/a.md src/deep/c"),
             ("**/*.md", "b src/deep/c"),
             ("**.md\r\n[^a]", "src/deep/c"),
-            ("\u{feff}/src/\n ./b ", "a.md"),
+            ("/src/\n ./b ", "a.md"),
             ("*\n! src\n*/deep", "src/a.md"),
             ("!b\n**\n!src/**/c", "src/deep/c"),
         ] {

@@ -15,10 +15,9 @@
 //!
 //! Only the owner can enter the folders, since images and saved disks hold secrets.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::{ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::SystemTime;
 #[cfg(unix)]
@@ -30,6 +29,7 @@ use std::{
 #[cfg(unix)]
 use rustix::fs::{FlockOperation, flock};
 use serde_json::{Value, json};
+use tempfile::NamedTempFile;
 
 use crate::digest::{Digest, Hasher};
 use crate::error::{Cause, Error};
@@ -270,17 +270,8 @@ impl Cache {
 
     /// Creates an empty file on the cache's file system.
     pub fn temporary(&self) -> Result<Temporary, Error> {
-        static COUNT: AtomicU64 = AtomicU64::new(0);
-        loop {
-            let name = format!("{}-{}", std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
-            let path = self.part(TEMPORARY).join(name);
-            match OpenOptions::new().read(true).write(true).create_new(true).open(&path) {
-                Ok(file) => return Ok(Temporary { file, path: RemoveOnDrop(path) }),
-                // Left by a killed process, or in use by one in another container.
-                Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
-                Err(error) => return Err(Error::file(&path, error)),
-            }
-        }
+        let folder = self.part(TEMPORARY);
+        NamedTempFile::new_in(&folder).map(Temporary).map_err(|error| Error::file(&folder, error))
     }
 
     fn write(&self, path: &Path, bytes: &[u8]) -> Result<(), Error> {
@@ -308,50 +299,33 @@ impl Cache {
 
 /// A file in the cache that is removed when this is dropped.
 #[derive(Debug)]
-pub struct Temporary {
-    file: File,
-    path: RemoveOnDrop,
-}
-
-#[derive(Debug)]
-struct RemoveOnDrop(PathBuf);
+pub struct Temporary(NamedTempFile);
 
 impl Temporary {
     /// The file, open for reading and writing.
     pub fn file(&self) -> &File {
-        &self.file
+        self.0.as_file()
     }
 
     /// The path of the file.
     pub fn path(&self) -> &Path {
-        &self.path.0
+        self.0.path()
     }
 
     /// Writes `bytes` at the file's position.
     pub fn append(&mut self, bytes: &[u8]) -> Result<(), Error> {
-        self.file.write_all(bytes).map_err(|error| Error::file(self.path(), error))
+        self.file().write_all(bytes).map_err(|error| Error::file(self.path(), error))
     }
 
     #[cfg_attr(not(unix), expect(unused_variables, reason = "files have no modes"))]
     fn publish(self, destination: &Path, mode: u32) -> Result<(), Error> {
-        let Self { file, mut path } = self;
+        let (file, path) = self.0.into_parts();
         let failed = |error| Error::file(destination, error);
         #[cfg(unix)]
         file.set_permissions(Permissions::from_mode(mode)).map_err(failed)?;
         // Linux does not execute a file that is open for writing.
         drop(file);
-        fs::rename(&path.0, destination).map_err(failed)?;
-        path.0.clear();
-        Ok(())
-    }
-}
-
-impl Drop for RemoveOnDrop {
-    fn drop(&mut self) {
-        if !self.0.as_os_str().is_empty() {
-            // Pruning removes a file that stays.
-            let _ = fs::remove_file(&self.0);
-        }
+        path.persist(destination).map_err(|error| failed(error.error))
     }
 }
 

@@ -8,6 +8,8 @@ use std::os::windows::io::AsHandle;
 use std::os::{fd::AsFd, unix::fs::MetadataExt};
 use std::path::{Path, PathBuf};
 
+use tempfile::NamedTempFile;
+
 use super::identity::Identity;
 use super::kind::Kind;
 use crate::out::data;
@@ -136,8 +138,7 @@ pub fn check_folder(folder: &Path) -> Result<(), Error> {
 }
 
 fn check_folder_of(file: &Path) -> io::Result<()> {
-    let (temporary, _) = temporary_beside(file)?;
-    fs::remove_file(temporary)
+    temporary_beside(file)?.close()
 }
 
 /// Writes a result as JSON.
@@ -170,34 +171,21 @@ pub fn write_text(to: Option<Destination>, text: &str) -> Result<(), Error> {
 
 /// Replaces the content of `target`, or creates it. The folder is not synced: after a power loss, either content is whole.
 fn replace(target: &Path, content: &[u8]) -> io::Result<()> {
-    let (temporary, mut file) = temporary_beside(target)?;
-    let mut write = || {
-        file.write_all(content)?;
-        if let Ok(old) = fs::metadata(target) {
-            file.set_permissions(old.permissions())?;
-        }
-        file.sync_all()?;
-        fs::rename(&temporary, target)
-    };
-    let written = write();
-    if written.is_err() {
-        let _ = fs::remove_file(&temporary);
+    let mut temporary = temporary_beside(target)?;
+    let file = temporary.as_file_mut();
+    file.write_all(content)?;
+    if let Ok(old) = fs::metadata(target) {
+        file.set_permissions(old.permissions())?;
     }
-    written
+    file.sync_all()?;
+    temporary.persist(target)?;
+    Ok(())
 }
 
 /// A new file in the folder of `target`. Its name does not end in `.json`, so a corpus never reads it.
-fn temporary_beside(target: &Path) -> io::Result<(PathBuf, File)> {
-    let process = std::process::id();
-    for number in 0_u64.. {
-        let path = target.with_file_name(format!(".sim-{process}-{number}.tmp"));
-        match File::create_new(&path) {
-            // Of a process that was killed, or that has the same number in another container.
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
-            opened => return opened.map(|file| (path, file)),
-        }
-    }
-    unreachable!("there are more numbers than files")
+fn temporary_beside(target: &Path) -> io::Result<NamedTempFile> {
+    // With `tempfile_in`, only the owner could read the result.
+    tempfile::Builder::new().make_in(target.with_file_name(""), |path| File::create_new(path))
 }
 
 #[cfg(test)]

@@ -19,7 +19,6 @@ mod queries;
 
 use std::io::{self, BufRead, BufReader, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
-use std::path::PathBuf;
 
 use gdbstub::common::{Signal, Tid};
 use gdbstub::conn::Connection;
@@ -30,6 +29,7 @@ use gdbstub::target::ext::breakpoints::WatchKind;
 use sim_io::simulation::debugging::{Debugged, Request};
 use sim_io::simulation::{Core, CoreTimeline};
 use sim_runtime::marks::HELP;
+use tempfile::TempDir;
 
 use crate::session::files::gdb_command;
 use crate::session::{Moment, say};
@@ -42,26 +42,6 @@ const PACKET_BYTES: usize = 64 << 10;
 pub(crate) fn listen(port: u16) -> Result<TcpListener, String> {
     TcpListener::bind((Ipv4Addr::LOCALHOST, port))
         .map_err(|error| format!("cannot listen on port {port}: {error}"))
-}
-
-/// A folder that is removed at the end of the session.
-struct Sysroot(PathBuf);
-
-impl Sysroot {
-    fn new() -> io::Result<Self> {
-        let paths = (0..100)
-            .map(|number| std::env::temp_dir().join(format!("sim-gdb-{}-{number}", std::process::id())));
-        let mut created = paths.map(|path| std::fs::create_dir(&path).map(|()| Self(path)));
-        let is_taken =
-            |it: &io::Result<_>| it.as_ref().is_err_and(|it| it.kind() == io::ErrorKind::AlreadyExists);
-        created.find(|it| !is_taken(it)).unwrap_or_else(|| Err(io::ErrorKind::AlreadyExists.into()))
-    }
-}
-
-impl Drop for Sysroot {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
-    }
 }
 
 /// Serves one connection.
@@ -81,14 +61,14 @@ pub(crate) fn serve(
         ));
     }
     let failed = |error: io::Error| format!("cannot serve gdb: {error}");
-    let sysroot = Sysroot::new().map_err(failed)?;
-    let folder = sysroot.0.clone();
+    let sysroot = TempDir::with_prefix("sim-gdb-").map_err(failed)?;
+    let folder = sysroot.path().to_owned();
     let command = traveller
         .look(move |process| sim_guard::exempt(|| gdb_command(process, &folder)))
         .expect("it exists")
         .map_err(failed)?;
     // Otherwise Ctrl-C would leave it behind.
-    let _ = std::fs::remove_dir(&sysroot.0);
+    let _ = std::fs::remove_dir(sysroot.path());
     let address = listener.local_addr().map_err(failed)?;
     say(&format!("waiting for: {command} -ex 'target remote {address}'"));
     let mut debuggee = Debuggee::new(traveller);

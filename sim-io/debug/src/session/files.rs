@@ -10,6 +10,7 @@ use sim_process::inspect::{Ending, ProcessView, ThreadView};
 use sim_runtime::marks::HELP;
 use sim_runtime::shell;
 use sim_runtime::words::escaped;
+use tempfile::NamedTempFile;
 
 use super::{Moment, say};
 use crate::replay::Reason;
@@ -43,14 +44,12 @@ pub(super) fn check_core(path: &Path) -> Result<(), String> {
         _ if root.exists() => return refuse(&root, "it exists, without the core file that it belongs to"),
         _ => {}
     }
-    let temporary = temporary_for(path);
-    File::create_new(&temporary)
-        .and_then(|_| fs::remove_file(temporary))
-        .map_err(|error| cannot_write(path, &error))
+    temporary_beside(path).and_then(NamedTempFile::close).map_err(|error| cannot_write(path, &error))
 }
 
-fn temporary_for(path: &Path) -> PathBuf {
-    with_suffix(path, &format!(".{}.tmp", std::process::id()))
+fn temporary_beside(path: &Path) -> io::Result<NamedTempFile> {
+    // With `tempfile_in`, only the owner could read the result.
+    tempfile::Builder::new().make_in(path.with_file_name(""), |path| File::create_new(path))
 }
 
 pub(super) fn save_core(moment: &Moment, request: &Request, path: &Path) -> Result<(), String> {
@@ -63,20 +62,17 @@ pub(super) fn save_core(moment: &Moment, request: &Request, path: &Path) -> Resu
         _ => None,
     };
     let command = moment.replay.look(move |_| {
-        let (view, temporary) = (program.view(), temporary_for(&target));
+        let view = program.view();
         let process = view.as_ref().expect("it was just chosen");
         // The thread that ran last may have exited.
         let living: Vec<_> = process.threads().iter().map(ThreadView::id).collect();
         let latest = living.into_iter().max_by_key(|id| (*id == thread, program.finished.get(id)));
         let thread = latest.expect("a process has a thread");
         sim_guard::exempt(|| {
-            let written = File::create_new(&temporary)
-                .and_then(|mut file| write_core(process, thread, signal, &mut file))
-                .and_then(|()| fs::rename(&temporary, &target));
-            if written.is_err() {
-                let _ = fs::remove_file(temporary);
-            }
-            written.and_then(|()| gdb_command(process, &with_suffix(&target, ".root")))
+            let mut temporary = temporary_beside(&target)?;
+            write_core(process, thread, signal, temporary.as_file_mut())?;
+            temporary.persist(&target)?;
+            gdb_command(process, &with_suffix(&target, ".root"))
         })
     });
     let command = command.map_err(|error| cannot_write(path, &error))?;

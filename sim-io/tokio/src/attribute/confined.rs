@@ -7,8 +7,8 @@ use std::{env, fmt};
 use sim_runner::refused::print_uncaptured;
 use sim_runner::testing::{self, Test};
 use sim_runner::{alone, should_panic, variables};
+use tempfile::TempDir;
 
-use super::temporary::TemporaryFolder;
 use super::{BuildFolders, folders};
 use crate::native::confinement::{self, FOLDER_VARIABLE};
 
@@ -50,9 +50,14 @@ fn begin(build_folders: BuildFolders) {
     }
 }
 
-fn new_folder() -> TemporaryFolder {
-    TemporaryFolder::new().unwrap_or_else(|error| {
-        let parent = env::temp_dir();
+fn new_folder() -> TempDir {
+    let mut builder = tempfile::Builder::new();
+    builder.prefix("sim-test-");
+    #[cfg(unix)]
+    builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
+
+    let parent = env::temp_dir();
+    parent.canonicalize().and_then(|parent| builder.tempdir_in(parent)).unwrap_or_else(|error| {
         refuse(format_args!(
             "cannot create a temporary folder in {}: {error}\n  help: set `TMPDIR` to a folder that you can write",
             parent.display()
@@ -64,7 +69,7 @@ fn variables_for(folder: &Path) -> Vec<(OsString, OsString)> {
     Vec::from_iter([FOLDER_VARIABLE, "TMPDIR"].map(|name| (name.into(), folder.into())))
 }
 
-fn enter_new_folder() -> TemporaryFolder {
+fn enter_new_folder() -> TempDir {
     let folder = new_folder();
     for (name, value) in variables_for(folder.path()) {
         #[allow(unsafe_code, reason = "a test finds its folder in a variable")]

@@ -4,7 +4,6 @@
 //! | module | contents |
 //! |---|---|
 //! | `confined` | the process of a test, which cannot change the real machine |
-//! | `temporary` | its temporary folder |
 //! | `folders` | the build folders, and the real folders of which a body gets copies |
 //! | `body` | the body with the surroundings of its test, and what it has done |
 //! | `node` | the simulation around it |
@@ -16,7 +15,6 @@
 //! Invariant: a test that has crashed, or has failed with fresh statics, does not pass.
 
 mod confined;
-mod temporary;
 mod folders;
 mod body;
 mod node;

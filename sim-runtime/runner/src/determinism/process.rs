@@ -185,6 +185,7 @@ impl Children<'_> {
         static REQUESTS: AtomicU64 = AtomicU64::new(0);
         let arguments = self.fresh.arguments().filter(|_| !status::is_interrupted())?;
         let number = REQUESTS.fetch_add(1, Ordering::Relaxed);
+        // Not `tempfile`, which would add rustix to the build of every user's test.
         let folder = env::temp_dir().join(format!("sim-one-run-{}-{number}", process::id()));
         fs::create_dir_all(&folder).ok()?;
         let result = self.ask_in(&folder, arguments, surroundings, timeline, conditions, expected);

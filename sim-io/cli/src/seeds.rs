@@ -104,24 +104,19 @@ impl fmt::Display for Seeds {
     }
 }
 
-/// A duration such as `10m`, `90s`, `2h` or `500ms`.
+/// A duration such as `10m`, `1.5s`, `1h30m` or `500ms`.
 ///
 /// # Errors
 /// A message that says what is expected.
 pub fn duration(text: &str) -> Result<Duration, String> {
-    let digits = text.len() - text.trim_start_matches(|c: char| c.is_ascii_digit()).len();
-    let (number, unit) = text.split_at(digits);
-    let unit_ms = match unit {
-        "ms" => 1,
-        "s" => 1_000,
-        "m" => 60_000,
-        "h" => 3_600_000,
-        _ => return Err("expected a number and a unit (ms, s, m, h), for example 10m".to_owned()),
-    };
-    match number.parse::<u64>().ok().and_then(|n| n.checked_mul(unit_ms)) {
-        Some(0) => Err("must be greater than zero".to_owned()),
-        Some(ms) => Ok(Duration::from_millis(ms)),
-        None => Err("must be less than 2^64 ms".to_owned()),
+    let duration = humantime::parse_duration(text)
+        .map_err(|_| "expected a number and a unit (ms, s, m, h), for example 10m")?;
+    // Timelines and results count in milliseconds.
+    match u64::try_from(duration.as_millis()) {
+        _ if duration.is_zero() => Err("must be greater than zero".to_owned()),
+        Ok(0) => Err("must be at least 1ms".to_owned()),
+        Ok(_) => Ok(duration),
+        Err(_) => Err("must be less than 2^64 ms".to_owned()),
     }
 }
 
@@ -145,6 +140,16 @@ mod tests {
         assert_eq!(order("7", false, 0), [6, 3, 1, 2, 4, 5, 7]);
         assert_eq!(order("2", false, 0), [1, 2]);
         assert_eq!(order("4", true, 0), [4, 3, 2, 1]);
+    }
+
+    #[test]
+    fn a_duration_is_at_least_a_millisecond_and_has_a_unit() {
+        for (text, ms) in [("500ms", 500), ("90s", 90_000), ("1.5s", 1_500), ("1h30m", 5_400_000)] {
+            assert_eq!(duration(text), Ok(Duration::from_millis(ms)), "{text}");
+        }
+        for text in ["", "10", "0", "0s", "1us", "-1s", "18446744073709551615s"] {
+            assert!(duration(text).is_err(), "{text}");
+        }
     }
 
     #[test]

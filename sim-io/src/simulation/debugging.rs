@@ -48,13 +48,7 @@ impl FromStr for At {
 
 /// The last nanosecond of the microsecond that `text` names, since times are printed in microseconds.
 fn nanoseconds(text: &str) -> Option<u64> {
-    let units = [("ms", 1_000), ("s", 1_000_000), ("m", 60_000_000)];
-    let (number, unit_us) =
-        units.iter().find_map(|(unit, us)| Some((text.strip_suffix(unit)?.trim_end(), *us)))?;
-    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-    let digits = Some([whole, fraction].concat()).filter(|all| all.bytes().all(|it| it.is_ascii_digit()))?;
-    let scale = 10_u128.checked_pow(fraction.len().try_into().ok()?)?;
-    let us = digits.parse::<u128>().ok()?.checked_mul(unit_us)? / scale;
+    let us = humantime::parse_duration(text).ok()?.as_micros();
     u64::try_from(us).ok()?.checked_mul(1_000)?.checked_add(999)
 }
 

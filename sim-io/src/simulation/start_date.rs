@@ -1,13 +1,11 @@
 //! The date at which runs begin.
 
-use std::ops::RangeInclusive;
 use std::time::{Duration, SystemTime};
 
 use super::{Parameters, Simulation};
-use crate::circumstances::calendar::days_in;
 
-/// Linux counts nanoseconds since 1970 in 63 bits.
-const YEARS: RangeInclusive<i32> = 1970..=2261;
+/// The beginning of 2262. Linux counts nanoseconds since 1970 in 63 bits, which end in that year.
+const END: Duration = Duration::from_secs(9_214_646_400);
 
 impl<P: Parameters> Simulation<P> {
     /// Starts the wall clocks of all nodes at midnight UTC of this date. The default is 2020-01-01, on which a newer certificate
@@ -22,13 +20,13 @@ impl<P: Parameters> Simulation<P> {
     #[must_use]
     #[track_caller]
     pub fn start_date(self, year: i32, month: u32, day: u32) -> Self {
-        let is_valid =
-            YEARS.contains(&year) && (1..=12).contains(&month) && (1..=days_in(year, month)).contains(&day);
-        assert!(
-            is_valid,
-            "invalid start date {year}-{month:02}-{day:02}: expected a day in the years 1970 to 2261"
-        );
-        self.start_time(SystemTime::UNIX_EPOCH + since_epoch(year, month, day))
+        let midnight = humantime::parse_rfc3339(&format!("{year}-{month:02}-{day:02}T00:00:00Z"));
+        match midnight {
+            Ok(midnight) if midnight < SystemTime::UNIX_EPOCH + END => self.start_time(midnight),
+            _ => panic!(
+                "invalid start date {year}-{month:02}-{day:02}: expected a day in the years 1970 to 2261"
+            ),
+        }
     }
 
     /// The same for any time of the day. Pass a constant: with `SystemTime::now()`, a seed does not repeat.
@@ -38,19 +36,11 @@ impl<P: Parameters> Simulation<P> {
     #[must_use]
     #[track_caller]
     pub fn start_time(mut self, time: SystemTime) -> Self {
-        let end = since_epoch(YEARS.end() + 1, 1, 1);
-        self.core.start_time = time.duration_since(SystemTime::UNIX_EPOCH).ok().filter(|time| *time < end);
+        self.core.start_time = time.duration_since(SystemTime::UNIX_EPOCH).ok().filter(|time| *time < END);
         assert!(
             self.core.start_time.is_some(),
             "invalid start time {time:?}: must be in the years 1970 to 2261"
         );
         self
     }
-}
-
-fn since_epoch(year: i32, month: u32, day: u32) -> Duration {
-    let months = (*YEARS.start()..).flat_map(|year| (1..=12).map(move |month| (year, month)));
-    let days: u32 =
-        months.take_while(|other| *other < (year, month)).map(|(year, month)| days_in(year, month)).sum();
-    Duration::from_secs(u64::from(days + day - 1) * 86_400)
 }

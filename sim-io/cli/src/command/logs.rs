@@ -165,7 +165,7 @@ mod tests {
             let text: String = (0..stream.below(5)).map(|_| *stream.pick(&pieces)).collect();
             match bound(&text) {
                 Ok(LogBound::Record(record)) => assert_eq!(text, format!("#{record}")),
-                Ok(LogBound::TimeNs(_)) => assert!(text.ends_with("ms"), "{text}"),
+                Ok(LogBound::TimeNs(_)) => assert!(text.trim_end().ends_with("ms"), "{text}"),
                 Err(error) => assert!(error.starts_with("expected"), "{error}"),
             }
         }

@@ -125,13 +125,8 @@ fn modified(status: &Metadata) -> SystemTime {
 
 /// The time of a build, from RFC 3339. Builders record nanoseconds, and the fixed date of a reproducible build has none.
 fn real_date(text: &str) -> Option<SystemTime> {
-    let fraction = text.find('.')?;
-    let (local, zone) = text.split_at(fraction + text[fraction..].find(['Z', '+', '-'])?);
-    let local =
-        humantime::parse_rfc3339_weak(local).ok().filter(|_| !local.trim_end_matches('0').ends_with('.'))?;
-    let Some((hours, minutes)) = zone[1..].split_once(':') else { return Some(local) };
-    let offset = humantime::parse_duration(&format!("{hours}h {minutes}m")).ok()?;
-    if zone.starts_with('+') { local.checked_sub(offset) } else { local.checked_add(offset) }
+    let date: jiff::Timestamp = text.parse().ok()?;
+    SystemTime::try_from(date).ok().filter(|_| date.subsec_nanosecond() != 0)
 }
 
 #[cfg(test)]

@@ -91,9 +91,10 @@ fn is_number(text: &str) -> bool {
 }
 
 pub(crate) fn is_day(year: u32, month: u32, day: u32) -> bool {
-    let is_leap = year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400));
-    let days = [31, 28 + u32::from(is_leap), 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
-    (1..=12).contains(&month) && (1..=days[month as usize - 1]).contains(&day)
+    let (Ok(year), Ok(month), Ok(day)) = (year.try_into(), month.try_into(), day.try_into()) else {
+        return false;
+    };
+    jiff::civil::Date::new(year, month, day).is_ok()
 }
 
 #[cfg(test)]

@@ -308,7 +308,7 @@ impl<'a> Value<'a> {
     }
 }
 
-/// In Go's notation, as Compose reads it.
+/// In Go's notation, as Compose reads it. `humantime` refuses some of that, such as `.5s` and `0.001h`.
 fn parse_duration(text: &str) -> Option<Duration> {
     const UNITS: [(&str, u64); 10] = [
         ("ns", 1),

@@ -1,8 +1,8 @@
 //! A protocol that others wrote over `futures::io` runs over simulated streams: yamux, which multiplexes many streams
 //! over one connection, under loss and cuts that heal.
 //!
-//! What yamux 0.12 takes from outside the seed: one random number a connection, which names it in the log and goes
-//! nowhere else. It asks no clock. The digests below hold it to that.
+//! yamux measures round trips with `std::time::Instant`, and sizes its windows by them. The guard answers with the simulated
+//! clock, so two runs of a seed have the same digest.
 
 use std::cell::Cell;
 use std::future::poll_fn;

@@ -40,9 +40,14 @@ pub(super) fn parse(text: &str) -> Result<Value, String> {
         _ if text.len() > MAX_YAML_BYTES => {
             Err(format!("it is YAML of more than {} MiB; convert it to JSON", MAX_YAML_BYTES >> 20))
         }
-        _ => Reader { parser: Parser::new_from_str(text), anchors: BTreeMap::new(), copied: 0, events: 0 }
-            .value(0)
-            .map(Option::unwrap_or_default),
+        _ => {
+            // Generators copy such characters from comments into descriptions, and the parser refuses them.
+            let text = text.replace(|it: char| it.is_control() && !it.is_whitespace(), "\u{fffd}");
+            let parser = Parser::new_from_str(&text);
+            Reader { parser, anchors: BTreeMap::new(), copied: 0, events: 0 }
+                .value(0)
+                .map(Option::unwrap_or_default)
+        }
     }?;
     remove_long_strings(&mut root);
     Ok(root)

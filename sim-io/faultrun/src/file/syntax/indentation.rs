@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use saphyr_parser::ScanError;
 
 pub(crate) struct Repairs {
-    /// Reaches beyond every key of the text.
+    /// Reaches beyond every key of the text, also after its documents have become a list.
     margin: String,
     /// The first line of each repair, and whether it was that of a quoted scalar.
     made: BTreeSet<(usize, bool)>,
@@ -18,7 +18,7 @@ impl Repairs {
     pub(crate) fn new(text: &str) -> Self {
         let columns =
             text.lines().map(|line| line.len() - line.trim_start_matches([' ', '-', '?', ':']).len());
-        Self { margin: " ".repeat(columns.max().unwrap_or(0) + 2), made: BTreeSet::new() }
+        Self { margin: " ".repeat(columns.max().unwrap_or(0) + 4), made: BTreeSet::new() }
     }
 
     /// `None` if more indentation does not cure `error`.

@@ -5,6 +5,7 @@ pub(super) mod reading;
 pub(super) mod variables;
 pub(super) mod env_file;
 pub(super) mod indentation;
+mod stored;
 pub(super) mod yaml;
 pub(super) mod tree;
 pub(super) mod merge;

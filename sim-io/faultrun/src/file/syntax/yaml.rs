@@ -10,6 +10,7 @@ use saphyr_parser::{Event, Parser, ScalarStyle, ScanError, StrInput};
 use super::indentation;
 use super::problem::{Problem, Result};
 use super::reading::VALUE_BYTES;
+use super::stored::Rewrites;
 use super::tree::{Content, Entry, Line, Node, Source, Tag};
 
 /// Of the text. Reading it takes several frames of the stack for each level.
@@ -19,36 +20,41 @@ const MAX_HEIGHT: usize = 256;
 
 /// The documents that are not empty.
 pub(crate) fn parse(text: &str, source: &Rc<Source>) -> Result<Vec<Node>> {
-    let text = well_indented(text.replace("\r\n", "\n").replace('\r', "\n"), source)?;
-    let mut reader =
-        Reader { text: &text, source, parser: Parser::new_from_str(&text), anchors: BTreeMap::new() };
+    let (text, rewrites) = standard(&text.replace("\r\n", "\n").replace('\r', "\n"), source)?;
+    let parser = Parser::new_from_str(&text);
+    let mut reader = Reader { text: &text, source, rewrites: &rewrites, parser, anchors: BTreeMap::new() };
     let mut documents = Vec::new();
     loop {
         match reader.next()? {
-            (Event::StreamEnd, _) => return Ok(documents),
+            (Event::StreamEnd, _) => break,
             (Event::StreamStart | Event::DocumentStart(_) | Event::DocumentEnd, _) => {}
-            (event, line) => {
-                documents.extend(Some(reader.node(event, line, 0)?).filter(|node| !node.is_null()))
-            }
+            (Event::SequenceStart(..), _) if rewrites.is_list => documents = reader.list(0)?,
+            (event, line) => documents.push(reader.node(event, line, 0)?),
         }
     }
+    documents.retain(|node| !node.is_null());
+    Ok(documents)
 }
 
-fn well_indented(mut text: String, source: &Rc<Source>) -> Result<String> {
+/// Returns the text as the YAML standard wants it.
+fn standard(text: &str, source: &Rc<Source>) -> Result<(String, Rewrites)> {
+    let mut rewrites = Rewrites::default();
+    let mut text = rewrites.without_controls(text);
     let mut repairs = indentation::Repairs::new(&text);
     while let Some(error) = Parser::new_from_str(&text).find_map(|event| event.err())
-        && let Some(repaired) = repairs.repair(&text, &error)
+        && let Some(repaired) = repairs.repair(&text, &error).or_else(|| rewrites.repair(&text, &error))
     {
         // Each repair parses the text again.
         source.variables.reading.spend(repaired.len(), &source.line(error.marker().line()))?;
         text = repaired;
     }
-    Ok(text)
+    Ok((text, rewrites))
 }
 
 struct Reader<'a> {
     text: &'a str,
     source: &'a Rc<Source>,
+    rewrites: &'a Rewrites,
     parser: Parser<'a, StrInput<'a>>,
     anchors: BTreeMap<usize, Node>,
 }
@@ -99,11 +105,12 @@ impl<'a> Reader<'a> {
                 (Content::Null, anchor, None)
             }
             Event::Scalar(text, style, anchor, tag) => {
+                let text = self.rewrites.original(&text);
                 let content = match tag.as_ref().map(|tag| tag.suffix.as_str()) {
-                    None if style == ScalarStyle::Plain => Content::Plain(text.into_owned()),
-                    Some("int" | "float" | "bool" | "timestamp") => Content::Plain(text.into_owned()),
+                    None if style == ScalarStyle::Plain => Content::Plain(text),
+                    Some("int" | "float" | "bool" | "timestamp") => Content::Plain(text),
                     Some("null") => Content::Null,
-                    _ => Content::Text(text.into_owned()),
+                    _ => Content::Text(text),
                 };
                 (content, anchor, tag)
             }

@@ -97,6 +97,9 @@ fn lines_in_brackets_and_quotes_can_begin_in_any_column() {
 fn text_beyond_the_yaml_standard_that_releases_accept_still_opens() {
     let cluster = with_services("  a:\n    command: [echo, \"\u{1b}[0m\", |, cat, >out] # \u{7f}");
     assert_eq!(cluster.services[0].command, ["echo", "\u{1b}[0m", "|", "cat", ">out"]);
+
+    let cluster = with_services("  a:\n    command:\n      - echo\n      - \"two\n      words\"");
+    assert_eq!(cluster.services[0].command, ["echo", "two words"]);
 }
 
 #[test]

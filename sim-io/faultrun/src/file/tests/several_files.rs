@@ -54,6 +54,13 @@ x-faultrun: {client: [sh, later], faults: [none], environment: {B: later}}";
 }
 
 #[test]
+fn an_alias_can_name_an_anchor_of_an_earlier_document() {
+    let later = "---\nservices:\n  a: {command: [\n*word, >out]}\n";
+    let cluster = super::cluster(&format!("x-word: &word echo\n{BASE}{later}")).unwrap();
+    assert_eq!(cluster.services[0].command, ["echo", ">out"]);
+}
+
+#[test]
 fn tags_remove_and_replace() {
     let later = "services:
   c: !reset

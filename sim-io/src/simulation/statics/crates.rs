@@ -84,7 +84,7 @@ fn crate_with_main(symbols: &SymbolTable, name: &str) -> Option<Vec<u8>> {
     })
 }
 
-/// The named parts of a symbol in the older mangling, without its hash.
+/// The named parts of a result of `without_arguments`, without its hash.
 fn parts_of(symbol: &str) -> Option<Vec<&str>> {
     let mut rest = symbol.strip_prefix("_ZN")?;
     let mut parts = Vec::new();

@@ -1,4 +1,4 @@
-//! Finds private functions and variables of tokio and std. Both of rustc's manglings write a path as its parts, each after its length.
+//! Finds private functions and variables of tokio and std. A symbol writes a path as its parts, each after its length.
 
 use std::ffi::CStr;
 

@@ -66,7 +66,7 @@ impl Package {
     }
 }
 
-/// The part before the hash of the build, if this is a name in Rust's older scheme.
+/// The part before the hash of the build, if this is the path of a function of Rust.
 pub(super) fn without_hash(name: &str) -> Option<&str> {
     /// `17h`, sixteen digits and `E`.
     const HASH_LEN: usize = 20;
@@ -86,7 +86,8 @@ pub(super) fn without_hash(name: &str) -> Option<&str> {
 fn crate_of(name: &str) -> Option<&str> {
     let counted = without_hash(name)?.strip_prefix("_ZN")?;
     let (len, rest) = counted.split_at(counted.find(|letter: char| !letter.is_ascii_digit())?);
-    // The implementation of a trait begins as `_$LT$alloc..string..String`.
+    // Programs in images may come from a compiler before `v0`, where the implementation of a trait begins as
+    // `_$LT$alloc..string..String`.
     rest.get(..len.parse().ok()?)?.split("..").next()?.rsplit('$').next()
 }
 

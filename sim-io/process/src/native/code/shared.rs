@@ -24,7 +24,7 @@ const OF_TOKIO: &CStr = c"5tokio4sync";
 const DROP: &CStr = c"4core3ptr9drop_glue";
 
 /// A function synchronises if its symbol has the first part of a row, and one of the others if there are any.
-const SYNCHRONISING: [(&CStr, &[&str]); 8] = [
+const SYNCHRONISING: [(&CStr, &[&str]); 7] = [
     (c"4sync6atomic", &["4load", "5store", "4swap", "fetch_", "compare_"]),
     (
         c"3std4sync",
@@ -34,7 +34,6 @@ const SYNCHRONISING: [(&CStr, &[&str]); 8] = [
     (c"8lock_api", &["lock1", "4read", "5write", "6RwLock"]),
     (c"Waker", &["4wake1", "wake_by_ref", "8register"]),
     (OF_TOKIO, &[]),
-    (c"tokio..sync..", &[]),
     (c"5tokio4task5spawn", &[]),
 ];
 
@@ -187,12 +186,10 @@ mod tests {
     #[test]
     fn operations_on_shared_state_are_told_from_others() {
         for (symbol, expected) in [
-            (c"_ZN4core4sync6atomic11AtomicUsize9fetch_add17h01E", true),
-            (c"_ZN4core4sync6atomic11AtomicUsize3new17h01E", false),
-            (c"_ZN3std4sync6poison5mutex14Mutex$LT$T$GT$4lock17h01E", true),
-            (c"_ZN3std4sync6poison5mutex14Mutex$LT$T$GT$3new17h01E", false),
-            (c"_ZN5tokio4sync6notify6Notify10notify_one17h01E", true),
-            (c"_ZN4pool3get17h01E", false),
+            (c"_RNvMNtNtCs1a_4core4sync6atomicNtB2_11AtomicUsize9fetch_add", true),
+            (c"_RNvMNtNtCs1a_4core4sync6atomicNtB2_11AtomicUsize3new", false),
+            (c"_RNvMNtNtCs3c_5tokio4sync6notifyNtB2_6Notify10notify_one", true),
+            (c"_RNvCs2b_4pool3get", false),
             (c"_RNvMs5_NtNtNtCs1a_3std4sync6poison5mutexINtB5_5MutexlE4lockCs2b_4pool", true),
             (c"_RNvMs5_NtNtNtCs1a_3std4sync6poison5mutexINtB5_5MutexNtCs2b_4pool4recvE3newBK_", false),
             (c"_RNvMs9_NtNtNtCs1a_3std4sync6poison6rwlockINtB5_6RwLocklE8try_readCs2b_4pool", true),
@@ -205,8 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn an_async_fn_of_tokio_is_an_operation_in_both_manglings() {
-        assert!(is_operation(c"_ZN5tokio4sync4mpsc4send28_$u7b$$u7b$closure$u7d$$u7d$17h01E"));
+    fn an_async_fn_of_tokio_is_an_operation() {
         assert!(is_operation(c"_RNCNvNtNtCs3c_5tokio4sync4mpsc4send0Cs2b_4pool"));
         assert!(!is_operation(c"_RNCINvCs2b_4pool3getNtNtNtCs3c_5tokio4sync6notify6NotifyE0B4_"));
     }

@@ -20,7 +20,7 @@ use sim_ordered::OrderedSet;
 
 pub(super) const JUMP_BYTES: u64 = 5;
 
-/// Both of Rust's manglings have this in the name of such a function.
+/// The symbol of such a function has this part.
 const MODULE_OF_ATOMICS: &CStr = c"4core4sync6atomic";
 
 const MODULE_OF_LOCKS: &CStr = c"3std3sys4sync";
@@ -364,9 +364,8 @@ mod tests {
     }
 
     #[test]
-    fn both_manglings_name_a_load() {
+    fn a_load_is_known_by_its_path_and_not_by_its_type_arguments() {
         for symbol in [
-            c"_ZN4core4sync6atomic11atomic_load17h0123456789abcdefE",
             c"_RINvNtNtCs9nDXKWQ3dIN_4core4sync6atomic11atomic_loadjECs1a2b_5tokio",
             c"_RINvNtNtCs9nDXCsQ3dIN_4core4sync6atomic11atomic_loadjKb0_ECs1a2b_5tokio",
         ] {

@@ -7,7 +7,7 @@ use std::ffi::CStr;
 
 use sim_binary::{Symbol, SymbolTable, find as find_text};
 
-/// As both of Rust's manglings write them.
+/// As symbols write them.
 const CRATES: [&str; 15] = [
     "3std",
     "4core",
@@ -69,20 +69,10 @@ pub(super) fn find(symbols: &SymbolTable, base: u64) {
 
 fn is_shared(symbol: &CStr) -> bool {
     let name = symbol.to_str().unwrap_or_default();
-    // The newer mangling has a hash before the name of the crate, which ends with `_`.
-    let path = match name.strip_prefix("_R") {
-        Some(rest) => rest.split_once("Cs").and_then(|(_, rest)| rest.split_once('_')).map(|(_, path)| path),
-        None => name.strip_prefix("_ZN"),
-    };
-    path.is_some_and(|path| CRATES.iter().any(|it| path.starts_with(it)) || is_in_our_impl(path))
+    // A hash comes before the name of the crate, and ends with `_`.
+    let path = name.strip_prefix("_R").and_then(|rest| rest.split_once("Cs")?.1.split_once('_'));
+    path.is_some_and(|(_, path)| CRATES.iter().any(|it| path.starts_with(it)))
         || find_text(symbol, CALLSITE).is_some()
-}
-
-/// The older mangling begins a static within a trait's method with its type, as in `43_$LT$sim_io..Node`.
-fn is_in_our_impl(path: &str) -> bool {
-    let Some((_, of_type)) = path.split_once("_$LT$") else { return false };
-    let name = of_type.split("..").next().unwrap_or_default();
-    CRATES.iter().any(|it| it.trim_start_matches(char::is_numeric) == name)
 }
 
 #[cfg(test)]
@@ -92,18 +82,18 @@ mod tests {
     #[test]
     fn only_the_statics_of_shared_crates_and_of_log_statements_are_ignored() {
         for symbol in [
-            c"_ZN9sim_guard5watch9CALL_HOOK17h0123456789abcdefE",
+            c"_RNvNtCs1a2b_9sim_guard5watch9CALL_HOOK",
             c"_RNvNtNtCsjrHSEGnQ3l9_3std9panicking11panic_count18GLOBAL_PANIC_COUNT",
-            c"_ZN55_$LT$sim_io..Node$u20$as$u20$core..default..Default$GT$7default4NEXT17h0123456789abcdefE",
-            c"_ZN66_$LT$sim_hooks..backend..Backend$u20$as$u20$inventory..Collect$GT$8registry8REGISTRY17h0123456789abcdefE",
-            c"_ZN4pool3get10__CALLSITE17h0123456789abcdefE",
+            c"_RNvNvXCs1a2b_6sim_ioNtB4_4NodeNtNtCs3c_4core7default7Default7default4NEXT",
+            c"_RNvNvXNtCs1a2b_9sim_hooks7backendNtB4_7BackendNtCs3c_9inventory7Collect8registry8REGISTRY",
+            c"_RNvNvCs1a2b_4pool3get10___CALLSITE",
         ] {
             assert!(is_shared(symbol), "{symbol:?}");
         }
         for symbol in [
-            c"_ZN5tokio4loom3std4rand7COUNTER17h0123456789abcdefE",
+            c"_RNvNtNtNtCs1a2b_5tokio4loom3std4rand7COUNTER",
             c"_RNvNtCs1a2b_8sim_city3log5COUNT",
-            c"_ZN4pool3log5LINES17h0123456789abcdefE",
+            c"_RNvNtCs1a2b_4pool3log5LINES",
             c"counter_of_c",
         ] {
             assert!(!is_shared(symbol), "{symbol:?}");

@@ -1,5 +1,9 @@
 //! Finds the value of an operation in the bytes of a message: as text, or as text within base64.
 
+use base64::Engine;
+use base64::alphabet::STANDARD;
+use base64::engine::general_purpose::{GeneralPurpose, NO_PAD};
+
 /// A shorter value occurs in many messages by chance.
 const SHORTEST_VALUE: usize = 3;
 /// A shorter run of its characters is more likely a word.
@@ -13,7 +17,8 @@ pub(super) fn is_telling(value: &str) -> bool {
 }
 
 pub(super) fn has_value(bytes: &[u8], value: &str) -> bool {
-    let mut runs = bytes.split(|byte| sextet(*byte).is_none()).filter(|run| run.len() >= SHORTEST_BASE64);
+    let is_base64 = |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'/');
+    let mut runs = bytes.split(|byte| !is_base64(byte)).filter(|run| run.len() >= SHORTEST_BASE64);
     has_text(bytes, value) || runs.any(|run| has_text(&from_base64(run), value))
 }
 
@@ -34,27 +39,14 @@ pub(super) fn has_text(bytes: &[u8], value: &str) -> bool {
             .any(|(at, window)| window == value.as_bytes() && is_alone(at))
 }
 
-fn sextet(byte: u8) -> Option<u8> {
-    Some(match byte {
-        b'A'..=b'Z' => byte - b'A',
-        b'a'..=b'z' => byte - b'a' + 26,
-        b'0'..=b'9' => byte - b'0' + 52,
-        b'+' => 62,
-        b'/' => 63,
-        _ => return None,
-    })
-}
-
+/// A run may be cut off anywhere, and its padding is not part of it.
 fn from_base64(run: &[u8]) -> Vec<u8> {
-    let (mut bytes, mut bits, mut count) = (Vec::new(), 0_u16, 0);
-    for sextet in run.iter().copied().filter_map(sextet) {
-        (bits, count) = (bits << 6 | u16::from(sextet), count + 6);
-        if count >= 8 {
-            count -= 8;
-            bytes.push((bits >> count) as u8);
-        }
-    }
-    bytes
+    const LENIENT: GeneralPurpose =
+        GeneralPurpose::new(&STANDARD, NO_PAD.with_decode_allow_trailing_bits(true));
+
+    // One letter after the last group of four holds less than a byte.
+    let len = run.len() - usize::from(run.len() % 4 == 1);
+    LENIENT.decode(&run[..len]).expect("a run has only letters of base64")
 }
 
 #[cfg(test)]
@@ -70,6 +62,9 @@ mod tests {
             ["", "10120", "21012", "0.1012", "9fe1012abc", "*1\r\n$1012\r\n", "W1sxMDEzXSwge30sIHt9XQ=="]
         {
             assert!(!has_value(text.as_bytes(), "1012"), "{text}");
+        }
+        for len in SHORTEST_BASE64..=22 {
+            assert!(has_value(&b"W1sxMDEyXSwge30sIHt9XQ"[..len], "1012"), "cut after {len} letters");
         }
     }
 }

@@ -23,12 +23,12 @@ jobs:
       image: rust:1.100.1-bookworm
       options: --init --security-opt seccomp=unconfined
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: apt-get update --quiet=2 && apt-get install --quiet=2 --yes --no-install-recommends python3-venv
       - run: .ci/release target/dist
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: faultrun-${{ matrix.architecture }}-linux
           path: target/dist

@@ -20,11 +20,11 @@ jobs:
   build:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - name: Build
         # Copy any program here that has the commands `campaign` and `merge`, such as faultrun.
         run: cargo build --release --example shop && cp target/release/examples/shop program
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with: {name: program, path: program, overwrite: true}
 
   shard:
@@ -35,8 +35,8 @@ jobs:
       matrix:
         shard: [1, 2, 3, 4]
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with: {name: program}
       # If the nodes run servers, install them here.
       - name: Campaign
@@ -52,7 +52,7 @@ jobs:
           ./program campaign $ARGUMENTS --seeds "$first..$((first + SEEDS))" --shard "$SHARD/$SHARDS" \
             --corpus "$own/corpus" --json "$own/result.json" --summary "$GITHUB_STEP_SUMMARY" ||
             [ -f "$own/result.json" ]
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: shard-${{ matrix.shard }}
           path: shards
@@ -63,10 +63,10 @@ jobs:
     if: ${{ !cancelled() && needs.build.result == 'success' }}
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with: {name: program}
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with: {pattern: "shard-*", path: shards, merge-multiple: true}
       - name: Merge
         # An artifact has no empty folders.
@@ -76,7 +76,7 @@ jobs:
           ./program merge shards/*/result.json shards/*/corpus --corpus "$CORPUS" --json result.json \
             --html report.html --junit junit.xml
       # Commit the files of new failures.
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: result

@@ -8,17 +8,20 @@ on:
   schedule:
     - cron: "0 2 * * *"
 
+permissions:
+  contents: read
+
 jobs:
   commit:
     if: github.event_name != 'schedule'
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - name: Past failures, and new seeds
         run: |
           cargo run --release --example shop -- campaign --seeds 1000 --corpus failures \
             --summary "$GITHUB_STEP_SUMMARY" --html report.html --junit junit.xml
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: reports
@@ -32,13 +35,13 @@ jobs:
     if: github.event_name == 'schedule'
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - name: New seeds for an hour
         run: |
           first=$(date +%Y%m%d)000000
-          cargo run --release --example shop -- campaign --seeds $first..$((first + 1000000)) --time 1h \
+          cargo run --release --example shop -- campaign --seeds "$first..$((first + 1000000))" --time 1h \
             --corpus failures --shrink --summary "$GITHUB_STEP_SUMMARY" --html report.html --junit junit.xml
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: reports
@@ -46,7 +49,7 @@ jobs:
             report.html
             junit.xml
       # Commit the files of new failures: from then on, each commit is tested with them.
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: failure()
         with:
           name: failures

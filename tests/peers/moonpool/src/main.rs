@@ -1,7 +1,8 @@
 //! The workloads on moonpool-sim: its executor and world, stepped by the loop of its orchestrator without what that
-//! does beside (observation, restarts), which is to its advantage; chaos is off. It has no datagrams, and a listener
-//! remembers one connection that was not accepted yet: clients connect one after the other.
+//! does beside (observation, restarts), which is to its advantage; chaos is off. It has no datagrams. Clients connect one
+//! after the other, so that no backlog of a listener overflows.
 
+use std::net::IpAddr;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -16,8 +17,12 @@ use workload::{MESSAGE_BYTES, Net, PORT, Peer, Transport};
 
 struct Moonpool;
 
+fn ip(node: u64) -> IpAddr {
+    IpAddr::from([10, 0, 0, node as u8 + 1])
+}
+
 fn addr(node: u64) -> String {
-    format!("10.0.0.{}:{PORT}", node + 1)
+    format!("{}:{PORT}", ip(node))
 }
 
 async fn serve_streams(node: u64, network: SimNetworkProvider) {
@@ -120,16 +125,18 @@ impl Peer for Moonpool {
             ..NetworkConfiguration::fast_local()
         };
         let sim = SimWorld::new_with_network_config_and_seed(config, seed);
-        let (network, time) = (sim.network_provider(), sim.time_provider());
+        let networks = Vec::from_iter((0..workload::NODES).map(|node| sim.network_provider(ip(node))));
+        let network = move |node: u64| networks[node as usize].clone();
+        let time = sim.time_provider();
         Ok(run(sim, seed, async move {
             for node in 0..workload::NODES {
-                drop(spawn("server", serve_streams(node, network.clone())));
+                drop(spawn("server", serve_streams(node, network(node))));
             }
             let clients =
                 (0..workload::NODES).flat_map(|node| (0..net.clients).map(move |client| (node, client)));
             let clients: Vec<_> = clients
                 .map(|(node, client)| {
-                    spawn("client", ask_by_stream(node, client, net, network.clone(), time.clone()))
+                    spawn("client", ask_by_stream(node, client, net, network(node), time.clone()))
                 })
                 .collect();
             for client in clients {

@@ -16,7 +16,7 @@ use axum::routing::{get, post};
 use axum::{Json, Router};
 use openraft::errors::RaftError;
 use openraft::impls::leader_id_std;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
+use openraft::raft::{AppendEntriesRequest, StreamAppendResult};
 use openraft::{Config, Raft, ReadPolicy, SnapshotPolicy};
 use oracles::RaftOracles;
 use sim_tokio::checks::linearizability::models::kv::{Input, Kv, Output, Value};
@@ -67,12 +67,13 @@ async fn read(
 async fn append(
     State(server): State<Server>,
     Json(request): Json<AppendEntriesRequest<Types>>,
-) -> Json<Result<AppendEntriesResponse<Types>, RaftError<Types>>> {
+) -> Json<Result<StreamAppendResult<Types>, RaftError<Types>>> {
     let answer = server.raft.append_entries(request.clone()).await;
-    if answer.as_ref().is_ok_and(AppendEntriesResponse::is_success) {
+    if answer.as_ref().is_ok_and(Result::is_ok) {
         report::acknowledged(&request);
     }
-    Json(answer)
+    // Only the form without a hint for the leader can be serialized.
+    Json(answer.map(|answer| answer.map_err(Into::into)))
 }
 
 async fn serve(me: NodeId, durability: Durability, reads: Reads) -> Result<(), Box<dyn std::error::Error>> {

@@ -8,7 +8,7 @@ use openraft::errors::{NetworkError, RPCError, RaftError, ReplicationClosed, Str
 use openraft::network::v2::RaftNetworkV2;
 use openraft::network::{RPCOption, RaftNetworkFactory};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, StreamAppendResult, VoteRequest, VoteResponse,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -61,8 +61,9 @@ impl RaftNetworkV2<Types> for Peer {
         &mut self,
         request: AppendEntriesRequest<Types>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>> {
-        self.ask("append", request, option).await
+    ) -> Result<AppendResult<Types>> {
+        let answer: StreamAppendResult<Types> = self.ask("append", request, option).await?;
+        Ok(answer.map_err(Into::into))
     }
 
     async fn vote(&mut self, request: VoteRequest<Types>, option: RPCOption) -> Result<VoteResponse<Types>> {

@@ -31,6 +31,7 @@
 //! | `fresh` | removes the history of the test process from a fork |
 //! | `coverage` | adds the code coverage of forks to the simulator's |
 //! | `inherited` | removes the descriptors and file mappings that a fork inherits |
+//! | `bpf` | the instructions of a filter |
 //! | `seccomp` | the filter, and system calls of another process |
 //! | `stack` | the position of a thread that hangs |
 //! | `traps`, `operand` | hardware breakpoints and watchpoints, and a debugger's patches |
@@ -80,6 +81,7 @@ mod child_signal;
 mod alarm;
 mod signal_mask;
 pub(crate) mod inherited;
+mod bpf;
 pub(crate) mod seccomp;
 pub(crate) mod policy;
 pub(crate) mod grants;

@@ -13,21 +13,17 @@
 //! Not here: what the answers are (`syscalls`), and which calls the real kernel may run (`policy`).
 #![allow(unsafe_code, reason = "these are the kernel's own interfaces")]
 
-use std::ffi::{c_int, c_long, c_uint, c_ulong};
+use std::ffi::{c_int, c_long, c_ulong};
 use std::io::{self, ErrorKind};
-use std::mem::{offset_of, zeroed};
+use std::mem::zeroed;
 use std::ops::RangeInclusive;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
 
-use libc::{seccomp_data, seccomp_notif, seccomp_notif_resp, sock_filter, sock_fprog};
+use libc::{seccomp_notif, seccomp_notif_resp, sock_filter, sock_fprog};
 
+use super::bpf::{self, ALLOW, ASK, jump};
 use super::policy::Reply;
 use crate::abi::{Fd, Pid, Tid};
-
-#[cfg(target_arch = "x86_64")]
-pub(super) const ARCHITECTURE: u32 = 0xc000_003e;
-#[cfg(target_arch = "aarch64")]
-pub(super) const ARCHITECTURE: u32 = 0xc000_00b7;
 
 /// The arguments with which a call passes the filter.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -51,43 +47,31 @@ impl Arguments {
 /// The calls that a node makes without the simulation.
 pub(crate) type Unsupervised = &'static [(c_long, Arguments)];
 
-/// The program that the kernel runs at each system call.
-fn filter(unsupervised: Unsupervised) -> Vec<sock_filter> {
-    let instruction = |code: c_uint, jt, jf, k| sock_filter { code: code as u16, jt, jf, k };
-    let load = |offset: usize| instruction(libc::BPF_LD | libc::BPF_W | libc::BPF_ABS, 0, 0, offset as u32);
-    let finish = |action| instruction(libc::BPF_RET | libc::BPF_K, 0, 0, action);
-    // Skips `otherwise` instructions if the loaded word is not `value`.
-    let unless =
-        |value, otherwise| instruction(libc::BPF_JMP | libc::BPF_JEQ | libc::BPF_K, 0, otherwise, value);
-    // The lower half of an argument: both architectures have it first.
-    let argument = |index: usize| load(offset_of!(seccomp_data, args) + 8 * index);
-
+/// The program that the kernel runs at each system call. `otherwise` decides those that do not pass.
+fn filter(passing: &[(c_long, Arguments)], otherwise: sock_filter) -> Vec<sock_filter> {
     let mut program = vec![
-        load(offset_of!(seccomp_data, arch)),
-        unless(ARCHITECTURE, 1),
-        instruction(libc::BPF_JMP | libc::BPF_JA, 0, 0, 1),
-        finish(libc::SECCOMP_RET_KILL_PROCESS),
-        load(offset_of!(seccomp_data, nr)),
+        bpf::LOAD_ARCHITECTURE,
+        jump(libc::BPF_JEQ, bpf::ARCHITECTURE, 1, 0),
+        bpf::KILL,
+        bpf::LOAD_NUMBER,
     ];
-    let (allow, ask) = (finish(libc::SECCOMP_RET_ALLOW), finish(libc::SECCOMP_RET_USER_NOTIF));
-    for (number, arguments) in unsupervised {
+    for (number, arguments) in passing {
         let rule = match arguments {
-            Arguments::Any => vec![allow],
+            Arguments::Any => vec![ALLOW],
             Arguments::Only(index, ranges) => {
                 let tests = ranges.iter().flat_map(|range| {
                     [
-                        instruction(libc::BPF_JMP | libc::BPF_JGE | libc::BPF_K, 0, 2, *range.start() as u32),
-                        instruction(libc::BPF_JMP | libc::BPF_JGT | libc::BPF_K, 1, 0, *range.end() as u32),
-                        allow,
+                        jump(libc::BPF_JGE, *range.start() as u32, 0, 2),
+                        jump(libc::BPF_JGT, *range.end() as u32, 1, 0),
+                        ALLOW,
                     ]
                 });
-                [argument(*index)].into_iter().chain(tests).chain([ask]).collect()
+                [bpf::load_lower_half(*index)].into_iter().chain(tests).chain([otherwise]).collect()
             }
         };
-        program.push(unless(*number as u32, u8::try_from(rule.len()).expect("a rule is short")));
-        program.extend(rule);
+        program.extend(bpf::for_call(*number as u32, rule));
     }
-    program.push(ask);
+    program.push(otherwise);
     program
 }
 
@@ -97,28 +81,28 @@ fn filter(unsupervised: Unsupervised) -> Vec<sock_filter> {
 /// # Errors
 /// Those of the kernel: EINVAL and ENOSYS before Linux 5.19.
 pub(crate) fn hand_over_system_calls(unsupervised: Unsupervised) -> io::Result<RawFd> {
-    install(&mut filter(unsupervised), OF_NODE)
+    install(&mut filter(unsupervised, ASK), OF_NODE)
 }
 
 /// Fails as [`hand_over_system_calls`] does, but lets every call pass. Allocates nothing.
 pub(super) fn try_listener() -> io::Result<RawFd> {
-    let code = (libc::BPF_RET | libc::BPF_K) as u16;
-    install(&mut [sock_filter { code, jt: 0, jf: 0, k: libc::SECCOMP_RET_ALLOW }], OF_NODE)
+    install(&mut [ALLOW], OF_NODE)
 }
 
 /// Installs the filter of a confined test. A signal withdraws a call that waits for its answer.
 pub(super) fn stop_calls(program: &mut [sock_filter]) -> io::Result<OwnedFd> {
     // Some kernels would otherwise slow the whole test down, to protect it from speculative execution.
-    let listener = install(program, libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW)?;
+    let listener =
+        install(program, libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW)?;
     // SAFETY: the descriptor is new.
     Ok(unsafe { OwnedFd::from_raw_fd(listener) })
 }
 
-const OF_NODE: c_ulong = libc::SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV;
+const OF_NODE: c_ulong =
+    libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | libc::SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV;
 
 fn install(program: &mut [sock_filter], flags: c_ulong) -> io::Result<RawFd> {
     let program = sock_fprog { len: program.len() as u16, filter: program.as_mut_ptr() };
-    let flags = libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | flags;
     // SAFETY: the arguments are those that the calls are documented with, and the program lives until they return.
     let listener = unsafe {
         if libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 {

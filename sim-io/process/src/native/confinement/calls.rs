@@ -2,24 +2,20 @@
 //!
 //! Calls that need a descriptor which is open for writing, or a connected socket, are not stopped. The call that made it was.
 
-use std::ffi::{OsStr, c_int, c_long, c_uint};
-use std::mem::offset_of;
+use std::ffi::{OsStr, c_int, c_long};
 use std::net::{IpAddr, SocketAddr};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use libc::{seccomp_data, sock_filter};
+use libc::sock_filter;
 use syscalls::Sysno;
 
 use super::paths::{self, LastLink, RealPath};
 use crate::abi::Result;
+use crate::native::bpf::{self, ALLOW, ASK, jump};
 use crate::native::memory::Memory;
-use crate::native::seccomp::{ARCHITECTURE, SystemCall};
-
-/// As the mode of an `openat` that creates nothing, it lets the call pass. The fork of each seed with threads opens its own memory, and a
-/// turn of the supervisor would cost that seed 3 %.
-pub(crate) const UNCHECKED_MODE: u32 = 0x7369_0000;
+use crate::native::seccomp::SystemCall;
 
 const WRITING: c_int = libc::O_WRONLY | libc::O_RDWR | libc::O_CREAT | libc::O_TRUNC;
 
@@ -182,55 +178,33 @@ fn numbered_rows() -> impl Iterator<Item = (u32, &'static Row)> {
 
 /// The program that the kernel runs at each system call.
 pub(super) fn filter() -> Vec<sock_filter> {
-    let instruction = |code: c_uint, jt, jf, k| sock_filter { code: code as u16, jt, jf, k };
-    let load = |offset: usize| instruction(libc::BPF_LD | libc::BPF_W | libc::BPF_ABS, 0, 0, offset as u32);
-    let finish = |action| instruction(libc::BPF_RET | libc::BPF_K, 0, 0, action);
-    // Skips `then` instructions if the test holds for the loaded word, and else `otherwise`.
-    let jump = |test, value, then, otherwise| {
-        instruction(libc::BPF_JMP | test | libc::BPF_K, then, otherwise, value)
-    };
-    // Both architectures have the lower half of an argument first.
-    let argument = |index: usize| offset_of!(seccomp_data, args) + 8 * index;
-
-    let allow = finish(libc::SECCOMP_RET_ALLOW);
-    let ask = finish(libc::SECCOMP_RET_USER_NOTIF);
-    let absent = finish(libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32);
-
     // A ring works on files without a system call, and nobody knows what a newer call does. Libraries expect kernels that lack both.
     let mut program = vec![
-        load(offset_of!(seccomp_data, arch)),
-        jump(libc::BPF_JEQ, ARCHITECTURE, 0, 3),
-        load(offset_of!(seccomp_data, nr)),
+        bpf::LOAD_ARCHITECTURE,
+        jump(libc::BPF_JEQ, bpf::ARCHITECTURE, 0, 3),
+        bpf::LOAD_NUMBER,
         jump(libc::BPF_JGT, Sysno::last().id() as u32, 1, 0),
         jump(libc::BPF_JEQ, libc::SYS_io_uring_setup as u32, 0, 1),
-        absent,
+        bpf::fail(libc::ENOSYS),
     ];
     for (number, row) in numbered_rows() {
         let rule = match row.when {
-            When::Always | When::WritingAt(_) => vec![ask],
+            When::Always | When::WritingAt(_) => vec![ASK],
             When::Writing(index) => {
-                vec![
-                    load(argument(index)),
-                    jump(libc::BPF_JSET, WRITING as u32, 0, 3),
-                    load(argument(index + 1)),
-                    jump(libc::BPF_JEQ, UNCHECKED_MODE, 1, 0),
-                    ask,
-                    allow,
-                ]
+                vec![bpf::load_lower_half(index), jump(libc::BPF_JSET, WRITING as u32, 0, 1), ASK, ALLOW]
             }
             When::NotNull(index) => vec![
-                load(argument(index)),
+                bpf::load_lower_half(index),
                 jump(libc::BPF_JEQ, 0, 0, 2),
-                load(argument(index) + 4),
+                bpf::load_upper_half(index),
                 jump(libc::BPF_JEQ, 0, 1, 0),
-                ask,
-                allow,
+                ASK,
+                ALLOW,
             ],
         };
-        program.push(jump(libc::BPF_JEQ, number, 0, rule.len() as u8));
-        program.extend(rule);
+        program.extend(bpf::for_call(number, rule));
     }
-    program.push(allow);
+    program.push(ALLOW);
     program
 }
 

@@ -4,22 +4,29 @@
 //!   fork ──the simulator drops the main function──► a count of references has fallen: the process holds that value
 //! ```
 //!
+//! A task of tokio can hold only the `Arc`s within a value, and not the `Rc` around it. A search lists all that may be such an `Arc`. If
+//! the main function has held one of those, `ownership` decides whether the value has it too.
+//!
 //! A process that only reads is refused too. Its copy would have to be compared at each system call, and a value of an unknown type has
 //! allocations that no comparison finds.
 
 use std::io;
+use std::ops::Range;
 
-use sim_io::simulation::value_copy::{Block, Memory, Search, blocks_of};
+use sim_io::simulation::value_copy::{Memory, Search, possible_counts};
 use sim_io::simulation::{SharedValueInfo, shared_values_of_run};
 use sim_runtime::Handle;
 use sim_runtime::external::end_run_undecided;
 use sim_runtime::marks::HELP_IN_EVIDENCE;
 use sim_runtime::verdict::COPIED_VALUE;
 
+use crate::native::ownership::{Counts, may_own};
 use crate::native::start::Main;
 
 /// In bytes: for the `Arc`s within a value, which each start of a process looks for.
-const BUDGET: usize = 512 << 10;
+const BUDGET_OF_VALUE: usize = 512 << 10;
+/// The same for those in the main function, which is searched only if a value is too large.
+const BUDGET_OF_MAIN: usize = 4 << 20;
 
 const HELP: &str = "use `on_tokio_task` for the nodes that share it, or report `tracing` events and check them in an invariant. \
     If the process needs only its present content, read that before `on_tokio` or `process`";
@@ -53,51 +60,63 @@ impl WatchedMain {
 impl Drop for WatchedMain {
     fn drop(&mut self) {
         let memory = Memory::own();
-        let mut counts = Vec::from_iter(self.values.iter().map(|value| Counts::of(value, memory)));
+        let main = self.main.take().expect("it was not called here");
+        let parts = possible_parts(&self.values, &main, memory);
+
         // The search has allocated and freed memory, so it has to end before anything is counted.
-        counts.iter_mut().for_each(|counts| counts.read(memory));
-
-        drop(self.main.take());
-        if let Some(held) = counts.iter().find(|counts| counts.has_fallen(memory)) {
-            refuse(held.value);
+        let of_values = Vec::from_iter(self.values.iter().map(references_to));
+        let of_parts = Vec::from_iter(parts.iter().map(|address| Counts::at(*address, memory)));
+        let mut held = Vec::with_capacity(parts.len());
+        drop(main);
+        for (address, before) in parts.iter().zip(of_parts) {
+            if before.zip(Counts::at(*address, memory)).is_some_and(|(before, now)| has_fallen(before, now)) {
+                held.push(*address);
+            }
         }
-    }
-}
 
-/// The references to a shared value, and to the `Arc`s within it. A task of tokio can hold only those, and not the `Rc` around the value.
-struct Counts<'a> {
-    value: &'a SharedValueInfo,
-    of_value: usize,
-    /// Each with the address of its count.
-    of_parts: Vec<(usize, Option<usize>)>,
-}
-
-impl<'a> Counts<'a> {
-    fn of(value: &'a SharedValueInfo, memory: Memory) -> Self {
-        let address = value.value.as_ptr().addr();
-        let len = value.value.upgrade().map_or(0, |value| size_of_val(&*value));
-        let search = Search { budget: if value.has_destructor { BUDGET } else { 0 }, foreign: &value.of_run };
-
-        let parts = blocks_of(memory, address..address + len, search).into_iter().filter(Block::is_counted);
-        Self {
-            value,
-            of_value: references_to(value),
-            of_parts: Vec::from_iter(parts.map(|it| (it.address, None))),
-        }
-    }
-
-    fn read(&mut self, memory: Memory) {
-        self.of_parts.iter_mut().for_each(|(address, count)| *count = memory.word(*address));
-    }
-
-    fn has_fallen(&self, memory: Memory) -> bool {
-        // The value keeps each of its parts alive. Any other count was reached through unused memory.
-        let has_fallen = |&(address, before): &(usize, Option<usize>)| {
-            let now = memory.word(address);
-            Some(0) < now && now < before && before < Some(1 << 16)
+        let whole = self.values.iter().zip(of_values).find(|(value, before)| references_to(value) < *before);
+        let has_held_part = |value: &&SharedValueInfo| {
+            value.has_destructor && !held.is_empty() && may_own(&value.value, &held, &parts)
         };
-        references_to(self.value) < self.of_value || self.of_parts.iter().any(has_fallen)
+        if let Some(value) = whole.map(|(value, _)| value).or_else(|| self.values.iter().find(has_held_part))
+        {
+            refuse(value);
+        }
     }
+}
+
+/// The addresses of the counts that both `main` and one of the `values` may own.
+fn possible_parts(values: &[SharedValueInfo], main: &Main, memory: Memory) -> Vec<usize> {
+    // Anything may have a handle of the world, and the world owns everything.
+    let world = Handle::current();
+    let of_world = memory.word(range_of(&world).start).map(|counts| counts + size_of::<Counts>());
+    let foreign = Vec::from_iter(values[0].of_run.into_iter().chain(of_world));
+    let search = |range, budget| possible_counts(memory, range, Search { budget, foreign: &foreign });
+
+    let mut parts = Vec::new();
+    let mut is_partial = false;
+    for value in values.iter().filter(|it| it.has_destructor).filter_map(|it| it.value.upgrade()) {
+        let found = search(range_of(&*value), BUDGET_OF_VALUE);
+        parts.extend(found.addresses);
+        is_partial |= found.is_partial;
+    }
+    if is_partial {
+        parts.extend(search(range_of(&**main), BUDGET_OF_MAIN).addresses);
+    }
+
+    parts.sort_unstable();
+    parts.dedup();
+    parts
+}
+
+fn range_of<T: ?Sized>(value: &T) -> Range<usize> {
+    let address = std::ptr::from_ref(value).addr();
+    address..address + size_of_val(value)
+}
+
+/// A value keeps each of its parts allocated, so counts that have been freed do not matter.
+fn has_fallen(before: Counts, now: Counts) -> bool {
+    now != before && now.strong <= before.strong && (1..=before.weak).contains(&now.weak)
 }
 
 fn references_to(value: &SharedValueInfo) -> usize {

@@ -6,7 +6,8 @@
 //!
 //! The type of the value is unknown, and glibc's allocator gives the length of an allocation. But unused memory, such as the spare
 //! capacity of a `Vec`, has old addresses, which lead to all data of the simulator. So the search follows only
-//! the forms of `Vec`, `String`, `HashMap`, `Rc` and `Arc`, which it can recognise.
+//! the forms of `Vec`, `String`, `HashMap`, `Rc` and `Arc`, which it can recognise. [`possible_counts`] follows every address, so its
+//! caller has to confirm what it finds.
 //!
 //! Invariant: the kernel reads all memory, so no address can crash this process.
 #![allow(unsafe_code, reason = "the memory may be freed meanwhile")]
@@ -30,6 +31,8 @@ const MOST_WEAK_REFERENCES: usize = 16;
 const LARGEST_TABLE_ENTRY: usize = 256;
 /// A larger block that is no collection is not read.
 const LARGEST_UNKNOWN_BYTES: usize = 1 << 20;
+/// Of one block, so that an old address of a large buffer does not use up the budget.
+const MOST_FOLLOWED_BYTES: usize = 64 << 10;
 
 /// The memory of the process with this id.
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -103,9 +106,9 @@ fn word_at(bytes: &[u8], index: usize) -> usize {
 }
 
 /// A value or an allocation.
-pub struct Block {
+pub(super) struct Block {
     /// Where it begins.
-    pub address: usize,
+    address: usize,
     bytes: Vec<u8>,
     form: Form,
 }
@@ -130,14 +133,14 @@ enum Form {
 
 impl Block {
     /// Whether it is the allocation of an `Rc` or an `Arc`. Its first word is then the number of references.
-    pub fn is_counted(&self) -> bool {
+    fn is_counted(&self) -> bool {
         self.form == Form::Counted
     }
 
     /// Whether it may begin with the counts of an `Rc` or an `Arc`. The strong references together count as one weak one.
     fn has_counts(&self) -> bool {
-        let is_count = |index| (1..1 << 16).contains(&word_at(&self.bytes, index));
-        is_count(0) && is_count(1)
+        let is_count = |index, limit| (1..limit).contains(&word_at(&self.bytes, index));
+        is_count(0, 1 << 16) && is_count(1, MOST_WEAK_REFERENCES)
     }
 
     /// Whether the allocator may have added the word at `offset`.
@@ -174,7 +177,7 @@ impl Block {
     }
 }
 
-/// The limits of [`blocks_of`].
+/// The limits of a search.
 #[derive(Copy, Clone)]
 pub struct Search<'a> {
     /// In bytes. Each system call counts as a page.
@@ -184,21 +187,34 @@ pub struct Search<'a> {
 }
 
 /// Copies the value at `range`, and then its allocations. There are none if the value cannot be read.
-pub fn blocks_of(memory: Memory, range: Range<usize>, search: Search<'_>) -> Vec<Block> {
-    let address = range.start;
-    let value = |bytes| Block { address, bytes, form: Form::Value };
-    let mut blocks = Vec::from_iter(memory.read(range).map(value));
+pub(super) fn blocks_of(memory: Memory, range: Range<usize>, search: Search<'_>) -> Vec<Block> {
+    Finder::new(memory, search).blocks_of(range)
+}
 
-    let mut seen = OrderedSet::from_iter(search.foreign.iter().map(|it| it.wrapping_sub(COUNTS_BYTES)));
-    seen.insert(address.wrapping_sub(COUNTS_BYTES));
-    let mut finder = Finder { memory, search, seen };
-    let mut next = 0;
-    while next < blocks.len() && finder.search.budget > 0 {
-        let found = finder.allocations_of(&blocks[next]);
-        blocks.extend(found);
-        next += 1;
+/// The result of [`possible_counts`].
+#[derive(Default)]
+pub struct PossibleCounts {
+    /// Of allocations that begin as those of an `Rc` or an `Arc` do.
+    pub addresses: Vec<usize>,
+    /// Whether the search has left out some memory.
+    pub is_partial: bool,
+}
+
+/// Looks for the `Rc`s and `Arc`s in the value at `range`. It also finds some that are no part of it.
+pub fn possible_counts(memory: Memory, range: Range<usize>, search: Search<'_>) -> PossibleCounts {
+    let mut finder = Finder { follows_all: true, ..Finder::new(memory, search) };
+    let blocks = finder.blocks_of(range);
+
+    let has_large_block = blocks.iter().any(|block| block.bytes.len() == MOST_FOLLOWED_BYTES);
+    PossibleCounts {
+        addresses: blocks
+            .iter()
+            .skip(1)
+            .filter(|block| block.has_counts())
+            .map(|block| block.address)
+            .collect(),
+        is_partial: finder.search.budget == 0 || has_large_block || !knows_allocator(),
     }
-    blocks
 }
 
 struct Finder<'a> {
@@ -206,9 +222,32 @@ struct Finder<'a> {
     /// With the budget that is left.
     search: Search<'a>,
     seen: OrderedSet<usize>,
+    /// Whether it also follows the addresses that may be old, as those in a `Box` or a `BTreeMap` have no form.
+    follows_all: bool,
 }
 
-impl Finder<'_> {
+impl<'a> Finder<'a> {
+    fn new(memory: Memory, search: Search<'a>) -> Self {
+        let seen = OrderedSet::from_iter(search.foreign.iter().map(|it| it.wrapping_sub(COUNTS_BYTES)));
+        Self { memory, search, seen, follows_all: false }
+    }
+
+    /// The nearest come first.
+    fn blocks_of(&mut self, range: Range<usize>) -> Vec<Block> {
+        let address = range.start;
+        let value = |bytes| Block { address, bytes, form: Form::Value };
+        let mut blocks = Vec::from_iter(self.memory.read(range).map(value));
+
+        self.seen.insert(address.wrapping_sub(COUNTS_BYTES));
+        let mut next = 0;
+        while next < blocks.len() && self.search.budget > 0 {
+            let found = self.allocations_of(&blocks[next]);
+            blocks.extend(found);
+            next += 1;
+        }
+        blocks
+    }
+
     fn allocations_of(&mut self, owner: &Block) -> Vec<Block> {
         let word = |index: usize| word_at(&owner.bytes, index);
         // In place of its capacity, a `Vec` has such a number if it is another variant of an enum, such as `None`.
@@ -225,9 +264,15 @@ impl Finder<'_> {
                 continue;
             }
             let before = index.checked_sub(1);
+            let around = [before.map_or(0, word), word(index + 1)];
+            if self.follows_all {
+                self.seen.insert(address);
+                found.extend(self.block_at(address, around));
+                continue;
+            }
+
             let is_used =
                 owner.is_used(index * WORD) && !is_variant(before) && !is_variant(index.checked_sub(2));
-            let around = [before.map_or(0, word), word(index + 1)];
             let Some(block) = is_used.then(|| self.block_at(address, around)).flatten() else { continue };
 
             let is_certain = match block.form {
@@ -246,7 +291,7 @@ impl Finder<'_> {
 
     /// `before` and `after` are the words around `address`. A `Vec` has its capacity and its length there.
     fn block_at(&mut self, address: usize, [before, after]: [usize; 2]) -> Option<Block> {
-        let (range, form) = if !knows_allocator() {
+        let (mut range, form) = if !knows_allocator() {
             (address..address + COUNTS_BYTES, Form::Unknown)
         } else if let Some(len) = self.allocation_len(address) {
             let is_vec = (1..=len).contains(&before)
@@ -258,12 +303,15 @@ impl Finder<'_> {
             self.hash_table(address, after)?
         };
 
+        if self.follows_all {
+            range.end = range.end.min(range.start + MOST_FOLLOWED_BYTES);
+        }
         if range.len() > LARGEST_UNKNOWN_BYTES && form == Form::Unknown {
             return None;
         }
         self.spend(range.len() + BYTES_PER_CALL)?;
         let mut block = Block { address: range.start, bytes: self.memory.read(range)?, form };
-        if form == Form::Unknown && block.has_counts() && word_at(&block.bytes, 1) < MOST_WEAK_REFERENCES {
+        if form == Form::Unknown && block.has_counts() {
             block.form = Form::Counted;
         }
         Some(block)

@@ -21,6 +21,7 @@ use std::time::Duration;
 use sim_runner::isolation::{awaiting_other_runs, exclusively};
 use sim_runner::printed::{Printer, StandardStream};
 
+use super::seccomp::{self, Arguments};
 use super::{coverage, fresh};
 
 /// The watchdog counts such waits, and not seconds, so a process that was stopped is not hung.
@@ -75,6 +76,23 @@ pub(crate) fn progress() -> Option<&'static Progress> {
 /// Has the printer of the parent's run print `bytes`. False unless this process is such a fork.
 pub(crate) fn print(stream: StandardStream, bytes: &[u8]) -> bool {
     send(if stream == StandardStream::Output { OUTPUT } else { ERROR }, bytes)
+}
+
+/// In such a fork: from now on, it can only work on its memory, and return.
+pub(super) fn seal() -> io::Result<()> {
+    let pipe = LINK.get().expect("this is a fork").pipe.as_raw_fd();
+    let to_parent = (libc::SYS_write, Arguments::Only(0, Box::leak(Box::new([pipe..=pipe]))));
+    let harmless = [
+        libc::SYS_brk,
+        libc::SYS_mmap,
+        libc::SYS_mprotect,
+        libc::SYS_munmap,
+        libc::SYS_futex,
+        libc::SYS_getpid,
+        libc::SYS_process_vm_readv,
+        libc::SYS_exit_group,
+    ];
+    seccomp::allow_only(&[&harmless.map(|number| (number, Arguments::Any))[..], &[to_parent]].concat())
 }
 
 fn send(kind: u8, bytes: &[u8]) -> bool {

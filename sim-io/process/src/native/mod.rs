@@ -43,6 +43,7 @@
 //! | `confinement` | keeps the process of a test itself from changing the real machine |
 //! | `fiber` | the threads of a task node, which has no process |
 //! | `fork` | gives one seed of such a node the statics of the test to itself |
+//! | `ownership` | drops a value in such a fork, to see which `Arc`s it owns |
 //! | `callers` | from where such a node starts a thread |
 //!
 //! Invariant: no call of a node changes a real file, reads a hidden one, or reaches a real socket or a foreign process.
@@ -90,4 +91,5 @@ pub(crate) mod landlock;
 pub mod confinement;
 pub(crate) mod fiber;
 pub(crate) mod fork;
+pub(crate) mod ownership;
 pub(crate) mod callers;

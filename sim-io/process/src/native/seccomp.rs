@@ -98,6 +98,11 @@ pub(super) fn stop_calls(program: &mut [sock_filter]) -> io::Result<OwnedFd> {
     Ok(unsafe { OwnedFd::from_raw_fd(listener) })
 }
 
+/// Fails all further calls of this thread, except the `passing` ones.
+pub(super) fn allow_only(passing: &[(c_long, Arguments)]) -> io::Result<()> {
+    install(&mut filter(passing, bpf::fail(libc::EPERM)), 0).map(drop)
+}
+
 const OF_NODE: c_ulong =
     libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | libc::SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV;
 

@@ -67,6 +67,63 @@ fn an_arc_within_the_value_is_a_part_of_it() {
 }
 
 #[sim_tokio::test]
+fn an_arc_in_a_box_is_a_part_of_the_value() {
+    let simulation = Simulation::new("box").workloads(1, |me: Node| {
+        let count = Arc::clone(&**me.shared::<Box<Arc<AtomicU32>>>());
+        process(move || _ = count.fetch_add(1, SeqCst))
+    });
+    assert_refused(&simulation, &["has only a copy of", "Box<"]);
+}
+
+#[sim_tokio::test]
+fn an_arc_in_a_tree_of_any_size_is_a_part_of_the_value() {
+    type Tree = Arc<Mutex<BTreeMap<u32, Arc<AtomicU32>>>>;
+    for len in [1, 30, 5_000] {
+        let simulation = Simulation::new("tree").workloads(1, move |me: Node| {
+            let tree = Tree::clone(&me.shared::<Tree>());
+            tree.lock().unwrap().extend((0..len).map(|key| (key, Arc::default())));
+            let count = tree.lock().unwrap()[&(len / 2)].clone();
+
+            let program = on_tokio(async move { _ = count.fetch_add(1, SeqCst) });
+            // The tree has a second owner.
+            async move {
+                program.await.unwrap();
+                drop(tree);
+            }
+        });
+        assert_refused(&simulation, &["has only a copy of", "BTreeMap<"]);
+    }
+}
+
+#[sim_tokio::test]
+fn an_old_address_in_a_value_is_no_part_of_it() {
+    struct Guard;
+    impl Drop for Guard {
+        fn drop(&mut self) {
+            let mut options = std::fs::File::options();
+            let log = options.create(true).append(true).open(std::env::temp_dir().join("drops"));
+            _ = log.map(|mut log| std::io::Write::write_all(&mut log, b"x"));
+        }
+    }
+
+    let settings = Arc::new(7);
+    let simulation = Simulation::new("old").workloads(1, move |me: Node| {
+        // The capacity of the vector keeps the address.
+        let mut emptied = vec![settings.clone()];
+        emptied.clear();
+        me.shared::<OnceCell<_>>().get_or_init(|| Box::new((emptied, Guard)));
+
+        let settings = settings.clone();
+        process(move || assert_eq!(*settings, 7))
+    });
+    let report = simulation.run_seed(1);
+    assert!(report.findings.first().is_none(), "{:?}", report.findings.first());
+
+    let drops = std::fs::read(std::env::temp_dir().join("drops")).unwrap_or_default();
+    assert!(drops.len() <= 1, "the trial has an effect");
+}
+
+#[sim_tokio::test]
 fn a_process_that_reads_an_outdated_copy_is_refused() {
     let simulation = Simulation::new("stale")
         .workloads(1, |me: Node| {

@@ -32,4 +32,6 @@ pub use command::{Environment, Words};
 pub use flags::{assignment, change_values, combine as combine_flags, resolve_set, without_secret_values};
 pub use opened::opened_by;
 pub use programs::{PATH, Programs, is_program};
-pub use secrets::{Candidates, SEPARATOR, has_secret, secret_places, secrets_of, secrets_of_command};
+pub use secrets::{
+    Candidates, SEPARATOR, has_secret, secret_places, secrets_of, secrets_of_command, secrets_of_output,
+};

@@ -142,15 +142,19 @@ impl Reader<'_> {
                 .note(format!("keys without effect: {}", Vec::from_iter(self.without_effect).join(", ")));
         }
         check_variables(self.reading, project)?;
-        let masked =
-            candidates::with_cluster(self.reading.candidates.take(), &services, &test, self.images.keys())
-                .into_secrets();
-        check_set(self.flags, &masked)?;
-        let is_secret = |name: &str, value: &str| masked.masked(value) != value || has_secret(name, value);
         let is_used =
             |name: &String| self.reading.secrets.borrow().contains(std::path::Path::new(&format!("${name}")));
         let of_shell = self.reading.process.iter().filter(|(name, _)| is_used(name));
-        let has_outer_secret = of_shell.chain(&self.reading.set).any(|(name, value)| is_secret(name, value));
+        let outer =
+            of_shell.chain(&self.reading.set).map(|(name, value)| (name.clone(), value.clone())).collect();
+
+        let mut candidates =
+            candidates::with_cluster(self.reading.candidates.take(), &services, &test, self.images.keys());
+        candidates.add_outer(&[], &outer);
+        let masked = candidates.into_secrets();
+        check_set(self.flags, &masked)?;
+        let is_secret = |name: &str, value: &str| masked.masked(value) != value || has_secret(name, value);
+        let has_outer_secret = outer.iter().any(|(name, value)| is_secret(name, value));
         test.known = test.known.iter().map(|pattern| extension::known::masked(pattern, &masked)).collect();
         let Programs { readable, mut inputs, .. } = self.programs;
         inputs.extend(self.reading.inputs.take());

@@ -15,7 +15,9 @@ use sim_runtime::secrets::Secrets;
 use sim_runtime::shell;
 
 use super::variables;
-use faultrun_common::{Environment, SEPARATOR, Words, secret_places, secrets_of, secrets_of_command};
+use faultrun_common::{
+    Environment, SEPARATOR, Words, secret_places, secrets_of, secrets_of_command, secrets_of_output,
+};
 
 const PREFIX: &str = "FAULTRUN_SECRET_";
 
@@ -45,7 +47,7 @@ pub(super) fn take_variables(words: &mut Words, shell: &Environment) -> Vec<Stri
 
 /// Puts numbered placeholders in place of all other secrets.
 pub(super) fn take_others(words: &mut Words, shell: &Environment) {
-    let secrets = secrets_of_command(words, shell, &[]);
+    let secrets = secrets_of_command(words, shell);
     let command = words.join(&SEPARATOR.to_string());
     let take = |value: &str| {
         let mut taken = taken();
@@ -115,5 +117,5 @@ pub(super) fn secrets_of_step(words: &[String], environment: &Environment) -> Se
     let is_used = |value: &&String| words.iter().any(|word| word.contains(*value));
     let mut values = Vec::from_iter(taken().values().filter(is_used).cloned());
     values.extend(variables::possible_passwords(environment).cloned());
-    secrets_of_command(words, environment, &values)
+    secrets_of_output(words, environment, &values)
 }

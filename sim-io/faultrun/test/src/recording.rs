@@ -90,7 +90,7 @@ impl Recording {
         }
         let entries = fs::read_dir(&folder).map_err(unreadable)?.flatten();
         let names = entries.filter(|entry| !is_own(&entry.path()));
-        let masked = |error: String| secrets_of_command(words, &shell, &[]).masked(&error).into_owned();
+        let masked = |error: String| secrets_of_command(words, &shell).masked(&error).into_owned();
         let program = find_program(&words[0], &folder, &shell).map_err(masked)?;
         let go_build = program.parent().filter(|_| is_of_go_test(&program)).map(Path::to_owned);
         if let Some(real) = &go_build {

@@ -56,6 +56,14 @@ x-faultrun: {faults: [kill], known: []}";
 }
 
 #[test]
+fn a_common_password_of_the_shell_is_masked_as_one() {
+    let project = Project::new("services: {app: {command: sh /cluster/app.sh $DB_PASS}}")
+        .with("app.sh", "echo \"admin opens pg://ann:$1@db\"; exec sleep 99999");
+    let logs: Ended = project.command("logs 1").env("DB_PASS", "admin").output().unwrap().into();
+    assert!(logs.stdout.contains("admin opens pg://ann***db"), "{logs:?}");
+}
+
+#[test]
 fn the_answers_of_a_client_are_masked() {
     let keys = "workload: set, environment: [DB_PASSWORD]";
     let answer = r#"echo "log $DB_PASSWORD"; echo "{\"type\":\"$DB_PASSWORD\"}""#;

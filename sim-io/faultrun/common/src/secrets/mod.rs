@@ -7,7 +7,7 @@
 mod rules;
 mod commands;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -29,6 +29,10 @@ use crate::command::Environment;
 const COMMON_WORDS: &str =
     "true false none null password pass secret token admin root user guest test example default";
 
+/// How programs print a password beside its name.
+const PASSWORD_NAMES: [&str; 7] = ["password", "Password", "PASSWORD", "passwd", "pwd", "secret", "token"];
+const ASSIGNMENTS: [&str; 10] = ["=", "='", "=\"", " = ", ": ", ": '", ": \"", "': '", "\": \"", "\":\""];
+
 /// Docker's limit for a secret is half of this.
 const MAX_FILE_BYTES: u64 = 1 << 20;
 
@@ -38,6 +42,8 @@ pub struct Candidates {
     secret: BTreeSet<String>,
     /// Names of services, images, users and databases. Projects for development reuse them as passwords.
     public: BTreeSet<String>,
+    /// Those from a shell or a command line, each with the variables that have it.
+    outer: BTreeMap<String, Vec<String>>,
     /// Each is read once, however many services have it.
     files: BTreeSet<PathBuf>,
 }
@@ -141,31 +147,54 @@ impl Candidates {
         self.secret.extend(text.lines().map(|line| line.trim().to_owned()));
     }
 
-    /// Leaves out the harmless ones, and adds the encoded forms of the others.
+    /// Notes the secrets that come from outside the project's files. Even an ordinary one is masked where a text marks it as a password.
+    pub fn add_outer(&mut self, words: &[String], environment: &Environment) {
+        for text in candidates_of(words, environment).secret.into_iter().filter(|text| !text.is_empty()) {
+            let variables = environment.iter().filter(|(_, value)| **value == text);
+            let names = Vec::from_iter(variables.map(|(name, _)| name.clone()));
+            self.outer.entry(text).or_default().extend(names);
+        }
+    }
+
+    /// Leaves out the ordinary ones, and adds the encoded forms of the others.
     pub fn into_secrets(self) -> Secrets {
-        let is_harmless = |text: &str| {
-            let is_small_number = text.parse::<u16>().is_ok();
-            let is_public = self.public.contains(text) && !looks_random(text);
-            text.len() < 4 || is_small_number || is_public || is_in(COMMON_WORDS, &text.to_lowercase())
-        };
-        Secrets::new(
-            self.secret.iter().filter(|text| !is_harmless(text)).flat_map(|text| spellings(text)).collect(),
-        )
+        let distinct = self.secret.iter().filter(|text| !self.is_ordinary(text));
+        let ordinary = self.outer.iter().filter(|(text, _)| self.is_ordinary(text));
+        let marked = ordinary.flat_map(|(text, variables)| marked_spellings(text, variables));
+        Secrets::new(distinct.flat_map(|text| spellings(text)).chain(marked).collect())
+    }
+
+    /// Whether a text also occurs where it is no secret. Masks in those places would ruin the output, and give the text away.
+    fn is_ordinary(&self, text: &str) -> bool {
+        let is_small_number = text.parse::<u16>().is_ok();
+        let is_public = self.public.contains(text) && !looks_random(text);
+        text.len() < 4 || is_small_number || is_public || is_in(COMMON_WORDS, &text.to_lowercase())
     }
 }
 
 /// The secrets among the variables of a shell.
 pub fn secrets_of(environment: &Environment) -> Secrets {
-    secrets_of_command(&[], environment, &[])
+    secrets_of_command(&[], environment)
 }
 
-/// The secrets in the `words` and the `environment` of a command, and `others`.
-pub fn secrets_of_command(words: &[String], environment: &Environment, others: &[String]) -> Secrets {
+/// The secrets in the `words` and the `environment` of a command.
+pub fn secrets_of_command(words: &[String], environment: &Environment) -> Secrets {
+    candidates_of(words, environment).into_secrets()
+}
+
+/// The same and `others`, for the output of that command.
+pub fn secrets_of_output(words: &[String], environment: &Environment, others: &[String]) -> Secrets {
+    let mut candidates = candidates_of(words, environment);
+    others.iter().for_each(|secret| candidates.add_lines(secret));
+    candidates.add_outer(words, environment);
+    candidates.into_secrets()
+}
+
+fn candidates_of(words: &[String], environment: &Environment) -> Candidates {
     let mut candidates = Candidates::default();
     candidates.add_command(words);
     environment.iter().for_each(|(name, value)| candidates.add_variable(name, value));
-    others.iter().for_each(|secret| candidates.add_lines(secret));
-    candidates.into_secrets()
+    candidates
 }
 
 /// Whether a variable is or contains a secret. That may be one which output keeps, such as `admin`.
@@ -196,6 +225,13 @@ fn spellings(secret: &str) -> Vec<String> {
         all.extend(groups.iter().map(|bytes| alphabet.encode(bytes)).filter(|text| text.len() >= 8));
     }
     all
+}
+
+/// `secret` with the surroundings that show it to be a password, such as the name of one of its `variables`.
+fn marked_spellings(secret: &str, variables: &[String]) -> Vec<String> {
+    let names = variables.iter().map(String::as_str).chain(PASSWORD_NAMES);
+    let assigned = names.flat_map(|name| ASSIGNMENTS.map(|assignment| format!("{name}{assignment}{secret}")));
+    assigned.chain([format!(":{secret}@"), format!("--password {secret}")]).collect()
 }
 
 #[cfg(test)]

@@ -55,6 +55,18 @@ fn only_harmless_variables_are_stored() {
 }
 
 #[test]
+fn a_short_or_common_password_is_not_stored_as_one() {
+    let check =
+        "echo 1..1; echo not ok 1 - admin connects; echo \"# pg://ann:$DB_PASS@db, DB_PASS=$DB_PASS\"; false";
+    for password in ["q7z", "admin"] {
+        let project = Project::empty().with("check", check);
+        shell(&project, &format!("DB_PASS={password} {TEST} sh check")).expect(1, &["admin connects", "***"]);
+        let found = shell(&project, &format!("grep -rlE '(ann:|PASS=){password}' ."));
+        assert_eq!((found.status, &*found.stdout), (1, ""));
+    }
+}
+
+#[test]
 fn flags_are_stored_without_their_secrets() {
     let project = printing();
     let campaign = format!(

@@ -18,6 +18,8 @@ pub struct StartedProgram {
     pub parent: Option<usize>,
     /// The status of its process as a shell reports it. `None` while that runs.
     pub status: Option<u8>,
+    /// The last bytes of its standard output and error, wherever those have led. Empty for the first program.
+    pub printed: Vec<u8>,
 }
 
 /// The programs of a command, in the order of their starts.

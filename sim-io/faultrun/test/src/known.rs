@@ -10,7 +10,7 @@ use sim_cli::internal::files::read_text;
 
 use super::recording::Recording;
 use crate::names;
-use faultrun_common::test_output::has_stopped_early;
+use faultrun_common::test_output::{has_stopped_early, has_unplanned_failure};
 
 /// The patterns in the nearest file, from the folder of the command up to the top of its repository.
 pub(super) fn patterns(recording: &Recording) -> Result<Vec<String>, String> {
@@ -31,7 +31,7 @@ pub(super) fn patterns(recording: &Recording) -> Result<Vec<String>, String> {
     Ok(Vec::new())
 }
 
-/// Whether the runner has left out tests, because one has failed. A known failure would then hide those.
+/// Whether the runner may have left out tests, because one has failed. A known failure would then hide those.
 pub(super) fn has_stopped_at_failure(words: &[String], lines: &[&str]) -> bool {
     const FLAGS: &str = "failfast test.failfast fail-fast bail max-failures gtest_fail_fast stop-on-failure stop-on-error stop-on-defect";
     const SHORT_FLAGS: [(&str, &str); 4] =
@@ -56,5 +56,6 @@ pub(super) fn has_stopped_at_failure(words: &[String], lines: &[&str]) -> bool {
     let goes_on_to_targets = prints("error: ", " target failed") || prints("error: ", " targets failed");
     let is_of_cargo = prints("error: test failed", "") && !goes_on_to_targets;
     let has_flag = has_short_flag || words.iter().any(is_flag);
-    has_flag || is_of_nextest || is_of_pytest || is_of_cargo || has_stopped_early(lines)
+    let lacks_end = has_stopped_early(lines) || has_unplanned_failure(lines);
+    has_flag || is_of_nextest || is_of_pytest || is_of_cargo || lacks_end
 }

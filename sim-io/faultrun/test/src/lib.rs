@@ -26,6 +26,7 @@
 //! | `roster` | the tests that the runs of a search have named, and the programs that they have started |
 //! | `verdict` | the failures that an exit and its output show |
 //! | `statement` | the text at a line of the user's code |
+//! | `helpers` | the calls of a helper that a known failure cannot tell apart |
 //! | `signature` | how a file of known failures names the failure of a test |
 //! | `known` | the failures that a project has accepted |
 //! | `shell_code` | the commands in the text of a shell script |
@@ -67,6 +68,7 @@ mod nextest;
 mod roster;
 mod verdict;
 mod statement;
+mod helpers;
 mod signature;
 mod known;
 mod shell_code;

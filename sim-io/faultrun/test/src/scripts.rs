@@ -2,7 +2,7 @@
 //! another command has failed too, or the script has left out its later commands.
 //!
 //! A *runner* is a program that has printed a failed test itself. Its own children may fail. Each program above a runner is a
-//! *script*, and two rules apply to it:
+//! *script*. So is a program that only repeats what a descendant has printed, as a build tool does. Two rules apply to a script:
 //!
 //! 1. Each other command of it that has failed is a failure of the run, unless the script expects that.
 //! 2. It may have left out commands, unless it is certain that it had none left. That a script starts a further program proves nothing,
@@ -29,9 +29,9 @@ use sim_runtime::words::escaped;
 use super::shell_code::ShellCode;
 use super::verdict::Verdict;
 use super::view::View;
-use super::waiting::KEPT_LINES;
+use super::waiting::{KEPT_LINES, plain_line};
 use faultrun_common::signals::signal_of;
-use faultrun_common::test_output::pipelines::{ORDERLY_SIGNALS, QUERIES, SHELLS};
+use faultrun_common::test_output::pipelines::{COPIERS, ORDERLY_SIGNALS, QUERIES, SHELLS};
 use faultrun_common::test_output::runners::{failed_tests, has_failed_summary};
 
 const CHECK: &str = "all commands run";
@@ -40,10 +40,29 @@ const CHECK: &str = "all commands run";
 const WRAPPERS: [&str; 12] =
     ["timeout", "time", "flock", "setsid", "xvfb-run", "uv", "uvx", "npx", "cross-env", "c8", "nyc", "cargo"];
 /// These are runners even if their children print the results, or if a script captures their output.
-const RUNNERS: [&str; 8] = ["pytest", "unittest", "jest", "vitest", "mocha", "go", "cargo-nextest", "bats"];
+const RUNNERS: [&str; 11] = [
+    "pytest",
+    "unittest",
+    "jest",
+    "vitest",
+    "mocha",
+    "playwright",
+    "go",
+    "cargo-nextest",
+    "bats",
+    "ctest",
+    "prove",
+];
 /// Scripts that can print the output of their commands themselves, and would then look like runners.
 const TASK_RUNNERS: [&str; 9] =
     ["make", "gmake", "ninja", "tox", "nox", "pnpm", "yarn", "turbo", "npm-run-all"];
+/// Besides the [`COPIERS`], a script prints its own results through these.
+const PRINTERS: [&str; 6] = ["echo", "printf", "grep", "awk", "sort", "uniq"];
+
+/// The main classes of build tools. Their tests report to them in private protocols, or run within them.
+const MAVEN: [&str; 2] =
+    ["org.codehaus.plexus.classworlds.launcher.Launcher", "org.apache.maven.wrapper.MavenWrapperMain"];
+const GRADLE: [&str; 2] = ["org.gradle.", "gradle-"];
 
 /// The programs of one process of the command, and the lines that each has printed.
 #[derive(Default)]
@@ -91,8 +110,8 @@ impl Programs {
             program.parent.into_iter().for_each(|parent| children[parent].push(index));
         }
         let reporters = self.reporters(lines);
-        let mut search =
-            Search { programs: &programs, children, reporters, runners: BTreeSet::new(), view, secrets };
+        let runners = BTreeSet::new();
+        let mut search = Search { programs: &programs, children, reporters, runners, lines, view, secrets };
         search.runners = search.reporters.iter().map(|index| search.runner_behind(*index)).collect();
         search.judge(0, &mut hidden);
         hidden
@@ -115,6 +134,7 @@ struct Search<'a> {
     children: Vec<Vec<usize>>,
     reporters: BTreeSet<usize>,
     runners: BTreeSet<usize>,
+    lines: &'a [&'a str],
     view: &'a View,
     secrets: &'a Secrets,
 }
@@ -171,6 +191,7 @@ impl Search<'_> {
 
         let has_started_all = match &code {
             Some(code) => code.program_count() == Some(self.children[index].len()),
+            None if is_maven(program) => has_tested_all_modules(program, self.lines),
             None => tool(program) == "npm" && self.has_only_one_script(program),
         };
         // Behind a copier, this script may itself be the runner.
@@ -195,7 +216,38 @@ impl Search<'_> {
 
         let is_script =
             is_replaced || has_other_runner || captures_runner || TASK_RUNNERS.contains(&tool(program));
-        !is_script && self.runners.contains(&index) || RUNNERS.contains(&tool(program))
+        let is_of_node = word_name(program, 0) == "node" && program.words.iter().any(|word| word == "--test");
+        let is_known = is_of_node || RUNNERS.contains(&tool(program));
+        is_known || !is_script && self.runners.contains(&index) && !self.repeats_results(index)
+    }
+
+    /// Whether the results that it has printed are those of other programs.
+    fn repeats_results(&self, index: usize) -> bool {
+        let program = &self.programs[index];
+        if is_maven(program) || is_gradle(program) {
+            return true;
+        }
+
+        // The child of a test may run other tests, which are meant to fail.
+        let names = BTreeSet::from_iter(failed_tests(self.lines).into_iter().map(|test| test.name));
+        let is_source = |other: &StartedProgram| {
+            // A harness that isolates its tests starts itself again for each.
+            let is_for_one_test = other.words.first() == program.words.first()
+                && other.words.iter().any(|word| names.contains(word));
+            let is_printer = COPIERS.contains(&tool(other)) || PRINTERS.contains(&tool(other));
+            !is_for_one_test && !is_printer && has_printed_failure(other, &names)
+        };
+        self.descendants(index).into_iter().any(|other| is_source(&self.programs[other]))
+    }
+
+    fn descendants(&self, index: usize) -> Vec<usize> {
+        let mut all = self.children[index].clone();
+        let mut next = 0;
+        while let Some(parent) = all.get(next) {
+            all.extend(&self.children[*parent]);
+            next += 1;
+        }
+        all
     }
 
     /// Whether it is one of the `targets`, or an ancestor of one.
@@ -286,6 +338,36 @@ impl Search<'_> {
         details.signature = Some(shape.clone());
         Verdict { category: Category::Invariant, property: "exit", shape, details }
     }
+}
+
+/// Whether `program` has reported the failure of a test with one of the `names`.
+fn has_printed_failure(program: &StartedProgram, names: &BTreeSet<String>) -> bool {
+    let lines = Vec::from_iter(String::from_utf8_lossy(&program.printed).lines().filter_map(plain_line));
+    let lines = Vec::from_iter(lines.iter().map(String::as_str));
+    failed_tests(&lines).iter().any(|test| names.contains(&test.name))
+}
+
+fn is_maven(program: &StartedProgram) -> bool {
+    program.words.iter().any(|word| MAVEN.contains(&word.as_str()))
+}
+
+fn is_gradle(program: &StartedProgram) -> bool {
+    let is_of_gradle = |word: &String| GRADLE.iter().any(|start| file_name(word).starts_with(start));
+    word_name(program, 0) == "java" && program.words.iter().any(is_of_gradle)
+}
+
+/// After a failed test, Maven leaves out its later phases and goals, and the modules that it lists as skipped.
+fn has_tested_all_modules(maven: &StartedProgram, lines: &[&str]) -> bool {
+    const LATER_PHASES: [&str; 6] = ["package", "integration-test", "verify", "install", "deploy", "site"];
+
+    let mut arguments = maven.words.iter().skip_while(|word| !MAVEN.contains(&word.as_str()));
+    let is_goal = |word: &str| !word.starts_with(['-', ':']) && word.contains(':');
+    let has_later_step = arguments.any(|word| LATER_PHASES.contains(&word.as_str()) || is_goal(word));
+
+    // With `--quiet`, it prints no list.
+    let has_summary = lines.contains(&"[INFO] BUILD FAILURE");
+    let has_skipped = lines.iter().any(|line| line.starts_with("[INFO] ") && line.ends_with(" SKIPPED"));
+    has_summary && !has_skipped && !has_later_step
 }
 
 fn file_name(word: &str) -> &str {

@@ -10,6 +10,7 @@
 //! Invariants: each way in which a test has failed has a verdict with a signature of its own; no signature has a folder of this
 //! machine; the patterns that earlier releases have offered keep matching.
 
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -18,6 +19,7 @@ use sim_runtime::status;
 use sim_runtime::words::{escaped, without_numbers};
 
 use super::checkout::{moved, root_of};
+use super::helpers;
 use super::statement::{Statement, beginning, statement_at, statement_or_number};
 use super::verdict::{ENDLESS_TEST, TEST, Verdict, with_reason};
 use crate::own_line::OwnLine;
@@ -35,6 +37,8 @@ pub(super) struct Signer<'a> {
     pub(super) secrets: &'a Secrets,
     /// The patterns of known failures.
     pub(super) known: &'a [String],
+    /// A helper with a known failure, which may have come from another call than the accepted one.
+    pub(super) unclear_helper: OnceCell<String>,
 }
 
 impl Signer<'_> {
@@ -80,8 +84,28 @@ impl Signer<'_> {
 
         let is_known = |signature: &str| self.known.iter().any(|pattern| signature.contains(pattern));
         let needs_former = former != signature && is_known(&former) && !is_known(&signature);
-        verdict.details.signature = Some(if needs_former { former } else { signature });
+        let signature = if needs_former { former } else { signature };
+
+        if let Some(helper) = self.helper_with_alike_calls(&verdict.shape, report, &signature) {
+            self.unclear_helper.get_or_init(|| helper);
+        }
+        verdict.details.signature = Some(signature);
         verdict
+    }
+
+    fn helper_with_alike_calls(&self, name: &str, report: &Report<'_>, signature: &str) -> Option<String> {
+        let patterns =
+            Vec::from_iter(self.known.iter().map(String::as_str).filter(|it| signature.contains(it)));
+        let any_failure = self.finished(&format!("the test `{}` fails", self.within_project(name)));
+        let accepts_any = patterns.iter().any(|pattern| any_failure.contains(pattern));
+        if patterns.is_empty() || accepts_any || !report.callers.is_empty() {
+            return None;
+        }
+
+        let reason = report.reason.join("\n");
+        let place = OwnLine::find(&reason)?;
+        let statement = statement_at(place, self.folder).filter(|it| is_of_tests(place, it))?;
+        status::unwatched(|| helpers::with_alike_calls(name, place, &statement.text, self.folder, &patterns))
     }
 
     fn signature(&self, name: &str, report: &Report<'_>) -> String {
@@ -197,9 +221,12 @@ fn is_in_helper(test: &str, line: OwnLine<'_>, statement: &Statement) -> bool {
         words.find(|word| ["fn", "func"].contains(word)).and_then(|_| words.find(|it| !it.is_empty()));
 
     let is_test = |function| test.split(|letter| !is_of_name(letter)).any(|part| part == function);
-    // The program's own assertions are reached from many places, and their values differ between seeds.
-    let is_of_tests = line.file.contains("test") || statement.is_beside_tests;
-    is_of_tests && function.is_some_and(|function| !is_test(function))
+    is_of_tests(line, statement) && function.is_some_and(|function| !is_test(function))
+}
+
+/// The program's own assertions are reached from many places, and their values differ between seeds.
+fn is_of_tests(line: OwnLine<'_>, statement: &Statement) -> bool {
+    line.file.contains("test") || statement.is_beside_tests
 }
 
 /// The words and numbers of `message`, without its `place`.

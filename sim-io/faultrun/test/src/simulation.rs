@@ -1,5 +1,6 @@
 //! A run of the command, and its verdict.
 
+use std::cell::OnceCell;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -32,7 +33,7 @@ use super::suite::{Suite, Survey, spares_lone_threads};
 use super::tokio_tasks::{TaskOrder, TokioUse};
 use super::verdict::{ENDLESS_TEST, TEST, Verdict, of_error, of_test, of_unread_failures};
 use super::waiting::{LONGEST_RUN, NODE, Output, Unfinished, Watched, wait_for};
-use super::{busy, captured, known, roster, rust_tests, unjudged, view};
+use super::{busy, captured, helpers, known, roster, rust_tests, unjudged, view};
 use crate::names;
 use faultrun_common::devices::{usual_disk, usual_network};
 use faultrun_common::test_output::TestTotals;
@@ -84,6 +85,8 @@ struct Progress {
     has_unknown_rest: bool,
     /// A script that may have left out commands after a failed test.
     stopped_script: Option<String>,
+    /// See [`Signer::unclear_helper`].
+    unclear_helper: Option<String>,
     pipelines: Pipelines,
     /// A debugger still finds the processes of a command that does not end.
     endless: Option<Process>,
@@ -197,6 +200,7 @@ impl TestCommand {
             of_excused_steps,
             has_unknown_rest,
             stopped_script,
+            unclear_helper,
             pipelines,
             endless: _endless,
         } = progress;
@@ -211,6 +215,9 @@ impl TestCommand {
         }
         if !self.known.is_empty() {
             scripts::report(stopped_script, &world);
+        }
+        if let Some(helper) = unclear_helper {
+            helpers::report(&helper, &world);
         }
         if verdicts.is_empty() {
             if is_own_run {
@@ -428,9 +435,11 @@ impl TestCommand {
             folder: &step.folder,
             secrets: &self.secrets,
             known: &self.known,
+            unclear_helper: OnceCell::new(),
         };
         let signed = verdicts.into_iter().map(with_details).flat_map(|verdict| signer.sign(verdict));
         let verdicts = Vec::from_iter(signed.chain(unread).chain(of_other_commands));
+        progress.unclear_helper = progress.unclear_helper.take().or(signer.unclear_helper.into_inner());
 
         // A test that has failed beside a hung one has run again.
         let is_repeated = |earlier: &Verdict| {

@@ -3,7 +3,7 @@
 //! A signature has that text in place of the number of the line, which any edit above it would change.
 
 use std::fs;
-use std::path::{Component, Path};
+use std::path::{Component, Path, PathBuf};
 
 use sim_runtime::status;
 
@@ -54,7 +54,7 @@ pub(super) fn statement_or_number(line: OwnLine<'_>, text: &str, folder: &Path) 
     })
 }
 
-fn read(line: OwnLine<'_>, folder: &Path) -> Option<Statement> {
+pub(super) fn source_of(line: OwnLine<'_>, folder: &Path) -> Option<PathBuf> {
     // The output of the command chooses this file, so it must not lead out of the project.
     let file = Path::new(line.file);
     let file = file.strip_prefix(folder).unwrap_or(file);
@@ -64,8 +64,11 @@ fn read(line: OwnLine<'_>, folder: &Path) -> Option<Statement> {
 
     // cargo's paths begin at the root of the workspace.
     let root = folder.ancestors().find(|above| above.join("Cargo.lock").is_file());
-    let path = root.into_iter().chain([folder]).map(|it| it.join(file)).find(|path| path.is_file())?;
-    let source = fs::read_to_string(path).ok()?;
+    root.into_iter().chain([folder]).map(|it| it.join(file)).find(|path| path.is_file())
+}
+
+fn read(line: OwnLine<'_>, folder: &Path) -> Option<Statement> {
+    let source = fs::read_to_string(source_of(line, folder)?).ok()?;
 
     let lines = Vec::from_iter(source.lines().map(str::trim));
     let index = line.number.checked_sub(1).filter(|index| *index < lines.len())?;

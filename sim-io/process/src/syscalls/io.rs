@@ -14,7 +14,7 @@ pub(super) async fn read(ctx: &Context, fd: Fd, to: Ptr<u8>, len: usize) -> Resu
 }
 
 pub(super) async fn write(ctx: &Context, fd: Fd, from: Ptr<u8>, len: usize) -> Result<usize> {
-    write_from(ctx, &*ctx.file(fd)?, &mut Transfer::single(ctx.memory, from, len)?).await
+    write_to(ctx, fd, &*ctx.file(fd)?, Transfer::single(ctx.memory, from, len)?).await
 }
 
 pub(super) async fn pread(ctx: &Context, fd: Fd, to: Ptr<u8>, len: usize, offset: i64) -> Result<usize> {
@@ -56,7 +56,7 @@ pub(super) async fn writev(
         return require(file.is_writable(), libc::EBADF).map(|()| 0);
     }
     transfer.flags = as_open_flags("pwritev2", flags)?;
-    write_from(ctx, &file, &mut transfer).await
+    write_to(ctx, fd, &file, transfer).await
 }
 
 pub(super) async fn preadv2(
@@ -112,6 +112,15 @@ pub(super) async fn write_from(ctx: &Context, file: &OpenFile, transfer: &mut Tr
         _ => {}
     }
     conclude(ctx, transfer, outcome)
+}
+
+/// The same for a descriptor that may be a standard stream.
+async fn write_to(ctx: &Context, Fd(number): Fd, file: &OpenFile, mut transfer: Transfer) -> Result<usize> {
+    let result = write_from(ctx, file, &mut transfer).await;
+    if matches!(number, libc::STDOUT_FILENO | libc::STDERR_FILENO) {
+        ctx.process.note_printed(transfer);
+    }
+    result
 }
 
 /// Reports errors in the order of Linux.

@@ -10,7 +10,7 @@ pub mod runners;
 mod success;
 mod totals;
 
-pub use early_end::has_stopped_early;
+pub use early_end::{has_stopped_early, has_unplanned_failure};
 pub use failed_totals::has_unread_failures;
 pub use success::{Success, why_empty};
 pub use totals::TestTotals;

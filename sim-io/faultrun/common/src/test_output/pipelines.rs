@@ -22,7 +22,7 @@ use crate::signals::{crash_signal, signal_of};
 /// The names of shells.
 pub const SHELLS: [&str; 7] = ["sh", "dash", "bash", "ash", "zsh", "ksh", "busybox"];
 /// These pass their input on, and judge nothing.
-const COPIERS: [&str; 7] = ["tee", "cat", "tail", "head", "sed", "cut", "tr"];
+pub const COPIERS: [&str; 7] = ["tee", "cat", "tail", "head", "sed", "cut", "tr"];
 /// The status of these is an answer, or says that a file is missing.
 pub const QUERIES: [&str; 7] = ["grep", "diff", "cmp", "ls", "find", "git", "pgrep"];
 /// With these, a script ends a server, and a reader its writer.

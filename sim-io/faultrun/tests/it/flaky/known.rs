@@ -251,6 +251,40 @@ fn a_known_check_hides_no_other_without_a_stack() {
 }
 
 #[test]
+fn a_known_failure_in_a_helper_with_alike_calls_is_no_pass() {
+    let output = "running 1 test\nthread 'gets' panicked at unit.rs:2:1:\nfailed\n left: 0\n right: 1\ntest gets ... FAILED\n";
+    let search = |project: &Project| shell(project, "faultrun test --seeds 1 sh check");
+    let with_calls = |calls: &str| {
+        let source = format!(
+            "fn check(got: u8, want: u8) {{\nassert_eq!(got, want);\n}}\n#[test]\nfn gets() {{\n{calls}\n}}"
+        );
+        failing(output).with("unit.rs", &source)
+    };
+    let known = offered(&search(&with_calls("check(a(), 1);")).expect(1, &[]));
+
+    for calls in ["check(a(), 1);", "check(a(), 1);\ncheck(b(), 2);"] {
+        search(&with_calls(calls).with(FILE, &known)).expect(0, &[]);
+    }
+    for calls in ["check(get(1), 1);\ncheck(get(2), 1);", "check(a(), 1);\ncheck(b(), c());"] {
+        search(&with_calls(calls).with(FILE, &known))
+            .expect(3, &["another call of that helper", "#[track_caller]"]);
+        search(&with_calls(calls).with(FILE, "the test `gets` fails")).expect(0, &[]);
+    }
+}
+
+#[test]
+fn a_known_failure_of_tap_needs_a_plan() {
+    let search = |tap: &str| {
+        let project = failing(&format!("ok 1 - steady\nnot ok 2 - broken\n{tap}"));
+        shell(&project.with(FILE, "the test `broken` fails"), "faultrun test --seeds 1 sh check")
+    };
+    search("1..2\n").expect(0, &[]);
+    for rest in ["", "Bail out!\n1..2\n", "1..2\nok 1 - of another script\n"] {
+        search(rest).expect(3, &["cut 1 of 1"]);
+    }
+}
+
+#[test]
 fn a_known_failure_explains_only_itself() {
     let search = |output: &str| {
         shell(&failing(output).with(FILE, "the test `t.py::old` fails"), "faultrun test --seeds 1 sh check")
@@ -316,6 +350,7 @@ fn a_script_that_may_have_stopped_at_a_known_failure_is_no_pass() {
         "for it in old good; do ./$it || exit; done",
         "timeout 9 sh -c './old && ./good'",
         "./old > log && ./good; rc=$?; cat log; exit $rc",
+        "out=$(./old) && ./good; echo \"$out\"; exit 1",
         "cp old pytest; out=$(./pytest && ./good); echo \"$out\"; exit 1",
     ] {
         run_script(&project, script).expect(3, &["may have left out commands", accepted]);
@@ -340,4 +375,45 @@ fn a_script_that_has_run_all_its_commands_passes_with_a_known_failure() {
     ] {
         run_script(&project, script).expect(0, &["known: broken"]);
     }
+}
+
+#[needs(python3)]
+#[test]
+fn a_program_that_repeats_the_results_of_its_child_is_a_script() {
+    let driver = "import subprocess, sys
+for step in ['./old', './good']:
+    ended = subprocess.run(step, capture_output=True, text=True)
+    print(ended.stdout)
+    if ended.returncode: sys.exit(1)";
+    let project = with_commands().with("driver.py", driver);
+    run_script(&project, "exec python3 driver.py").expect(3, &["may have left out commands"]);
+
+    // This one is a runner, whose test has a child with other results.
+    let runner = "import subprocess, sys
+subprocess.run('echo not ok 1 - inner; exit 1', shell=True, capture_output=True)
+print('1..2\\nok 1 - steady\\nnot ok 2 - broken')
+sys.exit(1)";
+    run_script(&project.with("runner.py", runner), "exec python3 runner.py").expect(0, &["known: broken"]);
+}
+
+/// Maven needs plugins from the internet, so a program of C stands for it.
+#[test]
+fn maven_must_have_skipped_no_module_and_no_phase() {
+    let search = |goal: &str, state: &str| {
+        let output = format!(
+            "[ERROR] shop.PoolTest.gets -- Time elapsed: 0.1 s <<< FAILURE!\njava.lang.AssertionError: wrong\n\
+             [ERROR] Tests run: 2, Failures: 1, Errors: 0, Skipped: 0\n[INFO] web ...... {state}\n[INFO] BUILD FAILURE\n"
+        );
+        let project = Project::empty()
+            .with(
+                "maven.c",
+                &format!("#include <stdio.h>\nint main(void) {{ fputs({output:?}, stdout); return 1; }}"),
+            )
+            .with(FILE, "the test `shop.PoolTest.gets` fails");
+        let java = format!("./java org.codehaus.plexus.classworlds.launcher.Launcher {goal}");
+        shell(&project, &format!("cc maven.c -o java && faultrun test --seeds 1 sh -c 'exec {java}'"))
+    };
+    search("test", "SUCCESS").expect(0, &["known: "]);
+    search("test", "SKIPPED").expect(3, &["may have left out commands"]);
+    search("verify", "SUCCESS").expect(3, &["may have left out commands"]);
 }

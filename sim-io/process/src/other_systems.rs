@@ -76,7 +76,7 @@ impl Process {
     /// Has no effect.
     #[doc(hidden)]
     #[must_use]
-    pub fn watched_by(self, _watch: Option<tokio_tasks::TokioWatch>) -> Self {
+    pub fn watched_by(self, _watch: tokio_tasks::TokioWatch) -> Self {
         self
     }
 

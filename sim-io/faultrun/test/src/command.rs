@@ -23,6 +23,9 @@ use super::view::View;
 use super::{file_times, known, nextest, placeholders};
 use faultrun_common::{Environment, Words};
 
+/// The beginning of 2020, when a run starts unless its timeline has a date.
+const DATE_IF_UNKNOWN: u64 = 1_577_836_800;
+
 /// The products of the commands that this process has run. Python's caches do not depend on the variables, and have none here.
 static COMPILED: Mutex<BTreeMap<Key, Products>> = Mutex::new(BTreeMap::new());
 type Key = (PathBuf, Words, Duration, Option<Environment>);
@@ -72,10 +75,7 @@ pub(super) fn prepare(
         known: known.clone(),
     };
 
-    // A timeline of an earlier release has no date, and runs as it did then.
-    let Some(date) = recording.date.map(Duration::from_secs) else {
-        return Ok(command(vec![typed.clone()], view, Seeds::OnlyHolds { has_holds }));
-    };
+    let date = Duration::from_secs(recording.date.unwrap_or(DATE_IF_UNKNOWN));
     if !will_run {
         return Ok(command(vec![typed.clone()], view, Seeds::Varied { date, has_holds, max_delay }));
     }
@@ -115,8 +115,7 @@ pub(super) fn prepare(
     }
 
     let seeds = Seeds::Varied { date, has_holds, max_delay };
-    let harnesses =
-        Vec::from_iter(steps.iter().map(|step| Harness::of(step).filter(|_| order != TaskOrder::Unseen)));
+    let harnesses = Vec::from_iter(steps.iter().map(Harness::of));
     let with_steps =
         |steps| TestCommand { harnesses: harnesses.clone(), ..command(steps, view.clone(), seeds) };
     let may_select = order == TaskOrder::Varied && harnesses.iter().any(Option::is_some);

@@ -72,9 +72,9 @@ pub(super) struct Recording {
     /// Whether that is a documentation test of Rust, which other seeds than the first would leave out.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_about_doc_test: bool,
-    /// Without it, runs leave tokio alone.
+    /// Has no effect. It is kept so that a stored recording is written back as it was read.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(super) sees_tokio: bool,
+    sees_tokio: bool,
     /// The tests of the search that has found the failure. Without them, a run looks for them first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) suite: Option<Suite>,

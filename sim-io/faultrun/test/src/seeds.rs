@@ -23,17 +23,12 @@ pub(super) const UNDISTURBED: u64 = 1;
 
 /// Holds use up the time for delays before a test runner has reached its test. A failure without them is also easier to explain.
 const SEEDS_PER_UNHELD: u64 = 4;
-const SEEDS_PER_UNHELD_WITHOUT_DELAYS: u64 = 16;
 /// The run that builds the code has this time before the first seed starts.
 const TIME_OF_BUILD: Duration = Duration::from_secs(60);
 
 /// The seeds of one simulation. Without `has_holds`, they have neither holds nor delays.
 #[derive(Copy, Clone)]
 pub(super) enum Seeds {
-    /// For a recording without a date.
-    OnlyHolds {
-        has_holds: bool,
-    },
     /// For the run that builds the code.
     Build {
         date: Duration,
@@ -57,9 +52,6 @@ impl Seeds {
     ) {
         let seed = timeline.seed;
         let (is_held, circumstances) = match self {
-            Self::OnlyHolds { has_holds } => {
-                (has_holds && seed % SEEDS_PER_UNHELD_WITHOUT_DELAYS != UNDISTURBED, Circumstances::default())
-            }
             Self::Build { date } => (false, Circumstances::plain(date)),
             Self::Varied { date, .. } if seed == UNDISTURBED => {
                 (false, Circumstances::plain(date + TIME_OF_BUILD))

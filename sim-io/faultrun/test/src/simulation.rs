@@ -281,28 +281,25 @@ impl TestCommand {
         let mut work = 0;
         let work_of_each = self.limit_of_each_test().cost_in(&Handle::current());
         let selection = Current::of(&Handle::current()).given.borrow().selection;
-        // Timelines of earlier releases have no turn, and must keep their holds and times.
         let is_turn = matches!(selection, Some(Selection::Turn { .. }));
         let replaces_nextest = harness == Some(Harness::Libtest) && !self.executables_of_nextest.is_empty();
 
         let (flow, is_complete) = loop {
-            let watch = (self.order != TaskOrder::Unseen)
-                .then(|| TokioWatch::new(self.order == TaskOrder::Varied, self.focus, work_of_each));
-            if let Some(watch) = &watch {
-                watch.tell(output.transcript.lock().begin_process());
-                if self.survey.is_some() {
-                    watch.look_for_recurrence();
-                }
-                if spares_lone_threads(selection) || is_turn && replaces_nextest {
-                    watch.spare_lone_threads();
-                }
-                if is_turn {
-                    watch.spend_only_on_tests();
-                }
+            let watch = TokioWatch::new(self.order == TaskOrder::Varied, self.focus, work_of_each);
+            watch.tell(output.transcript.lock().begin_process());
+            if self.survey.is_some() {
+                watch.look_for_recurrence();
             }
-            let ending = self.run_process(&step, harness, watch.as_ref(), rules, output, progress).await;
-            work += watch.as_ref().map_or(0, TokioWatch::work);
-            let report = watch.map(|watch| watch.report()).unwrap_or_default();
+            if spares_lone_threads(selection) || is_turn && replaces_nextest {
+                watch.spare_lone_threads();
+            }
+            if is_turn {
+                watch.spend_only_on_tests();
+            }
+
+            let ending = self.run_process(&step, harness, &watch, rules, output, progress).await;
+            work += watch.work();
+            let report = watch.report();
             all.tests.extend(report.tests);
             all.programs.extend(report.programs);
             all.has_unnamed_test |= report.has_unnamed_test;
@@ -352,7 +349,7 @@ impl TestCommand {
         &self,
         step: &Step,
         harness: Option<Harness>,
-        watch: Option<&TokioWatch>,
+        watch: &TokioWatch,
         rules: &Arc<CopyRules>,
         output: &Rc<Output>,
         progress: &mut Progress,
@@ -361,7 +358,7 @@ impl TestCommand {
             output.end_silence();
         }
         let kept = output.clone();
-        let process = progress.pipelines.watch(self.process(step, rules)).watched_by(watch.cloned());
+        let process = progress.pipelines.watch(self.process(step, rules)).watched_by(watch.clone());
         let programs = Programs::default();
         let mut process = programs.watch(process, move |line| kept.add(line));
         let suspect = self.focus.filter(|_| self.survey.is_none());
@@ -377,8 +374,7 @@ impl TestCommand {
 
         let lines = Vec::from_iter(printed.iter().map(String::as_str));
         roster::read(&lines, &self.secrets);
-        let tokio_tasks::Report { tests: watched, with_nodes, .. } =
-            watch.map(TokioWatch::report).unwrap_or_default();
+        let tokio_tasks::Report { tests: watched, with_nodes, .. } = watch.report();
         progress.has_unknown_rest |= with_nodes.contains(&None);
         let has_ended = ended.is_ok();
         let mut of_other_commands = Vec::new();
@@ -398,15 +394,15 @@ impl TestCommand {
                     of_other_commands = hidden.failures;
                 }
                 let is_complete = harness::has_run_all_tests(&lines);
-                (of_error(&error, &lines, tests, self.earlier_focus()), Ending::Exit { is_complete })
+                (of_error(&error, &lines, tests), Ending::Exit { is_complete })
             }
             Err(Unfinished::OutOfWork) => {
-                watch.inspect(|watch| watch.conclude_examination());
+                watch.conclude_examination();
                 progress.endless = Some(process);
                 of_busy_tests(&watched, self.work_limit, &lines, progress)
             }
             Err(Unfinished::Stuck(stuck)) => {
-                watch.inspect(|watch| watch.conclude_examination());
+                watch.conclude_examination();
                 progress.endless = Some(process);
                 match stuck.of_tests.filter(|_| watched.iter().any(|test| test.is_running)) {
                     Some(why) => of_hung_tests(&watched, &why, &lines, progress),
@@ -453,11 +449,6 @@ impl TestCommand {
         transcript.verdicts.retain(|earlier| !is_repeated(earlier));
         transcript.verdicts.extend(verdicts);
         ending
-    }
-
-    /// The focus of a timeline from an earlier release. That could not read every runner, and then named the exit status.
-    fn earlier_focus(&self) -> Option<u64> {
-        self.focus.filter(|_| matches!(self.seeds, Seeds::OnlyHolds { .. }))
     }
 
     /// A failed test often leaves a thread waiting. If the runner has come to its end, that is no second failure.

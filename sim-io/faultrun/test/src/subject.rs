@@ -147,13 +147,7 @@ impl TestFlags {
         let environment = recording.restore(&mut words, &set)?;
         let typed = Step { runner: Words::new(), words, folder, environment, is_doc_tests: false };
         let Settings { faults, max_delay, keep_task_order, reads } = &self.settings;
-        let order = if !recording.sees_tokio {
-            TaskOrder::Unseen
-        } else if *keep_task_order || faults != HOLDS {
-            TaskOrder::Kept
-        } else {
-            TaskOrder::Varied
-        };
+        let order = if *keep_task_order || faults != HOLDS { TaskOrder::Kept } else { TaskOrder::Varied };
 
         NAME_OF_CODE.get_or_init(|| sim_debug::future_polled_by);
         let secrets = placeholders::secrets_of_step(&typed.words, &typed.environment);

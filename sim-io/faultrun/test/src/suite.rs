@@ -27,7 +27,7 @@ const SEEDS_PER_WHOLE_RUN: u64 = 3;
 pub(super) fn spares_lone_threads(selection: Option<Selection>) -> bool {
     match selection {
         Some(Selection::Turn { number, is_narrow }) => is_narrow || number % 2 == 1,
-        Some(Selection::Concurrent | Selection::One(_)) | None => false,
+        Some(Selection::One(_)) | None => false,
     }
 }
 
@@ -37,7 +37,6 @@ pub(super) fn spares_lone_threads(selection: Option<Selection>) -> bool {
 fn needs_nextest(selection: Selection) -> bool {
     match selection {
         Selection::Turn { number, .. } => !spares_lone_threads(Some(selection)) && number.is_multiple_of(4),
-        Selection::Concurrent => true,
         Selection::One(_) => false,
     }
 }
@@ -207,7 +206,6 @@ impl Suite {
     /// Whether a run with `selection` has tests that are not concurrent. It needs them if all others are waiting for their turns.
     pub(super) fn has_others(&self, selection: Selection) -> bool {
         match selection {
-            Selection::Concurrent => false,
             Selection::One(_) | Selection::Turn { is_narrow: false, .. } => true,
             Selection::Turn { is_narrow: true, .. } => {
                 self.targets.values().all(|target| target.names(selection, false).next().is_none())
@@ -322,7 +320,6 @@ impl Target {
     /// For one of its tests. See [`Suite::has_others`].
     fn has(&self, name: &str, selection: Selection, has_others: bool) -> bool {
         let is_wanted = match selection {
-            Selection::Concurrent => true,
             Selection::Turn { number, .. } => self.is_due(name, number),
             Selection::One(hash) => hash_name(name) == hash,
         };

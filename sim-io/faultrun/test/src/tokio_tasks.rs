@@ -15,12 +15,10 @@ use sim_runtime::words::counted;
 /// Each `block_on` of tokio can panic with this message. Unlike tokio's symbols, the message is also in a stripped executable.
 const TOKIO_MESSAGE: &str = "Cannot start a runtime from within a runtime.";
 
-/// Whether a run sees tokio in its executables, and what it does with their tasks.
+/// What a run does with the order of tokio's tasks.
 #[derive(Copy, Clone, PartialEq, Eq, Default)]
 pub(super) enum TaskOrder {
-    /// A timeline of an earlier release runs as it did then.
     #[default]
-    Unseen,
     Kept,
     Varied,
 }

@@ -3,7 +3,6 @@
 use sim_io::Category;
 use sim_process::ProcessError;
 use sim_runtime::details::{Details, UNKNOWN_CAUSE};
-use sim_runtime::rng::hash_name;
 
 use faultrun_common::status::explained;
 use faultrun_common::test_output::has_unread_failures;
@@ -25,12 +24,7 @@ pub(super) struct Verdict {
     pub(super) details: Details,
 }
 
-pub(super) fn of_error(
-    error: &ProcessError,
-    lines: &[&str],
-    tests: Vec<FailedTest<'_>>,
-    earlier_focus: Option<u64>,
-) -> Vec<Verdict> {
+pub(super) fn of_error(error: &ProcessError, lines: &[&str], tests: Vec<FailedTest<'_>>) -> Vec<Verdict> {
     let mut exit = explained(error, "add `--reads PATH`");
     if let Some(why) = &exit.start_error {
         exit.summary = format!("{why}; check its format and its interpreter");
@@ -51,8 +45,7 @@ pub(super) fn of_error(
     let has_crashed = category == Category::Crash || dump.is_some() && !tests.iter().any(has_timed_out);
     exit.printed = dump.clone().or(exit.printed);
     let details = exit.to_details(sentence.to_owned());
-    let is_focus = earlier_focus == Some(hash_name(&exit.kind()));
-    let whole = (tests.is_empty() || has_crashed || is_focus).then(|| Verdict {
+    let whole = (tests.is_empty() || has_crashed).then(|| Verdict {
         category,
         property,
         shape: exit.kind(),

@@ -59,7 +59,7 @@ pub(super) struct Stuck {
 
 /// The tests of a process with tokio.
 pub(super) struct Watched<'a> {
-    pub(super) watch: Option<&'a TokioWatch>,
+    pub(super) watch: &'a TokioWatch,
     pub(super) suite: &'a Suite,
     /// The hash of the name of a test that has failed in the timeline of this run.
     pub(super) suspect: Option<u64>,
@@ -67,7 +67,7 @@ pub(super) struct Watched<'a> {
 
 impl Watched<'_> {
     fn running(&self) -> impl Iterator<Item = Test> {
-        self.watch.into_iter().flat_map(|watch| watch.report().tests).filter(|test| test.is_running)
+        self.watch.report().tests.into_iter().filter(|test| test.is_running)
     }
 
     /// `None` unless it is known for all tests that still run.
@@ -92,7 +92,7 @@ impl Watched<'_> {
         let excess = work.checked_sub(further).and_then(|beyond_reserve| {
             beyond_reserve.checked_sub(self.usual_work()?.saturating_mul(TIMES_USUAL_WORK))
         });
-        self.watch?.skip_time(excess.is_some());
+        self.watch.skip_time(excess.is_some());
 
         let why = if silence >= LONGEST_SILENCE && !keep_working {
             format!("it still runs after {} minutes of virtual time", LONGEST_SILENCE.as_secs() / 60)
@@ -116,14 +116,10 @@ struct Moment {
 }
 
 impl Moment {
-    fn now(world: &Handle, watch: Option<&TokioWatch>) -> Self {
+    fn now(world: &Handle, watch: &TokioWatch) -> Self {
         let held: Duration = Holds::of(world).all.borrow().iter().map(|hold| hold.lasts).sum();
         let delayed: Duration = Current::of(world).delays.borrow().iter().map(|delay| delay.lasts).sum();
-        Self {
-            time: Duration::from_nanos(world.now_ns()),
-            work: watch.map_or(0, TokioWatch::work),
-            paused: held + delayed,
-        }
+        Self { time: Duration::from_nanos(world.now_ns()), work: watch.work(), paused: held + delayed }
     }
 }
 

@@ -421,8 +421,8 @@ impl Process {
     /// Lets `watch` see the tasks of tokio in the executables that the program and its descendants start.
     #[doc(hidden)]
     #[must_use]
-    pub fn watched_by(mut self, watch: Option<TokioWatch>) -> Self {
-        self.settings.tokio = watch;
+    pub fn watched_by(mut self, watch: TokioWatch) -> Self {
+        self.settings.tokio = Some(watch);
         self
     }
 

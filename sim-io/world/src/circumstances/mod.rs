@@ -59,8 +59,6 @@ pub struct Circumstances {
 /// Some of the tests of a command.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Selection {
-    /// Those that start tasks, threads or processes. Only timelines of earlier releases have it.
-    Concurrent,
     /// A seed of a search, in which slow tests take turns.
     Turn {
         /// It decides which of the slow tests run.
@@ -175,10 +173,7 @@ impl Circumstances {
             random_bytes: value(RANDOM_BYTES),
             lateness,
             max_delay: value(MAX_DELAY).map(|ns| Duration::from_nanos(ns).min(LONGEST_DELAY)),
-            selection: named(SELECTION)
-                .next_back()
-                .map(|edit| edit.key.map_or(Selection::Concurrent, Selection::One))
-                .or(turn),
+            selection: named(SELECTION).next_back().and_then(|edit| edit.key.map(Selection::One)).or(turn),
             has_late_jobs: value(LATE_JOBS).is_some_and(|bits| bits != 0),
         }
     }
@@ -206,7 +201,6 @@ impl Circumstances {
         }
 
         match self.selection {
-            Some(Selection::Concurrent) => add(SELECTION, None, Set::Bits(1)),
             Some(Selection::One(test)) => add(SELECTION, Some(test), Set::Bits(1)),
             Some(Selection::Turn { number, is_narrow }) => {
                 add(TURN, Some(number), Set::Bits(is_narrow.into()))
@@ -244,8 +238,7 @@ mod tests {
                 lateness.pinned = Some((0..seed % 2).map(|key| (key, Duration::from_millis(7))).collect());
             }
             let turn = Selection::Turn { number: seed, is_narrow: seed % 8 == 3 };
-            drawn.selection = [None, Some(Selection::Concurrent), Some(Selection::One(seed)), Some(turn)]
-                [seed as usize % 4];
+            drawn.selection = [None, None, Some(Selection::One(seed)), Some(turn)][seed as usize % 4];
             drawn.has_late_jobs = seed % 5 == 0;
 
             let mut overrides = Vec::new();

@@ -309,24 +309,6 @@ fn slow_each_freedom_fails_its_test_and_a_panic_of_the_library_comes_first() {
     }
 }
 
-#[test]
-#[ignore = "slow"]
-fn slow_a_timeline_of_an_earlier_release_keeps_the_order_of_tasks() {
-    let project = project("earlier", BROKEN);
-    let found = shell(&project, "faultrun test --fail-fast --jobs 1 -- cargo test --offline main_comes")
-        .expect(1, &[]);
-
-    let mut saved: Value = serde_json::from_str(&project.read(timeline(&found))).unwrap();
-    let arguments = saved["arguments"].as_array_mut().unwrap().iter_mut();
-    let text = arguments.skip_while(|argument| *argument != "--recording").nth(1).unwrap();
-    let mut recording: serde_json::Map<String, Value> = serde_json::from_str(text.as_str().unwrap()).unwrap();
-    assert!(recording.remove("sees_tokio").and(recording.remove("suite")).is_some());
-    *text = Value::from(recording).to_string().into();
-
-    let project = project.with("earlier.json", &saved.to_string());
-    assert_has(&shell(&project, "faultrun replay earlier.json").stdout, &["held: tests pass"]);
-}
-
 /// With another compiler or tokio than the recorded one, the run can take another course. It is then no pass either.
 #[test]
 #[ignore = "slow"]

@@ -37,7 +37,7 @@ pub fn read(path: &Path, args: &CheckHistoryArgs) -> Result<(Vec<Event>, Source)
     // The readers would report a stray character, or skip all lines.
     if let [0, ..] | [_, 0, ..] = bytes[..] {
         let expected = "expected text in UTF-8, or in UTF-16 with a byte order mark";
-        return Err(Error::Other(format!("{}:1: {expected}", name(path))));
+        return Err(Error::new(format!("{}:1: {expected}", name(path))));
     }
 
     let parse = |text: &str| {

@@ -137,8 +137,8 @@ fn value_digest(value: Option<&Value>) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use raft_async::Planted;
     use raft_async::kv::Kv;
-    use raft_async::mutant::Planted;
     use raft_async::sessions::Sessions;
     use raft_async::types::Key;
     use std::rc::Rc;

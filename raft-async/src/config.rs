@@ -1,7 +1,7 @@
 //! Configuration of a server: plain data that is part of a timeline.
 
 use crate::membership::Members;
-use crate::mutant::Planted;
+use crate::planted::Planted;
 use crate::transport::Transport;
 use crate::types::ServerId;
 use serde::{Deserialize, Serialize};

@@ -38,7 +38,7 @@
 //! | [`machine`], [`sessions`], [`kv`] | §8 | interface of the state machine, deduplication, key-value store |
 //! | [`trace`], [`moments`] | | trace records, and moments that faults can aim at |
 //! | `inputs` | | trace records of the messages that a server reads |
-//! | [`mutant`] | | planted defects, to test the oracles |
+//! | `mutant`, `planted` | | planted defects, to test the oracles |
 //!
 //! [`run`] starts a server, on a simulated node or for real (as the package `raft-kv` does), and [`Client`] talks to it:
 //!
@@ -95,6 +95,7 @@ pub mod trace;
 pub mod inputs;
 pub mod moments;
 pub mod mutant;
+mod planted;
 
 /// For operators: members, leaders, lost disks, and servers that stop.
 ///
@@ -106,7 +107,7 @@ pub use config::{Config, Limits};
 pub use halt::Halt;
 pub use kv::Kv;
 pub use machine::{Origin, StateMachine, Store};
-pub use mutant::{Mutant, Planted};
+pub use planted::Planted;
 pub use server::{ELECTION_TIMEOUT, run, run_with};
 pub use sessions::Sessions;
 pub use transport::Transport;

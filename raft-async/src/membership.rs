@@ -9,7 +9,8 @@
 //!
 //! Not here: the log that holds configurations (`entries.rs`), the steps of a change (`rules.rs`, `server/change.rs`).
 
-use crate::mutant::{Mutant, Planted};
+use crate::mutant::Mutant;
+use crate::planted::Planted;
 use crate::rules::majority;
 use crate::types::ServerId;
 use std::cmp::Reverse;

@@ -1,17 +1,12 @@
-//! Catalogue of planted defects, and the test whether one is active.
+//! Catalogue of planted defects. [`Planted`](crate::Planted) tells whether one is active.
 //!
 //! Code with a defect looks like `log_is_current || planted.has(Mutant::VoteNoLogCheck)`: the correct condition comes
 //! first. Without the cargo feature `mutants`, `has` is the constant false and compiles to nothing.
 //!
 //! Not here: the code of the defects (mostly `rules.rs`), the oracles that catch them (command `mutants`).
 
-mod planted;
-
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::str::FromStr;
-
-pub(crate) use self::planted::AsyncMutant;
-pub use self::planted::Planted;
 
 /// Groups of the catalogue.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -34,6 +29,8 @@ pub enum Part {
     Control,
     /// A defect that every run must detect.
     Canary,
+    /// Defects of async code that a retry hides.
+    Async,
 }
 
 /// One row of the registry.
@@ -49,18 +46,17 @@ pub struct Row {
     pub sentence: &'static str,
     /// An implementation that had it.
     pub seen_in: &'static str,
-    /// Oracles that should detect it, by abbreviation.
+    /// The oracles that should detect it, by abbreviation, or the checks, by name.
     pub expected: &'static [&'static str],
     /// Conditions for a visible effect.
     pub needs: &'static str,
 }
 
 macro_rules! registry {
-    ($($mutant:ident $name:ident $part:ident [$($oracle:ident)*] $sentence:literal
+    ($($mutant:ident $name:ident $part:ident [$($oracle:ident)* $($check:literal)*] $sentence:literal
        from $seen_in:literal needs $needs:literal;)*) => {
         /// A defect that can be planted in every node of a run.
-        #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-        #[serde(rename_all = "snake_case")]
+        #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
         pub enum Mutant {
             $(#[doc = $sentence] $mutant,)*
         }
@@ -71,7 +67,7 @@ macro_rules! registry {
             part: Part::$part,
             sentence: $sentence,
             seen_in: $seen_in,
-            expected: &[$(stringify!($oracle)),*],
+            expected: &[$(stringify!($oracle),)* $($check,)*],
             needs: $needs,
         }),*];
     };
@@ -343,14 +339,22 @@ registry! {
         "A reply is held for 20 ms, or a sixth of the election timeout where that is less." from "control" needs "";
     Canary canary Canary [ES]
         "Each node claims leadership of term 1 at boot." from "control" needs "";
+
+    ReadWaitsForCommand read_waits_for_command Async ["progress"]
+        "Only an applied command of a client wakes the reads that wait for the state machine."
+        from "ratis 893" needs "a read that waits for another entry, a client that does not ask again";
+    HalfReadFrame half_read_frame Async ["broken connections"]
+        "A connection reads in a select, so that something to send drops a half-read frame."
+        from "iroh 2572" needs "TCP, a frame that arrives in parts";
+    LogWriteTimeout log_write_timeout Async ["progress"]
+        "A timeout drops a slow write of the log."
+        from "async" needs "a slow disk";
+    ConnectUnderLock connect_under_lock Async ["throughput"]
+        "A lock for all peers is held while one connects."
+        from "async" needs "TCP, a follower that cannot be reached";
 }
 
 impl Mutant {
-    /// The whole catalogue, in its order.
-    pub fn rows() -> &'static [Row] {
-        ROWS
-    }
-
     /// All mutants, in the order of the catalogue.
     pub fn all() -> impl Iterator<Item = Mutant> {
         ROWS.iter().map(|row| row.mutant)
@@ -373,12 +377,23 @@ impl std::fmt::Display for Mutant {
     }
 }
 
+impl Serialize for Mutant {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.name())
+    }
+}
+
+impl<'de> Deserialize<'de> for Mutant {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
+    }
+}
+
 /// An unknown name of a mutant.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("unknown mutant `{name}`")]
 pub struct UnknownMutant {
-    /// The name.
-    pub name: String,
+    name: String,
 }
 
 impl FromStr for Mutant {
@@ -397,8 +412,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_and_serde_names_agree() {
-        for row in Mutant::rows() {
+    fn names_and_variants_agree() {
+        for row in ROWS {
             assert_eq!(row.name.parse(), Ok(row.mutant));
             assert_eq!(row.mutant.row().name, row.name);
             let camel: String =

@@ -12,7 +12,8 @@
 
 use crate::config::{Config, Limits};
 use crate::inputs;
-use crate::mutant::{Mutant, Planted};
+use crate::mutant::Mutant;
+use crate::planted::Planted;
 use crate::status::Status;
 use crate::trace::FrameRejected;
 use crate::transport::Endpoint;

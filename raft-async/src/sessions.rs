@@ -15,7 +15,8 @@
 
 use crate::codec::{Malformed, Put, Reader};
 use crate::machine::{Origin, StateMachine, Store};
-use crate::mutant::{Mutant, Planted};
+use crate::mutant::Mutant;
+use crate::planted::Planted;
 use crate::types::{ClusterTime, Command, Index, Op, OpReply, Sequence, SessionId, Term};
 use sim_runtime::time::Instant;
 use std::collections::BTreeMap;

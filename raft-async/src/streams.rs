@@ -18,7 +18,8 @@
 //! slow reader fills the sender's outbox, which then drops frames; all tasks end with the [`Streams`].
 //! Not here: the contents of frames (`wire.rs`).
 
-use crate::mutant::{AsyncMutant, Planted};
+use crate::mutant::Mutant;
+use crate::planted::Planted;
 use crate::trace::{CONNECTION_LOST, MALFORMED_FRAME};
 use crate::wire::{self, FRAME_HEADER_BYTES, MAX_FRAME_BYTES, TYPICAL_FRAME_BYTES};
 use futures::io::{AsyncReadExt, AsyncWriteExt};
@@ -101,7 +102,7 @@ struct Arrivals {
     room: Notify,
     ticks: Cell<u64>,
     planted: Planted,
-    /// [`AsyncMutant::ConnectUnderLock`]: all connections share it.
+    /// [`Mutant::ConnectUnderLock`]: all connections share it.
     peers: Option<Mutex<()>>,
 }
 
@@ -219,8 +220,7 @@ impl Streams {
         planted: Planted,
     ) -> io::Result<Self> {
         let mut streams = Self::new(servers, connect_timeout);
-        let peers =
-            if planted.has_async(AsyncMutant::ConnectUnderLock) { Some(Mutex::new(())) } else { None };
+        let peers = if planted.has(Mutant::ConnectUnderLock) { Some(Mutex::new(())) } else { None };
         streams.arrivals = Rc::new(Arrivals { planted, peers, ..Arrivals::default() });
         let listener = TcpListener::bind(own).await?;
         let (incoming, arrivals) = (streams.incoming.clone(), streams.arrivals.clone());
@@ -372,7 +372,7 @@ async fn exchange(
     // Where the system has no such option, the connection works without it.
     let _ =
         stream.set_user_timeout(Some(connect_timeout.saturating_mul(SILENT_TIMEOUTS).max(SHORTEST_SILENCE)));
-    let ended = if arrivals.planted.has_async(AsyncMutant::HalfReadFrame) {
+    let ended = if arrivals.planted.has(Mutant::HalfReadFrame) {
         Box::pin(read_until_sending(stream, peer, outbox, arrivals)).await
     } else if let Some(peers) = &arrivals.peers {
         let writing = write_after_lock(stream, outbox, peers);
@@ -397,7 +397,7 @@ fn report(error: io::ErrorKind, local: SocketAddr, peer: SocketAddr) {
     }
 }
 
-/// [`AsyncMutant::HalfReadFrame`]: one loop reads and writes.
+/// [`Mutant::HalfReadFrame`]: one loop reads and writes.
 async fn read_until_sending(
     mut stream: &TcpStream,
     from: SocketAddr,
@@ -414,13 +414,13 @@ async fn read_until_sending(
     }
 }
 
-/// [`AsyncMutant::ConnectUnderLock`]: no connection sends meanwhile.
+/// [`Mutant::ConnectUnderLock`]: no connection sends meanwhile.
 async fn connect_under_lock(to: SocketAddr, limit: Duration, peers: &Mutex<()>) -> io::Result<TcpStream> {
     let _peers = peers.lock().await;
     TcpStream::connect_timeout(to, limit).await
 }
 
-/// [`AsyncMutant::ConnectUnderLock`]: takes the lock before each write, as if to look the stream up.
+/// [`Mutant::ConnectUnderLock`]: takes the lock before each write, as if to look the stream up.
 async fn write_after_lock(mut stream: &TcpStream, outbox: &Outbox, peers: &Mutex<()>) -> io::Result<()> {
     let mut bytes = Vec::new();
     loop {

@@ -9,7 +9,7 @@
 //!
 //! Not here: contents of frames (`wire.rs`), connections (`streams.rs`).
 
-use crate::mutant::Planted;
+use crate::planted::Planted;
 use crate::streams::Streams;
 use crate::wire::MAX_FRAME_BYTES;
 use serde::{Deserialize, Serialize};

@@ -165,33 +165,18 @@ const NO_MUTANT: &str = "none";
 
 /// The values of `--mutant`, with their sentences for `--help`.
 fn mutant_values() -> impl Iterator<Item = PossibleValue> {
-    let defects = Planted::all().map(|(_, name, sentence)| PossibleValue::new(name).help(sentence));
+    let defects = Mutant::all().map(|mutant| PossibleValue::new(mutant.name()).help(mutant.row().sentence));
     defects.chain([PossibleValue::new(NO_MUTANT).help("The correct Raft")])
 }
 
-fn planted(text: &str) -> Result<Planted, String> {
-    match Planted::all().find(|(_, name, _)| *name == text) {
-        Some((planted, ..)) if cfg!(feature = "mutants") => Ok(planted),
-        _ if text == NO_MUTANT => Ok(Planted::NONE),
-        _ => mutant(text).map(Planted::one),
+fn planted(name: &str) -> Result<Planted, String> {
+    if name == NO_MUTANT {
+        return Ok(Planted::NONE);
     }
-}
-
-/// The names of the defects.
-pub fn mutant_names() -> impl Iterator<Item = &'static str> {
-    Mutant::all().map(Mutant::name)
-}
-
-/// The defect with this name.
-///
-/// # Errors
-/// If there is none, or none can be planted in this build.
-pub fn mutant(name: &str) -> Result<Mutant, String> {
     if !cfg!(feature = "mutants") {
         return Err("this binary was built without the feature `mutants`".to_owned());
     }
-    let mutant = Mutant::all().find(|mutant| mutant.name() == name);
-    mutant.ok_or_else(|| "there is no such defect".to_owned())
+    name.parse().map(Planted::one).map_err(|error| error.to_string())
 }
 
 impl Raft {

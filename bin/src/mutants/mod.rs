@@ -23,7 +23,7 @@ mod cpu;
 
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
-use raft_async::mutant::Planted;
+use raft_async::Planted;
 use sim_cli::internal::app::OwnCommand;
 use sim_cli::internal::files::{Kind, Outputs, write_json};
 use sim_cli::internal::out::{Out, print_error};

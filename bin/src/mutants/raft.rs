@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use oracles::property::Property;
-use raft_async::mutant::{Mutant, Part, Planted};
+use raft_async::Planted;
+use raft_async::mutant::{Mutant, Part};
 use sim_io::simulation::{Simulation, erase_timeline};
 use sim_runner::scenario::{Scenario, run_in};
 
@@ -29,16 +30,14 @@ pub(super) fn entry(mutant: Mutant) -> Entry {
         Part::H => "H",
         Part::Control => CONTROL,
         Part::Canary => "canary",
+        Part::Async => ASYNC,
     };
     Entry { name: mutant.name(), part, expected: mutant.row().expected, properties }
 }
 
 /// The entries of all defects and controls.
 pub(super) fn catalogue() -> impl Iterator<Item = (Entry, Planted)> {
-    Planted::all().map(|(planted, name, _)| {
-        let of_async = Entry { name, part: ASYNC, expected: planted.expected(), properties };
-        (planted.mutant().map_or(of_async, entry), planted)
-    })
+    Mutant::all().map(|mutant| (entry(mutant), Planted::one(mutant)))
 }
 
 /// The defect is planted after the timeline is drawn, so a seed has the same timeline for all defects.

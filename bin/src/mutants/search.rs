@@ -218,7 +218,8 @@ impl Search {
 
 #[cfg(all(test, feature = "mutants"))]
 mod tests {
-    use raft_async::mutant::{Mutant, Planted};
+    use raft_async::Planted;
+    use raft_async::mutant::Mutant;
     use sim_runner::scenario::Scenario;
     use sim_runtime::verdict::Findings;
     use test_support::quick_or_full;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use raft_async::Planted;
-use raft_sim::raft::{self, Profile, Raft, RaftTimeline};
+use raft_sim::raft::{Profile, Raft, RaftTimeline};
 use sim_io::nemesis::{Action, Fault, PlannedCustomFault, Target};
 use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::Category;
@@ -16,7 +16,7 @@ fn does_harm(
     fits: fn(&RaftTimeline) -> bool,
     premises: &[&str],
 ) -> RaftTimeline {
-    let planted = Planted::one(raft::mutant(defect).expect("it is in the catalogue"));
+    let planted = Planted::one(defect.parse().expect("it is in the catalogue"));
     let simulation = Raft { planted, ..Raft::of(Profile::Swarm) }.simulation();
     let mut timelines = (first_seed..).map(|seed| simulation.timeline(seed)).filter(fits).take(150);
     let mut broken = BTreeSet::new();

@@ -5,8 +5,8 @@
 use std::ffi::OsString;
 use std::{env, fs};
 
+use raft_async::mutant::Mutant;
 use raft_sim::cli::app;
-use raft_sim::raft::mutant_names;
 
 use crate::common::{bin, stderr, stdout};
 
@@ -34,7 +34,7 @@ fn the_options_of_a_campaign_have_headings_and_name_the_defects() {
     for heading in ["Search", "Failures", "Output", "Several machines", "Raft"] {
         assert!(raft.contains(&format!("\n{heading}:\n")), "no `{heading}` in:\n{raft}");
     }
-    assert_eq!(mutant_names().find(|name| !raft.contains(name)), None);
+    assert_eq!(Mutant::all().map(Mutant::name).find(|name| !raft.contains(name)), None);
     let paxos = output("campaign --help --protocol paxos");
     assert!(paxos.contains("\nPaxos:\n") && !paxos.contains("double_vote"), "{paxos}");
 }
@@ -83,7 +83,7 @@ fn the_manual_lists_the_commands() {
 #[test]
 fn the_long_help_describes_each_defect() {
     let help = stdout(&bin(&["campaign", "--help"])).split_whitespace().collect::<Vec<_>>().join(" ");
-    for row in raft_async::Mutant::rows() {
+    for row in Mutant::all().map(Mutant::row) {
         assert!(
             help.contains(&format!("{}: {}", row.name, row.sentence.trim_end_matches('.'))),
             "{}",

@@ -4,7 +4,8 @@
 
 use std::process::Output;
 
-use raft_async::{Mutant, Planted};
+use raft_async::Planted;
+use raft_async::mutant::Mutant;
 use raft_sim::raft::{Profile, Raft};
 use sim_runner::scenario::Scenario;
 use sim_runner::shrink::{Settings, shrink};

@@ -2,6 +2,7 @@
 #![cfg(feature = "mutants")]
 
 use raft_async::Planted;
+use raft_async::mutant::Mutant;
 use raft_sim::raft::{Profile, Raft};
 use sim_io::nemesis::PlanConfig;
 use sim_runner::scenario::Scenario;
@@ -103,7 +104,7 @@ fn the_command_mutants_searches_for_them() {
 
 #[test]
 fn every_defect_has_its_name_in_a_file() {
-    for (planted, name, _) in Planted::all() {
+    for (planted, name) in Mutant::all().map(|mutant| (Planted::one(mutant), mutant.name())) {
         let text = serde_json::to_string(&planted).expect("data");
         assert_eq!(text, format!("{name:?}"));
         assert_eq!(serde_json::from_str::<Planted>(&text).ok(), Some(planted));

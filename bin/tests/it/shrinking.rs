@@ -2,7 +2,8 @@
 
 #![cfg(feature = "mutants")]
 
-use raft_async::{Mutant, Planted};
+use raft_async::Planted;
+use raft_async::mutant::Mutant;
 use raft_sim::raft::{Profile, Raft, RaftTimeline};
 use sim_runner::scenario::Scenario;
 use sim_runner::shrink::{Settings, shrink};

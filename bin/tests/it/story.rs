@@ -3,7 +3,8 @@
 use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};
 
-use raft_async::mutant::{Mutant, Planted};
+use raft_async::Planted;
+use raft_async::mutant::Mutant;
 use raft_sim::raft::{Profile, Raft, RaftTimeline};
 use sim_io::nemesis::faults::Kill;
 use sim_io::nemesis::{PlannedFault, Target, When};

@@ -2,6 +2,7 @@
 #![cfg(feature = "mutants")]
 
 use raft_async::Planted;
+use raft_async::mutant::{Mutant, Part};
 use raft_sim::raft::{Profile, Raft};
 use sim_runner::scenario::Scenario;
 use sim_runtime::check::State;
@@ -13,8 +14,8 @@ const SEED: u64 = 100;
 
 #[test]
 fn the_correct_raft_and_the_controls_keep_their_throughput() {
-    let controls = Planted::all().filter(|(_, name, _)| name.starts_with("control_"));
-    for planted in controls.map(|(planted, ..)| planted).chain([Planted::NONE]) {
+    let controls = Mutant::all().filter(|mutant| mutant.row().part == Part::Control);
+    for planted in controls.map(Planted::one).chain([Planted::NONE]) {
         let report = Raft { planted, ..Raft::of(Profile::Swarm) }.simulation().run_seed(SEED);
         let check = report.findings.checks().into_iter().find(|check| check.name == "throughput");
         assert_eq!(report.findings.first(), None, "{planted:?}");

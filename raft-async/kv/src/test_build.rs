@@ -3,7 +3,8 @@
 //! Cargo unifies features among the packages of one command. `cargo build -p raft-kv` has neither `guard` nor `mutants`, but
 //! `cargo build --workspace` has both, and writes the same file. A compile error would also stop `cargo test --workspace`.
 
-use raft_async::{Mutant, Planted};
+use raft_async::Planted;
+use raft_async::mutant::Mutant;
 use sim_io::runtime::ambient::GuardSupport;
 
 use crate::error::Error;

@@ -15,7 +15,7 @@ use crate::disk::snapshot::SNAPSHOT_FILE;
 use crate::disk::storage::sync_dir;
 use crate::disk::wal::{self, SegmentHeader};
 use crate::halt::Halt;
-use crate::mutant::Planted;
+use crate::planted::Planted;
 use sim_io::fs::{self, File};
 use std::path::PathBuf;
 

@@ -14,7 +14,8 @@
 //! Not here: when to save (the roles), the file (`storage.rs`).
 
 use crate::codec::{Malformed, Put, Reader, crc32};
-use crate::mutant::{Mutant, Planted};
+use crate::mutant::Mutant;
+use crate::planted::Planted;
 use crate::types::{ServerId, Term};
 
 /// Distance between the slots: larger than any sector or page that a disk writes atomically.

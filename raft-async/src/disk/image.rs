@@ -6,7 +6,7 @@ use crate::disk::hard_state::{self, BothSlotsBad, HardState, SavedState};
 use crate::disk::snapshot::{self, SNAPSHOT_FILE};
 use crate::disk::wal::{self, SegmentBytes};
 use crate::entries::{Base, Entries};
-use crate::mutant::Planted;
+use crate::planted::Planted;
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};

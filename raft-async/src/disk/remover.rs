@@ -6,11 +6,10 @@
 //! Not here: which segments are no longer needed (`segments.rs`).
 
 use crate::config::Config;
-use crate::disk::path_in;
 use crate::disk::storage::sync_dir;
-use crate::disk::wal;
+use crate::disk::{path_in, wal};
 use crate::halt::Halt;
-use crate::mutant::Planted;
+use crate::planted::Planted;
 use sim_io::fs;
 use sim_runtime::Handle;
 use sim_runtime::sync::Notify;

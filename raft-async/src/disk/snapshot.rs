@@ -62,7 +62,7 @@ impl Snapshot {
         Ok(Self { base: read_base(&file)?, file })
     }
 
-    /// [`Mutant::SnapshotChunkMixup`](crate::Mutant::SnapshotChunkMixup): decodes a file without a checksum.
+    /// [`Mutant::SnapshotChunkMixup`](crate::mutant::Mutant::SnapshotChunkMixup): decodes a file without a checksum.
     pub(crate) fn decode_unchecked(file: &[u8]) -> Result<Self, Malformed> {
         let mut r = Reader(file.get(8..).ok_or(Malformed)?);
         let base = decode_base(&mut r)?;

@@ -24,7 +24,8 @@
 
 use crate::codec::{Fields, MAX_ENTRY_BYTES, Malformed, Put, Reader, crc32};
 use crate::entries::{Base, SPARE_ENTRIES};
-use crate::mutant::{Mutant, Planted};
+use crate::mutant::Mutant;
+use crate::planted::Planted;
 use crate::types::{Entry, Index};
 use crc32fast::Hasher;
 use std::sync::LazyLock;

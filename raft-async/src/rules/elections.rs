@@ -1,7 +1,8 @@
 //! Elections (§5.2, §5.4.1), and what precedes them (thesis, §9.6).
 
 use crate::membership::Configuration;
-use crate::mutant::{Mutant, Planted};
+use crate::mutant::Mutant;
+use crate::planted::Planted;
 use crate::types::{LastEntry, ServerId, Term};
 use crate::wire::{VoteReply, VoteRequest};
 

@@ -1,7 +1,8 @@
 //! Changes of the members, one step at a time (§6).
 
 use crate::membership::{Configuration, Members};
-use crate::mutant::{Mutant, Planted};
+use crate::mutant::Mutant;
+use crate::planted::Planted;
 
 /// The configuration that a leader appends next; `None` if it must wait, or nothing is left to do.
 ///

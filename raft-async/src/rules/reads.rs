@@ -1,7 +1,8 @@
 //! Reads without an entry in the log (§8; thesis, §6.4).
 
 use crate::entries::Entries;
-use crate::mutant::{Mutant, Planted};
+use crate::mutant::Mutant;
+use crate::planted::Planted;
 use crate::types::{Index, Term};
 use std::time::Duration;
 

@@ -1,7 +1,8 @@
 //! Replication, acknowledgement and commitment (§5.3, §5.4).
 
 use crate::entries::Entries;
-use crate::mutant::{Mutant, Planted};
+use crate::mutant::Mutant;
+use crate::planted::Planted;
 use crate::types::{Entry, Index, LastEntry, Term};
 use crate::wire::{AppendReply, ConflictHint};
 

@@ -10,7 +10,7 @@
 //! Invariant: a client is told `done` only for the entry that carries its command, found by index *and* term.
 
 use crate::inputs::ReadConfirmed;
-use crate::mutant::{AsyncMutant, Mutant};
+use crate::mutant::Mutant;
 use crate::server::node::Node;
 use crate::server::reads::Read;
 use crate::server::snapshots;
@@ -172,7 +172,7 @@ pub(crate) fn follow_commit(node: &Node) {
 
 fn catch_up(node: &Node, committed: Index) {
     let has_command = apply_up_to(node, committed);
-    let wakes_reads = has_command || !node.planted().has_async(AsyncMutant::ReadWaitsForCommand);
+    let wakes_reads = has_command || !node.planted().has(Mutant::ReadWaitsForCommand);
     while wakes_reads && let Some((term, index, read)) = node.pending_replies.take_read() {
         read.answer(node, term, index);
     }

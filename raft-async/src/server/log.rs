@@ -19,7 +19,8 @@ use crate::disk::segments::Segments;
 use crate::entries::{Base, Entries};
 use crate::halt::Halt;
 use crate::membership::Configuration;
-use crate::mutant::{AsyncMutant, Mutant, Planted};
+use crate::mutant::Mutant;
+use crate::planted::Planted;
 use crate::rules::{self, Reconciliation};
 use crate::server::node::Node;
 use crate::server::planted;
@@ -261,7 +262,7 @@ pub(crate) async fn write(node: &Node, mut files: Segments) -> Result<Infallible
             WriterStep::Cut { keep } => files.cut(keep).await?,
             WriterStep::Restart { base } => files.restart_after(base).await?,
             WriterStep::Write => {
-                if !node.planted().has_async(AsyncMutant::LogWriteTimeout) {
+                if !node.planted().has(Mutant::LogWriteTimeout) {
                     files.write().await?;
                 } else if !Box::pin(planted::write_with_timeout(node, &mut files)).await? {
                     continue;

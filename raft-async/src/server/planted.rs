@@ -37,7 +37,7 @@ pub(crate) async fn save_with_timeout(node: &Node, state: HardState) {
     node.hard_state.set_unsaved(state);
 }
 
-/// [`AsyncMutant::LogWriteTimeout`](crate::mutant::AsyncMutant): a slow write is dropped. Returns whether it was in time.
+/// [`Mutant::LogWriteTimeout`]: a slow write is dropped. Returns whether it was in time.
 pub(crate) async fn write_with_timeout(node: &Node, files: &mut Segments) -> Result<bool, Halt> {
     let written = time::timeout(node.config.shortest_election_timeout(), files.write()).await;
     written.map_or(Ok(false), |written| written.map(|()| true))

@@ -15,7 +15,8 @@
 
 use crate::disk::snapshot::{Snapshot, SnapshotId};
 use crate::entries::Entries;
-use crate::mutant::{Mutant, Planted};
+use crate::mutant::Mutant;
+use crate::planted::Planted;
 use crate::rules;
 use crate::server::transfer::Transfer;
 use crate::types::Index;

@@ -2,7 +2,8 @@
 
 use std::process::Command;
 
-use raft_async::{Mutant, Planted};
+use raft_async::Planted;
+use raft_async::mutant::Mutant;
 use sim_io::runtime::ambient::GuardSupport;
 
 use crate::commands::outcome;

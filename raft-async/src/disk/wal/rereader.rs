@@ -2,7 +2,7 @@
 
 use super::{Corrupt, Recovered, SegmentBytes, TYPICAL_FRAME_BYTES, recover_rest};
 use crate::entries::{Base, Entries, SPARE_ENTRIES};
-use crate::mutant::Planted;
+use crate::planted::Planted;
 use crate::types::Index;
 
 /// Reads a changing log repeatedly. Each time costs only as much as the new data.

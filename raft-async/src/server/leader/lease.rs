@@ -10,7 +10,8 @@
 //!
 //! Not here: its length (`rules/reads.rs`).
 
-use crate::mutant::{Mutant, Planted};
+use crate::mutant::Mutant;
+use crate::planted::Planted;
 use sim_runtime::time::{self, Instant};
 use std::collections::VecDeque;
 use std::time::Duration;

@@ -5,8 +5,9 @@ use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use raft_async::mutant::Mutant;
 use raft_async::types::{Key, Op, OpReply, ServerId, SessionId, Value};
-use raft_async::{Client, ClientConfig, Config, Halt, Kv, Mutant, Planted, Sessions, run};
+use raft_async::{Client, ClientConfig, Config, Halt, Kv, Planted, Sessions, run};
 use sim_engines::{Session, Workload, engine_in_simulation};
 use sim_io::net::addr_of;
 use sim_io::simulation::Simulation;

@@ -13,9 +13,9 @@ use std::time::Duration;
 use raft_async::membership::Members;
 use raft_async::trace::{
     Became, ConfigurationAdopted, ConfigurationNamed, LeaderHeard, LeaseUsed, LogTruncated, PreVoteGranted,
-    Recovered, RoleKind, SnapshotConfigured, SnapshotInstalled, SnapshotStored, SuccessorAsked,
+    Recovered, SnapshotConfigured, SnapshotInstalled, SnapshotStored, SuccessorAsked,
 };
-use raft_async::types::{Command, ServerId};
+use raft_async::types::{Command, RoleKind, ServerId};
 use sim_runtime::NodeId;
 use sim_runtime::trace::{Kind, Payload, Record};
 use sim_runtime::verdict::Findings;

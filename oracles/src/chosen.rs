@@ -40,7 +40,7 @@ impl Default for Chosen {
 
 impl Chosen {
     /// A server durably holds `prefix`, and the term of its last entry is the server's durable term.
-    pub fn accept(&mut self, tree: &LogTree, prefix: Prefix, server: ServerId) {
+    pub(crate) fn accept(&mut self, tree: &LogTree, prefix: Prefix, server: ServerId) {
         let mark = self.marks.entry(prefix.slot());
         if mark.accepted_by.contains(server) {
             return;
@@ -57,13 +57,13 @@ impl Chosen {
 
     /// Whether the last entry of `prefix` is chosen. `configuration` is that of the server that asks: a leader that has
     /// appended a newer one already counts by it.
-    pub fn is_chosen(&self, prefix: Prefix, configuration: &Configuration) -> bool {
+    pub(crate) fn is_chosen(&self, prefix: Prefix, configuration: &Configuration) -> bool {
         let mark = self.marks.get(prefix.slot());
         mark.chosen || configuration.is_quorum(mark.accepted_by)
     }
 
     /// The number of servers that have accepted the last entry of `prefix`.
-    pub fn acceptors(&self, prefix: Prefix) -> usize {
+    pub(crate) fn acceptors(&self, prefix: Prefix) -> usize {
         self.marks.get(prefix.slot()).accepted_by.len()
     }
 }

@@ -16,7 +16,6 @@ use std::rc::Rc;
 
 use linearizability::models::kv::{Input, Kv, Output, Value};
 use linearizability::{History, OpId, Options, Verdict, Violation, check};
-use raft_async::kv::MAX_LIST_ITEMS;
 use raft_async::types as raft;
 use raft_async::types::{Key, Op, OpReply, Sequence, SessionId};
 use sim_ordered::OrderedMap;
@@ -84,7 +83,8 @@ impl Recorder {
             let mut log = self.0.borrow_mut();
             log.tick();
             // A full list refuses appends, which the model of the linearizability check does not know.
-            let list_may_be_full = log.pushes.get(&op.key()).is_some_and(|n| *n >= MAX_LIST_ITEMS);
+            let list_may_be_full =
+                log.pushes.get(&op.key()).is_some_and(|n| *n >= raft_async::Kv::MAX_LIST_ITEMS);
             if output == Output::Refused && list_may_be_full {
                 log.history.fail(id);
             } else {
@@ -177,9 +177,8 @@ fn seen(value: &raft::Value) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use raft_async::kv::Kv;
-    use raft_async::machine::{Origin, Store};
     use raft_async::types::{Index, Term};
+    use raft_async::{Kv, Origin, Store};
 
     const KEY: Key = Key(1);
 
@@ -263,7 +262,7 @@ mod tests {
     #[test]
     fn a_full_list_may_refuse() {
         let mut store = FakeStore::new();
-        for item in 0..MAX_LIST_ITEMS as u64 {
+        for item in 0..Kv::MAX_LIST_ITEMS as u64 {
             let call = store.begin(Op::Append { key: KEY, item });
             store.recorder.answered(call, &OpReply::Done { version: item + 1 });
         }

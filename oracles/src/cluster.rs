@@ -29,7 +29,7 @@ use crate::replica::{HardState, Location, Replica, Slot};
 
 /// Effect of an appended entry on a log.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Appended {
+pub(crate) enum Appended {
     /// It follows the last entry.
     AtEnd {
         /// The log that ends with it.
@@ -48,7 +48,7 @@ pub enum Appended {
 
 /// Source of a recovered log.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Source {
+pub(crate) enum Source {
     /// Entries whose records were seen.
     Trace,
     /// The decoded disk only.
@@ -59,7 +59,7 @@ pub enum Source {
 
 /// A restart, compared with the state before.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Restart {
+pub(crate) struct Restart {
     /// Where the recovered log comes from.
     pub source: Source,
     /// The durable log before, if the recovered one does not begin with it.
@@ -126,7 +126,7 @@ impl Cluster {
 
     /// The server at a position, for updates.
     #[inline]
-    pub fn server_mut(&mut self, at: usize) -> &mut Replica {
+    pub(crate) fn server_mut(&mut self, at: usize) -> &mut Replica {
         &mut self.servers[at]
     }
 
@@ -161,7 +161,7 @@ impl Cluster {
     }
 
     /// An entry entered the log in memory.
-    pub fn entry_appended(&mut self, at: usize, entry: &EntryAppended) -> Appended {
+    pub(crate) fn entry_appended(&mut self, at: usize, entry: &EntryAppended) -> Appended {
         let server = &mut self.servers[at];
         let position = entry.index as usize;
         if position > server.log.len() + 1 || position == 0 {
@@ -197,7 +197,7 @@ impl Cluster {
     }
 
     /// A sync is done: reads from the disk how much is durable now. Returns the durable term and vote if they changed.
-    pub fn synced(&mut self, at: usize, disks: &impl DiskState) -> Option<HardState> {
+    pub(crate) fn synced(&mut self, at: usize, disks: &impl DiskState) -> Option<HardState> {
         let server = &mut self.servers[at];
         let before = server.durable_hard;
         let hard_changed = !server.pending_hard.is_empty() && server.sync_hard_state(disks);
@@ -238,7 +238,7 @@ impl Cluster {
     }
 
     /// A server recovered its state from its disk.
-    pub fn recovered(&mut self, at: usize, found: &Recovered, disks: &impl DiskState) -> Restart {
+    pub(crate) fn recovered(&mut self, at: usize, found: &Recovered, disks: &impl DiskState) -> Restart {
         let before = self.durable_log(at);
         let pending = self.servers[at].pending_snapshot.take().map(|(log, _)| log);
         let (log, source) = self.explain(at, found, disks);

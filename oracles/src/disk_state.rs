@@ -13,7 +13,7 @@ use sim_runtime::NodeId;
 use sim_runtime::invariant::View;
 
 /// The disks of all servers, seen from outside.
-pub trait DiskState {
+pub(crate) trait DiskState {
     /// Whether these bytes of the file would survive a power loss now.
     fn is_durable(&self, node: NodeId, file: u64, bytes: Range<u64>) -> bool;
 
@@ -41,14 +41,14 @@ impl DiskState for () {
 
 /// Cached access to the disks: they are read often and change little.
 #[derive(Default, Debug)]
-pub struct DiskCache {
+pub(crate) struct DiskCache {
     disks: OnceCell<Rc<Disks>>,
     /// The decoded contents of each server's disk.
     decoded: RefCell<Vec<Rereader>>,
 }
 
 /// The simulated disks.
-pub struct SimulatedDisks<'a> {
+pub(crate) struct SimulatedDisks<'a> {
     view: &'a View<'a>,
     /// The servers' directory.
     dir: &'a Path,

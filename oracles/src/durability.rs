@@ -24,7 +24,7 @@ struct Write {
 
 /// The acknowledged writes.
 #[derive(Debug, Default)]
-pub struct Durability {
+pub(crate) struct Durability {
     writes: Vec<Write>,
 }
 

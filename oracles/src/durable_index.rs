@@ -18,7 +18,8 @@
 //! Not here: a leader that cuts the log in its memory (`leader_append_only.rs`); whether acknowledged entries are durable
 //! (`premises.rs`), also after a restart (`fidelity.rs`).
 
-use raft_async::trace::{AppendReplySent, RoleKind};
+use raft_async::trace::AppendReplySent;
+use raft_async::types::RoleKind;
 
 use crate::decisions::Step;
 use crate::property::Report;

@@ -13,7 +13,7 @@ use crate::property::{Property, Report};
 
 /// Evidence that a server leads.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Evidence {
+pub(crate) enum Evidence {
     /// It reported its election.
     Elected,
     /// It sends AppendEntries.
@@ -22,7 +22,7 @@ pub enum Evidence {
 
 /// The leaders of all terms.
 #[derive(Debug, Default)]
-pub struct ElectionSafety {
+pub(crate) struct ElectionSafety {
     /// By term: the first leader, and the record that shows it.
     leaders: OrderedMap<u64, (Owner, Evidence, u64)>,
     /// Cache of the last lookup: most messages come from the same leader as the one before.

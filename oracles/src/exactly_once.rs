@@ -17,7 +17,7 @@ use crate::records::{Acknowledged, Applied, Executed, Invoked};
 
 /// The number of writes that clients requested.
 #[derive(Debug, Default)]
-pub struct ExactlyOnce {
+pub(crate) struct ExactlyOnce {
     writes_by_key: OrderedMap<u64, u64>,
 }
 

@@ -11,7 +11,7 @@ use crate::dense::Dense;
 
 /// An operation at one server.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct Execution {
+pub(crate) struct Execution {
     /// The index at which it took effect; 0 while it has not.
     pub index: u64,
     /// Digest of its first reply; 0 while there is none.
@@ -39,7 +39,7 @@ const CACHED_SESSIONS: usize = 16;
 
 /// The operations of all sessions at one server.
 #[derive(Debug, Default)]
-pub struct Executions {
+pub(crate) struct Executions {
     sessions: Vec<Session>,
     places: OrderedMap<u64, usize>,
     /// Cache: positions of recently used sessions. The session at the position tells whether it is a hit.

@@ -42,7 +42,7 @@ impl Sweeps {
 
 /// Disks to compare at the end of the step.
 #[derive(Debug)]
-pub struct Fidelity {
+pub(crate) struct Fidelity {
     sweeps: Sweeps,
     due: Vec<(usize, Side)>,
     /// By place: the record of the latest sync or recovery. A sweep cites it, since the record that has begun the sweep, or has ended

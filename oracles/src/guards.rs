@@ -4,8 +4,7 @@
 //! Not here: durability (`premises.rs`), and the guards on messages (`decisions`).
 
 use raft_async::membership::Members;
-use raft_async::trace::RoleKind;
-use raft_async::types::ServerId;
+use raft_async::types::{RoleKind, ServerId};
 use sim_ordered::OrderedMap;
 
 use crate::cluster::Cluster;

@@ -8,18 +8,17 @@
 //! The outer wrapper sees every applied entry, including retries. The inner one sees only executed operations. The
 //! difference shows whether the session table between them works.
 
-use raft_async::machine::{Origin, StateMachine, Store};
 use raft_async::types::{ClusterTime, Command, Index, Op, OpReply, Sequence, SessionId, Term, Value};
-use raft_async::wire::Malformed;
+use raft_async::{Malformed, Origin, StateMachine, Store};
 use sim_runtime::rng::mix;
 use sim_runtime::trace;
 
 use crate::records::{Applied, Executed, Restored, Saved};
 
 /// The reply digest of an entry that has no reply.
-pub const NO_REPLY: u32 = 0;
+pub(crate) const NO_REPLY: u32 = 0;
 /// The reply digest of [`OpReply::Forgotten`].
-pub const FORGOTTEN: u32 = 1;
+pub(crate) const FORGOTTEN: u32 = 1;
 
 /// A layer of a state machine that records each call that changes it.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -113,7 +112,7 @@ fn state_digest(state: &[u8]) -> u64 {
 
 /// A digest of a reply. Of a list, it covers the length and the last items: lists grow only at their end, and the cost
 /// must not depend on their length.
-pub fn reply_digest(reply: &OpReply) -> u32 {
+pub(crate) fn reply_digest(reply: &OpReply) -> u32 {
     let word = match reply {
         OpReply::Forgotten => return FORGOTTEN,
         OpReply::Done { version } => mix(2, *version),
@@ -137,10 +136,8 @@ fn value_digest(value: Option<&Value>) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use raft_async::Planted;
-    use raft_async::kv::Kv;
-    use raft_async::sessions::Sessions;
     use raft_async::types::Key;
+    use raft_async::{Kv, Planted, Sessions};
     use std::rc::Rc;
 
     #[test]

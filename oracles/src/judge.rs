@@ -130,7 +130,6 @@ impl Judge {
     }
 
     /// Also takes each decision of the servers of `raft-async` a second time. They have this configuration.
-    #[doc(hidden)]
     #[must_use]
     pub fn repeating_decisions(mut self, config: raft_async::Config) -> Self {
         self.checkers.guards.get_or_insert_default().known =
@@ -151,21 +150,30 @@ impl Judge {
         let Self { dir, disk_cache, checkers, beliefs, observer: () } = self;
         Judge { dir, disk_cache, checkers, beliefs, observer }
     }
+}
 
+/// For scenes, which have no world.
+#[cfg(test)]
+impl Judge {
     /// Checks the records of one step. `first` is the ordinal of the first one.
-    pub fn step(&mut self, first: u64, records: &[Record], disks: &impl DiskState, found: &mut Findings) {
+    pub(crate) fn step(
+        &mut self,
+        first: u64,
+        records: &[Record],
+        disks: &impl DiskState,
+        found: &mut Findings,
+    ) {
         self.checkers.step(first, records, disks, &|_| 0, &mut self.observer, found);
     }
 
     /// Runs the checks for the end of a run.
-    pub fn end(&mut self, disks: &impl DiskState, found: &mut Findings) {
+    pub(crate) fn end(&mut self, disks: &impl DiskState, found: &mut Findings) {
         self.checkers.end(disks, found);
     }
 }
 
 impl<C> Judge<C> {
     /// Its model of the servers.
-    #[doc(hidden)]
     pub fn cluster(&self) -> &Cluster {
         &self.checkers.cluster
     }

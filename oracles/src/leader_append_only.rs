@@ -3,13 +3,14 @@
 //!
 //! Called before the model is updated, because it compares the record with the log until then.
 
-use raft_async::trace::{EntryAppended, LogTruncated, RoleKind};
+use raft_async::trace::{EntryAppended, LogTruncated};
+use raft_async::types::RoleKind;
 
 use crate::cluster::Cluster;
 use crate::property::{Property, Report};
 
 /// A server is about to remove a suffix of its log.
-pub fn truncates(cluster: &Cluster, at: usize, cut: &LogTruncated, report: &mut Report<'_>) {
+pub(crate) fn truncates(cluster: &Cluster, at: usize, cut: &LogTruncated, report: &mut Report<'_>) {
     let server = cluster.server(at);
     if server.role == RoleKind::Leader && cut.from <= server.last_index() {
         report.violation(Property::LeaderAppendOnly, "a leader removes entries of its log", || {
@@ -21,7 +22,7 @@ pub fn truncates(cluster: &Cluster, at: usize, cut: &LogTruncated, report: &mut 
 
 /// A server is about to append an entry.
 #[inline]
-pub fn appends(cluster: &Cluster, at: usize, entry: &EntryAppended, report: &mut Report<'_>) {
+pub(crate) fn appends(cluster: &Cluster, at: usize, entry: &EntryAppended, report: &mut Report<'_>) {
     let server = cluster.server(at);
     if server.role != RoleKind::Leader || entry.index > server.last_index() {
         return;

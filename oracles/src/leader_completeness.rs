@@ -26,7 +26,7 @@ use crate::property::{Property, Report};
 
 /// How a server treated an entry as committed.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum ClaimKind {
+pub(crate) enum ClaimKind {
     /// Its commit index covered it.
     Committed,
     /// It applied it.
@@ -58,7 +58,7 @@ struct Leader {
 
 /// All claims and all leaders.
 #[derive(Debug)]
-pub struct LeaderCompleteness {
+pub(crate) struct LeaderCompleteness {
     /// By prefix.
     claims: Dense<Claim>,
     /// By term: the longest claimed logs, none of which begins with another.

@@ -10,8 +10,7 @@
 //!
 //! Not here: how long recovery may take (the harness sets it in `Healed`).
 
-use raft_async::trace::RoleKind;
-use raft_async::types::ServerId;
+use raft_async::types::{RoleKind, ServerId};
 use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
 use sim_runtime::trace::Down;
@@ -53,7 +52,7 @@ struct Healed {
 
 /// Pending operations, and the progress of the cluster.
 #[derive(Debug)]
-pub struct Liveness {
+pub(crate) struct Liveness {
     clients: OrderedMap<NodeId, Client>,
     healed: Option<Healed>,
     /// The highest commit index of any server so far.

@@ -12,7 +12,7 @@ use crate::log_tree::Prefix;
 use crate::property::{Property, Report};
 
 /// Server `at` has `log`, which is new, or the result of a change in the middle.
-pub fn holds(cluster: &Cluster, at: usize, log: Prefix, report: &mut Report<'_>) {
+pub(crate) fn holds(cluster: &Cluster, at: usize, log: Prefix, report: &mut Report<'_>) {
     let tree = &cluster.tree;
     let Some(rival) = tree.rival(log) else { return };
     let same_entry = tree.command(rival) == tree.command(log);
@@ -59,7 +59,7 @@ pub(crate) fn writes(
 }
 
 /// Server `at` recovered a log that was not in the trace.
-pub fn recovers(cluster: &Cluster, at: usize, report: &mut Report<'_>) {
+pub(crate) fn recovers(cluster: &Cluster, at: usize, report: &mut Report<'_>) {
     let mut log = cluster.server(at).log();
     while log != Prefix::EMPTY {
         holds(cluster, at, log, report);

@@ -28,7 +28,7 @@ impl Prefix {
     pub const EMPTY: Self = Self(0);
 
     /// Position in lists with one element per prefix.
-    pub fn slot(self) -> usize {
+    pub(crate) fn slot(self) -> usize {
         self.0 as usize
     }
 }
@@ -126,7 +126,7 @@ impl LogTree {
     }
 
     /// The configuration of a new cluster.
-    pub fn founders_mut(&mut self) -> &mut Configuration {
+    pub(crate) fn founders_mut(&mut self) -> &mut Configuration {
         &mut self.configurations[0].1
     }
 
@@ -200,11 +200,6 @@ impl LogTree {
         Some(at)
     }
 
-    /// The term of its entry at `index`; `None` when it is shorter.
-    pub fn term_at(&self, prefix: Prefix, index: u64) -> Option<u64> {
-        self.first(prefix, index).map(|log| self.term(log))
-    }
-
     /// The longest log with which both begin.
     pub fn common(&self, a: Prefix, b: Prefix) -> Prefix {
         let shorter = self.index(a).min(self.index(b));
@@ -228,13 +223,13 @@ impl LogTree {
     }
 
     /// Another log that ends with an entry of the same index and term.
-    pub fn rival(&self, prefix: Prefix) -> Option<Prefix> {
+    pub(crate) fn rival(&self, prefix: Prefix) -> Option<Prefix> {
         let node = *self.node(prefix);
         self.of_length(node.index).find(|p| *p != prefix && self.term(*p) == node.term)
     }
 
     /// The log of this length and digest, if it exists.
-    pub fn with_digest(&self, index: u64, digest: u64) -> Option<Prefix> {
+    pub(crate) fn with_digest(&self, index: u64, digest: u64) -> Option<Prefix> {
         if index == 0 {
             return (digest == 0).then_some(Prefix::EMPTY);
         }
@@ -304,8 +299,8 @@ mod tests {
 
     #[test]
     fn digests_equal_those_of_the_servers() {
-        use raft_async::entries::Entries;
-        use raft_async::types::{Command, Entry, Term};
+        use raft_async::entries::{Entries, Entry};
+        use raft_async::types::{Command, Term};
         let entries: Entries =
             [1, 1, 4].iter().map(|t| Entry { term: Term(*t), command: Command::Noop }).collect();
         let mut tree = LogTree::default();

@@ -54,7 +54,7 @@ impl Floor {
 
 /// The oldest allowed term and vote of all servers.
 #[derive(Debug)]
-pub struct Monotonicity {
+pub(crate) struct Monotonicity {
     floors: Vec<Floor>,
 }
 

@@ -13,12 +13,12 @@ use raft_async::types::{Op, SessionId};
 pub const FIRST_OF_PROBES: u64 = 1 << 48;
 
 /// The number of the probe that has this session.
-pub fn probe_of(session: u64) -> Option<u64> {
+pub(crate) fn probe_of(session: u64) -> Option<u64> {
     session.checked_sub(FIRST_OF_PROBES).filter(|number| *number <= u32::MAX.into())
 }
 
 /// The name of a session that is not a probe's.
-pub fn session(id: u64) -> String {
+pub(crate) fn session(id: u64) -> String {
     if let Some(opened_by) = SessionId(id).opened_by() {
         return format!("s{opened_by}");
     }

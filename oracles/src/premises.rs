@@ -12,8 +12,9 @@
 //! state.
 
 use raft_async::trace::{
-    AppendReplySent, LogCompacted, ReadServed, RoleKind, VoteCounted, VoteReplySent, VoteRequestSent,
+    AppendReplySent, LogCompacted, ReadServed, VoteCounted, VoteReplySent, VoteRequestSent,
 };
+use raft_async::types::RoleKind;
 use sim_runtime::NodeId;
 
 use crate::cluster::Cluster;
@@ -24,7 +25,7 @@ use crate::records::Acknowledged;
 use crate::replica::{HardState, Replica};
 
 /// A server is the first to treat the last entry of `log` as committed.
-pub fn first_claim(cluster: &Cluster, at: usize, log: Prefix, report: &mut Report<'_>) {
+pub(crate) fn first_claim(cluster: &Cluster, at: usize, log: Prefix, report: &mut Report<'_>) {
     if !cluster.chosen.is_chosen(log, cluster.configuration_of(at)) {
         report.premise(Premise::ClaimedNotChosen, || {
             let (node, accepted) = (cluster.server(at).node(), cluster.chosen.acceptors(log));
@@ -40,7 +41,7 @@ pub fn first_claim(cluster: &Cluster, at: usize, log: Prefix, report: &mut Repor
 }
 
 /// The durable term and vote of a server changed from `before` to `now`.
-pub fn saves(node: NodeId, before: HardState, now: HardState, report: &mut Report<'_>) {
+pub(crate) fn saves(node: NodeId, before: HardState, now: HardState, report: &mut Report<'_>) {
     if now.falls_short_of(before) {
         report.premise(Premise::HardStateTakenBack, || {
             format!("the disk of {node} held {before}, and then {now}")
@@ -50,7 +51,7 @@ pub fn saves(node: NodeId, before: HardState, now: HardState, report: &mut Repor
 
 /// A server sends a message of `term`.
 #[inline]
-pub fn sends(server: &Replica, term: u64, report: &mut Report<'_>) {
+pub(crate) fn sends(server: &Replica, term: u64, report: &mut Report<'_>) {
     if term > server.durable_hard.term {
         report.premise(Premise::TermSentEarly, || {
             let (node, durable) = (server.node(), server.durable_hard.term);
@@ -60,7 +61,7 @@ pub fn sends(server: &Replica, term: u64, report: &mut Report<'_>) {
 }
 
 /// A candidate requests a vote.
-pub fn asks(server: &Replica, asked: &VoteRequestSent, report: &mut Report<'_>) {
+pub(crate) fn asks(server: &Replica, asked: &VoteRequestSent, report: &mut Report<'_>) {
     let own = HardState { term: asked.term, vote: u64::from(server.node().0) };
     if !server.has_cast(own) {
         report.premise(Premise::VoteRequestedEarly, || {
@@ -71,7 +72,7 @@ pub fn asks(server: &Replica, asked: &VoteRequestSent, report: &mut Report<'_>) 
 }
 
 /// A server answers a vote request.
-pub fn answers_vote(server: &Replica, answer: &VoteReplySent, report: &mut Report<'_>) {
+pub(crate) fn answers_vote(server: &Replica, answer: &VoteReplySent, report: &mut Report<'_>) {
     let vote = HardState { term: answer.term, vote: answer.to };
     if answer.granted != 0 && !server.has_cast(vote) {
         report.premise(Premise::VoteGrantedEarly, || {
@@ -82,7 +83,7 @@ pub fn answers_vote(server: &Replica, answer: &VoteReplySent, report: &mut Repor
 }
 
 /// A candidate counts a vote.
-pub fn counts_vote(cluster: &Cluster, at: usize, counted: &VoteCounted, report: &mut Report<'_>) {
+pub(crate) fn counts_vote(cluster: &Cluster, at: usize, counted: &VoteCounted, report: &mut Report<'_>) {
     let candidate = cluster.server(at).node();
     let vote = HardState { term: counted.term, vote: u64::from(candidate.0) };
     let voter = cluster.place(NodeId(counted.from as u16)).map(|voter| cluster.server(voter));
@@ -98,7 +99,7 @@ pub fn counts_vote(cluster: &Cluster, at: usize, counted: &VoteCounted, report: 
 
 /// A follower acknowledges its log.
 #[inline]
-pub fn answers_append(server: &Replica, answer: &AppendReplySent, report: &mut Report<'_>) {
+pub(crate) fn answers_append(server: &Replica, answer: &AppendReplySent, report: &mut Report<'_>) {
     let of_now = answer.term == server.hard.term;
     if answer.success != 0 && of_now && !server.log_unknown && answer.match_index > server.durable_index() {
         report.premise(Premise::AppendAcknowledgedEarly, || {
@@ -112,7 +113,7 @@ pub fn answers_append(server: &Replica, answer: &AppendReplySent, report: &mut R
 }
 
 /// A server removes the front of its log.
-pub fn compacts(cluster: &Cluster, at: usize, compacted: &LogCompacted, report: &mut Report<'_>) {
+pub(crate) fn compacts(cluster: &Cluster, at: usize, compacted: &LogCompacted, report: &mut Report<'_>) {
     let server = cluster.server(at);
     let durable = cluster.tree.index(server.snapshot);
     if compacted.index > durable {
@@ -126,7 +127,7 @@ pub fn compacts(cluster: &Cluster, at: usize, compacted: &LogCompacted, report: 
 }
 
 /// A leader answers a read.
-pub fn serves_read(server: &Replica, read: &ReadServed, report: &mut Report<'_>) {
+pub(crate) fn serves_read(server: &Replica, read: &ReadServed, report: &mut Report<'_>) {
     if server.applied < read.read_index {
         report.premise(Premise::ReadServedEarly, || {
             let (node, applied) = (server.node(), server.applied);
@@ -136,7 +137,7 @@ pub fn serves_read(server: &Replica, read: &ReadServed, report: &mut Report<'_>)
 }
 
 /// A client gets the reply to a write; `executed`: whether any server has executed it.
-pub fn acknowledges(client: NodeId, told: &Acknowledged, executed: bool, report: &mut Report<'_>) {
+pub(crate) fn acknowledges(client: NodeId, told: &Acknowledged, executed: bool, report: &mut Report<'_>) {
     if told.write != 0 && !executed {
         report.premise(Premise::AcknowledgedEarly, || {
             let Acknowledged { session, sequence, .. } = *told;

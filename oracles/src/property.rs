@@ -108,7 +108,7 @@ names! {
 
 /// A set of properties and premises.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct Names(u64);
+pub(crate) struct Names(u64);
 
 impl Names {
     /// The properties and premises with these names.
@@ -135,7 +135,7 @@ fn bit(name: &str) -> Option<u64> {
 }
 
 /// Collects the findings of oracles.
-pub struct Report<'a> {
+pub(crate) struct Report<'a> {
     pub(crate) found: &'a mut Findings,
     disabled: Names,
     /// Ordinal of the current record, unless it is one of the harness.

@@ -22,7 +22,8 @@
 use std::fmt;
 
 use raft_async::membership::Configuration;
-use raft_async::trace::{Became, CommitAdvanced, EntryWritten, HardStateWritten, LogTruncated, RoleKind};
+use raft_async::trace::{Became, CommitAdvanced, EntryWritten, HardStateWritten, LogTruncated};
+use raft_async::types::RoleKind;
 use sim_io::records::FileResized;
 use sim_runtime::trace::Down;
 use sim_runtime::{NodeId, Owner};
@@ -43,7 +44,7 @@ pub struct HardState {
 impl HardState {
     /// Whether a server that had `earlier` must not have this now: the term is older, or the vote of that term is
     /// missing or different.
-    pub fn falls_short_of(self, earlier: Self) -> bool {
+    pub(crate) fn falls_short_of(self, earlier: Self) -> bool {
         let vote_lost = self.term == earlier.term && earlier.vote != 0 && self.vote != earlier.vote;
         self.term < earlier.term || vote_lost
     }
@@ -176,7 +177,7 @@ impl Replica {
     }
 
     /// The part of its log that is in files.
-    pub fn written_log(&self) -> Prefix {
+    pub(crate) fn written_log(&self) -> Prefix {
         let in_memory = self.log[self.durable..].iter().position(|slot| slot.location == Location::Memory);
         let written = in_memory.map_or(self.log.len(), |n| self.durable + n);
         self.log_to(written as u64).expect("that many are in the log")
@@ -193,17 +194,17 @@ impl Replica {
     }
 
     /// The durable part of its log.
-    pub fn durable_log(&self) -> Prefix {
+    pub(crate) fn durable_log(&self) -> Prefix {
         self.log_to(self.durable_index()).expect("durable never exceeds the log")
     }
 
     /// Whether its disk ever held this vote.
-    pub fn has_cast(&self, vote: HardState) -> bool {
+    pub(crate) fn has_cast(&self, vote: HardState) -> bool {
         self.votes.iter().rev().take_while(|v| v.term >= vote.term).any(|v| *v == vote)
     }
 
     /// Whether its disk may hold this: it is durable, or being written, or the result of a power loss is not known yet.
-    pub fn may_hold(&self, hard: HardState) -> bool {
+    pub(crate) fn may_hold(&self, hard: HardState) -> bool {
         hard == self.durable_hard
             || self.pending_hard.iter().any(|(pending, _)| *pending == hard)
             || self.power_failed && self.recovering
@@ -215,7 +216,7 @@ impl Replica {
     }
 
     /// A new incarnation starts.
-    pub fn booted(&mut self, incarnation: u32) {
+    pub(crate) fn booted(&mut self, incarnation: u32) {
         self.owner.incarnation = incarnation;
         self.up = true;
         self.recovering = true;
@@ -228,7 +229,7 @@ impl Replica {
     }
 
     /// The process ended.
-    pub fn went_down(&mut self, how: Down) {
+    pub(crate) fn went_down(&mut self, how: Down) {
         self.up = false;
         self.role = RoleKind::Follower;
         self.power_failed |= how == Down::PowerOff;
@@ -270,7 +271,7 @@ impl Replica {
     }
 
     /// A file was cut. A booting server cuts a torn tail, which its `Recovered` record accounts for.
-    pub fn file_resized(&mut self, resized: &FileResized) {
+    pub(crate) fn file_resized(&mut self, resized: &FileResized) {
         if self.recovering {
             return;
         }
@@ -281,7 +282,7 @@ impl Replica {
     }
 
     /// A file was removed, with the entries in it.
-    pub fn file_removed(&mut self, disks: &impl DiskState) {
+    pub(crate) fn file_removed(&mut self, disks: &impl DiskState) {
         let node = self.node();
         while !self.recovering
             && self.durable > self.covered

@@ -85,7 +85,7 @@ impl Cluster {
 
     /// The log that a server's disk holds durably. A snapshot that is not installed yet replaces a log that does not continue
     /// it.
-    pub fn durable_log(&self, at: usize) -> Prefix {
+    pub(crate) fn durable_log(&self, at: usize) -> Prefix {
         let server = &self.servers[at];
         let log = server.durable_log();
         if self.tree.begins_with(log, server.snapshot) { log } else { server.snapshot }

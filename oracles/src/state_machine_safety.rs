@@ -34,7 +34,7 @@ struct SavedState {
 
 /// The first application of each index, and the first saved state.
 #[derive(Debug)]
-pub struct StateMachineSafety {
+pub(crate) struct StateMachineSafety {
     /// By index.
     first: Dense<Option<First>>,
     /// By the last applied index.

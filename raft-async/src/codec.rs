@@ -3,10 +3,9 @@
 //! Invariant: every read checks the remaining length, so arbitrary bytes cause `Err(Malformed)`, never a panic and never
 //! an allocation larger than the input.
 
+use crate::entries::Entry;
 use crate::membership::{Configuration, Members};
-use crate::types::{
-    ClusterTime, Command, Entry, Key, Op, OpReply, Sequence, ServerId, SessionId, Term, Value,
-};
+use crate::types::{ClusterTime, Command, Key, Op, OpReply, Sequence, ServerId, SessionId, Term, Value};
 use crc32fast::Hasher;
 use std::rc::Rc;
 use std::sync::LazyLock;
@@ -26,7 +25,7 @@ const ENTRY_HEAD_BYTES: usize = 8 + 1;
 const CLIENT_BYTES: usize = 3 * 8 + OP_BYTES;
 
 /// The longest encoding of an entry.
-pub const MAX_ENTRY_BYTES: usize = ENTRY_HEAD_BYTES + CLIENT_BYTES;
+pub(crate) const MAX_ENTRY_BYTES: usize = ENTRY_HEAD_BYTES + CLIENT_BYTES;
 
 /// The CRC-32 of `bytes`. Cloning a hasher avoids the detection of processor features in `Hasher::new`.
 #[inline]

@@ -12,7 +12,27 @@
 //! Not here: durability, files, commitment.
 
 use crate::membership::Configuration;
-use crate::types::{Command, Entry, Index, LastEntry, Term, extend_digest};
+use crate::types::{Command, Index, Term, extend_digest};
+
+/// The last entry of a log, ordered as in §5.4.1: "If the logs have last entries with different terms, then the
+/// log with the later term is more up-to-date. If the logs end with the same term, then whichever log is
+/// longer is more up-to-date."
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
+pub struct LastEntry {
+    /// Term of the last entry; 0 for an empty log. Compared first.
+    pub term: Term,
+    /// Index of the last entry; 0 for an empty log.
+    pub index: Index,
+}
+
+/// One entry of the log. Its index is its position.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Entry {
+    /// The term in which a leader created it.
+    pub term: Term,
+    /// Its command for the state machine.
+    pub command: Command,
+}
 
 /// The last entry that a snapshot covers. The log continues after it.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
@@ -198,7 +218,7 @@ impl Entries {
     }
 
     /// The digest of the command at a position.
-    pub fn command_digest(&self, index: Index) -> Option<u64> {
+    pub(crate) fn command_digest(&self, index: Index) -> Option<u64> {
         self.digests.get(self.position(index)?).map(|digests| digests.command)
     }
 
@@ -269,6 +289,15 @@ pub(crate) mod fixtures {
 mod tests {
     use super::fixtures::log;
     use super::*;
+
+    #[test]
+    fn the_later_term_wins_and_only_then_the_longer_log() {
+        let short_and_late = LastEntry { term: Term(3), index: Index(1) };
+        let long_and_early = LastEntry { term: Term(2), index: Index(9) };
+        let longer = LastEntry { term: Term(3), index: Index(2) };
+        assert!(short_and_late > long_and_early);
+        assert!(longer > short_and_late);
+    }
 
     #[test]
     fn positions_are_dense_from_one() {

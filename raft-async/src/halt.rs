@@ -25,7 +25,7 @@ pub enum Halt {
 }
 
 impl Halt {
-    /// The number by which [`crate::trace::Halted`] names the reason.
+    /// The number by which the trace record `Halted` names the reason.
     pub fn code(&self) -> u64 {
         match self {
             Self::Corrupt(_) => 1,

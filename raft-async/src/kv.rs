@@ -11,9 +11,6 @@ use crate::types::{Key, Op, OpReply, Value};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// Maximum length of a list, so that every reply fits a frame.
-pub const MAX_LIST_ITEMS: usize = 4096;
-
 /// The store.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Kv {
@@ -41,6 +38,9 @@ impl Cell {
 }
 
 impl Kv {
+    /// Maximum length of a list, so that every reply fits a frame.
+    pub const MAX_LIST_ITEMS: usize = 4096;
+
     /// A store whose size follows its data: a deleted key takes no memory, and its versions begin at 1 again. It also restores the
     /// states of [`Kv::default`].
     pub fn without_tombstones() -> Self {
@@ -65,7 +65,7 @@ impl Kv {
         let cell = self.cells.entry(key).or_default();
         match &mut cell.value {
             None => cell.set(Some(Value::List(Rc::new(vec![item])))),
-            Some(Value::List(items)) if items.len() < MAX_LIST_ITEMS => {
+            Some(Value::List(items)) if items.len() < Kv::MAX_LIST_ITEMS => {
                 // Copies only while a reply still shares the list.
                 Rc::make_mut(items).push(item);
                 cell.touch()
@@ -192,7 +192,7 @@ mod tests {
         run(&mut kv, Op::PutList { key: KEY, item: 1 });
         let swap = Op::Cas { key: KEY, expected: Some(4), new: 5 };
         assert_eq!(run(&mut kv, swap), OpReply::Mismatch(list(&[1])));
-        for item in 1..MAX_LIST_ITEMS as u64 {
+        for item in 1..Kv::MAX_LIST_ITEMS as u64 {
             assert_ne!(run(&mut kv, Op::Append { key: KEY, item }), OpReply::Refused);
         }
         assert_eq!(run(&mut kv, Op::Append { key: KEY, item: 0 }), OpReply::Refused);

@@ -7,8 +7,8 @@
 //! Oracles can wrap either. The outer wrapper sees every applied entry, the inner one every operation that takes
 //! effect.
 
+use crate::codec::Malformed;
 use crate::types::{ClusterTime, Command, Index, Op, OpReply, Sequence, SessionId, Term};
-use crate::wire::Malformed;
 
 /// The origin of an operation.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

@@ -164,7 +164,7 @@ impl Configuration {
     /// Whether these servers can decide without the others: they are a majority of the voters, and also of the next voters
     /// during a change.
     #[inline]
-    pub fn has_quorum(&self, servers: Members, planted: Planted) -> bool {
+    pub(crate) fn has_quorum(&self, servers: Members, planted: Planted) -> bool {
         if planted.has(Mutant::JointUnionMajority) {
             return is_majority(servers, self.all_voters(), planted);
         }
@@ -176,7 +176,7 @@ impl Configuration {
     }
 
     /// The highest value that a quorum has reached. `reached` has the value of each server, and is reordered.
-    pub fn reached_by_quorum<T: Copy + Ord + Default>(
+    pub(crate) fn reached_by_quorum<T: Copy + Ord + Default>(
         &self,
         reached: &mut [(T, ServerId)],
         planted: Planted,

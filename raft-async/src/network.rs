@@ -11,13 +11,13 @@
 //! Not here: format of messages (`wire.rs`), sockets (`transport.rs`), retries (`replicator.rs`, `candidate.rs`).
 
 use crate::config::{Config, Limits};
-use crate::inputs;
+use crate::entries::Entry;
 use crate::mutant::Mutant;
 use crate::planted::Planted;
 use crate::status::Status;
-use crate::trace::FrameRejected;
+use crate::trace::{FrameRejected, inputs};
 use crate::transport::Endpoint;
-use crate::types::{Entry, ServerId};
+use crate::types::ServerId;
 use crate::wire::{self, AppendRequest, Message, TYPICAL_FRAME_BYTES};
 use sim_io::net::node_of;
 use sim_runtime::{Handle, task, time};
@@ -166,7 +166,7 @@ impl Inbox {
                 }
                 Some(message)
             }
-            Ok(_) | Err(wire::Malformed) => {
+            Ok(_) | Err(crate::codec::Malformed) => {
                 self.reject(answer_status);
                 None
             }

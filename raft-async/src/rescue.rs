@@ -5,9 +5,10 @@
 use crate::config::Config;
 use crate::disk::hard_state::HardState;
 use crate::disk::storage::{self, Recovered};
+use crate::entries::Entry;
 use crate::halt::Halt;
 use crate::membership::{Configuration, Members};
-use crate::types::{Command, Entry, ServerId, Term};
+use crate::types::{Command, ServerId, Term};
 use sim_runtime::Handle;
 
 /// The files of a stopped server.

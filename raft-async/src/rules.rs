@@ -19,13 +19,15 @@ mod elections;
 mod members;
 mod reads;
 mod replication;
+#[cfg(all(test, feature = "mutants"))]
+mod equivalent;
 
-pub use elections::{
+pub(crate) use elections::{
     Voter, counts_as_vote, majority, may_campaign, may_grant_pre_vote, may_grant_vote, must_adopt,
 };
-pub use members::next_configuration;
-pub use reads::{lease_length, may_take_read_index};
-pub use replication::{
+pub(crate) use members::next_configuration;
+pub(crate) use reads::{lease_length, may_take_read_index};
+pub(crate) use replication::{
     Reconciliation, acknowledgeable, answers_this_term, conflict_hint, follower_commit, holds_previous,
     leader_commit, next_after_conflict, own_match_index, reconcile,
 };

@@ -12,9 +12,8 @@
 use crate::client::ClientConfig;
 use crate::codec::{Fields, Malformed, Put, Reader};
 use crate::membership::Configuration;
-use crate::trace::RoleKind;
 use crate::transport::Endpoint;
-use crate::types::{Index, ServerId, Term};
+use crate::types::{Index, RoleKind, ServerId, Term};
 use crate::wire::{self, STATUS_REPLY, STATUS_REQUEST};
 use sim_runtime::time::timeout;
 use std::future::poll_fn;

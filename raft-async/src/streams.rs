@@ -450,7 +450,7 @@ async fn read(
     loop {
         let mut header = [0; FRAME_HEADER_BYTES];
         stream.read_exact(&mut header).await?;
-        let body = wire::body_bytes(header).map_err(|wire::Malformed| io::ErrorKind::InvalidData)?;
+        let body = wire::body_bytes(header).map_err(|crate::codec::Malformed| io::ErrorKind::InvalidData)?;
         frame.clear();
         // A new buffer would grow twice otherwise, and again for a longer frame.
         frame.reserve(SHORT_FRAME_BYTES.max(FRAME_HEADER_BYTES + body));

@@ -7,30 +7,18 @@
 //! leaves, and after the write that contains it.
 //! Not here: application (recorded by a wrapper around the state machine), acknowledgement (recorded by the client).
 
+pub mod inputs;
+
 use crate::config::Config;
 use crate::membership::Configuration;
-use crate::types::{Command, Term, extend_digest};
+use crate::types::{Command, RoleKind, Term, extend_digest};
 use sim_runtime::Handle;
 use sim_runtime::trace::Word;
 
 /// The `tracing` event of a connection that has ended with an error, or that its peer has closed.
-#[doc(hidden)]
 pub const CONNECTION_LOST: &str = "connection lost";
 /// The `tracing` event of a connection that is given up for the header of a frame.
-#[doc(hidden)]
 pub const MALFORMED_FRAME: &str = "malformed frame";
-
-/// A role, in [`Became`].
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[repr(u8)]
-pub enum RoleKind {
-    /// Replies to leaders and candidates (§5.2).
-    Follower = 0,
-    /// Requests votes (§5.2).
-    Candidate = 1,
-    /// Serves clients and replicates its log (§5.3).
-    Leader = 2,
-}
 
 impl Word for RoleKind {
     fn to_word(self) -> u64 {

@@ -1,4 +1,4 @@
-//! Terms, indices, ids, operations and log entries.
+//! Terms, indices, ids, roles, commands and operations.
 //!
 //! All types are small and `Copy`, so that entries are copied between log, messages and log writer without allocations.
 //!
@@ -74,7 +74,7 @@ impl Index {
     }
 
     /// The position `count` entries later. Saturates, because the count may come from a peer.
-    pub fn plus(self, count: u64) -> Self {
+    pub(crate) fn plus(self, count: u64) -> Self {
         Self(self.0.saturating_add(count))
     }
 }
@@ -94,24 +94,16 @@ impl SessionId {
     }
 }
 
-/// The last entry of a log, ordered as in §5.4.1: "If the logs have last entries with different terms, then the
-/// log with the later term is more up-to-date. If the logs end with the same term, then whichever log is
-/// longer is more up-to-date."
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
-pub struct LastEntry {
-    /// Term of the last entry; 0 for an empty log. Compared first.
-    pub term: Term,
-    /// Index of the last entry; 0 for an empty log.
-    pub index: Index,
-}
-
-/// One entry of the log. Its index is its position.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Entry {
-    /// The term in which a leader created it.
-    pub term: Term,
-    /// Its command for the state machine.
-    pub command: Command,
+/// The role of a server.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[repr(u8)]
+pub enum RoleKind {
+    /// Replies to leaders and candidates (§5.2).
+    Follower = 0,
+    /// Requests votes (§5.2).
+    Candidate = 1,
+    /// Serves clients and replicates its log (§5.3).
+    Leader = 2,
 }
 
 /// A command for the state machine.
@@ -168,7 +160,7 @@ impl Command {
 
 /// The digest of a log after one more entry, from the entry's term and the digest of its command. The empty log has
 /// digest 0.
-pub fn extend_digest(log: u64, term: Term, command: u64) -> u64 {
+pub(crate) fn extend_digest(log: u64, term: Term, command: u64) -> u64 {
     fold(fold(log, term.0), command)
 }
 
@@ -321,15 +313,6 @@ mod tests {
 
     /// "Raft determines which of two logs is more up-to-date by comparing the index and term of the last
     /// entries in the logs" (§5.4.1).
-    #[test]
-    fn the_later_term_wins_and_only_then_the_longer_log() {
-        let short_and_late = LastEntry { term: Term(3), index: Index(1) };
-        let long_and_early = LastEntry { term: Term(2), index: Index(9) };
-        let longer = LastEntry { term: Term(3), index: Index(2) };
-        assert!(short_and_late > long_and_early);
-        assert!(longer > short_and_late);
-    }
-
     #[test]
     fn operations_survive_their_words() {
         let key = Key(7);

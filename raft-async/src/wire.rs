@@ -16,9 +16,9 @@ mod sessions;
 mod snapshot;
 mod votes;
 
-pub use crate::codec::Malformed;
-use crate::codec::{Fields, MAX_ENTRY_BYTES, Put, Reader, crc32};
-use crate::types::{Entry, Index, LastEntry, Op, OpReply, Sequence, ServerId, SessionId, Term};
+use crate::codec::{Fields, MAX_ENTRY_BYTES, Malformed, Put, Reader, crc32};
+use crate::entries::{Entry, LastEntry};
+use crate::types::{Index, Op, OpReply, Sequence, ServerId, SessionId, Term};
 pub use operator::{Goal, GoalState, OperatorReply, OperatorRequest};
 pub use sessions::{SessionAnswer, SessionReply, SessionRequest};
 pub use snapshot::{SnapshotChunk, SnapshotReply};
@@ -34,10 +34,10 @@ pub(crate) const TYPICAL_FRAME_BYTES: usize = 512;
 pub const FRAME_HEADER_BYTES: usize = 8;
 
 /// The largest part of a snapshot that fits a frame.
-pub const MAX_CHUNK_BYTES: usize = MAX_FRAME_BYTES - 128;
+pub(crate) const MAX_CHUNK_BYTES: usize = MAX_FRAME_BYTES - 128;
 
 /// The number of entries that fit a frame, whatever their size.
-pub const MAX_ENTRIES_PER_FRAME: usize = (MAX_FRAME_BYTES - 128) / MAX_ENTRY_BYTES;
+pub(crate) const MAX_ENTRIES_PER_FRAME: usize = (MAX_FRAME_BYTES - 128) / MAX_ENTRY_BYTES;
 
 /// AppendEntries (§5.3); without entries, a heartbeat.
 #[derive(Copy, Clone, Debug)]
@@ -181,7 +181,7 @@ impl Message<'_> {
     }
 
     /// The sender of a message between servers.
-    pub fn sender(&self) -> Option<ServerId> {
+    pub(crate) fn sender(&self) -> Option<ServerId> {
         match self {
             Self::VoteRequest(m) => Some(m.candidate),
             Self::VoteReply(m) => Some(m.voter),

@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use oracles::{Property, Recorder, operation_names};
+use oracles::internal::{Property, Recorder, operation_names};
 use raft_async::types::{Key, Op, OpReply, Sequence, ServerId, SessionId, Value};
 use raft_async::{Client, ClientConfig, Unknown};
 use sim_io::simulation::{ENDLESS_OPERATIONS, Phase, Run};

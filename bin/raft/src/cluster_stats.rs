@@ -5,14 +5,11 @@
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-use oracles::RecordObserver;
-use oracles::cluster::Cluster;
-use oracles::event::{Event, decode};
-use oracles::quorum::Quorums;
-use oracles::records::{Applied, Restored};
+use oracles::internal::records::{Applied, Restored};
+use oracles::internal::{Cluster, Event, Quorums, RecordObserver, decode};
 use raft_async::membership::{Configuration, Members};
-use raft_async::trace::{Became, CommitAdvanced, RoleKind};
-use raft_async::types::ServerId;
+use raft_async::trace::{Became, CommitAdvanced};
+use raft_async::types::{RoleKind, ServerId};
 use sim_io::net::Net;
 use sim_runtime::invariant::View;
 use sim_runtime::trace::Record;

@@ -1,9 +1,7 @@
 //! Tests of the checks that no planted defect breaks. Each runs servers with one defect, and the same servers without it.
 
-use raft_async::machine::{StateMachine, Store};
 use raft_async::types::{ClusterTime, Command, Index, Op, OpReply, Sequence, SessionId, Term};
-use raft_async::wire::Malformed;
-use raft_async::{Halt, Kv, Origin, Sessions, moments};
+use raft_async::{Halt, Kv, Malformed, Origin, Sessions, StateMachine, Store, moments};
 use sim_io::nemesis::PlanConfig;
 use sim_runner::scenario::Scenario;
 use sim_runtime::probe;

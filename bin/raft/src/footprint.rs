@@ -5,10 +5,9 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use oracles::{Property, operation_names};
+use oracles::internal::{Property, operation_names};
 use raft_async::types::{Index, Key, Op, OpReply, Sequence, SessionId, Term, Value};
-use raft_async::wire::Malformed;
-use raft_async::{Origin, Store};
+use raft_async::{Malformed, Origin, Store};
 use sim_runtime::Handle;
 use sim_runtime::verdict::Category;
 

@@ -59,8 +59,8 @@ use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, value_parser};
-use oracles::records::{Healed, Quiesced, Settled};
-use oracles::{Instrumented, Judge, JudgeConfig, Recorder, Sweeps};
+use oracles::internal::records::{Healed, Quiesced, Settled};
+use oracles::internal::{Instrumented, Judge, JudgeConfig, Recorder, Sweeps};
 use raft_async::mutant::Mutant;
 use raft_async::trace::{CONNECTION_LOST, MALFORMED_FRAME};
 use raft_async::{ELECTION_TIMEOUT, Halt, Kv, Limits, Planted, Sessions, Transport, moments};

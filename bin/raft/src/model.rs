@@ -5,11 +5,12 @@
 use std::cell::{Cell, OnceCell, Ref, RefCell};
 use std::rc::Rc;
 
-use oracles::{Cluster, Judge};
+use oracles::internal::{Cluster, Judge};
 use raft_async::trace::{
-    AppendReplySent, AppendSent, Became, CommitAdvanced, LogTruncated, Recovered, RoleKind, SnapshotReceived,
+    AppendReplySent, AppendSent, Became, CommitAdvanced, LogTruncated, Recovered, SnapshotReceived,
     SnapshotStored, WriteRefused,
 };
+use raft_async::types::RoleKind;
 use sim_io::records::{DirSynced, FsyncDone, NameChanged};
 use sim_io::simulation::Run;
 use sim_runtime::invariant::{Invariant, View};

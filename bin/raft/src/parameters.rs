@@ -5,9 +5,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use raft_async::Transport;
-use raft_async::config::Config as ServerConfig;
 use raft_async::types::{Key, ServerId};
+use raft_async::{Config as ServerConfig, Transport};
 use serde::{Deserialize, Serialize};
 use sim_io::nemesis::faults::Drift;
 use sim_io::simulation::{Run, SimulationConfig};

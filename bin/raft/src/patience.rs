@@ -16,7 +16,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use raft_async::Transport;
-use raft_async::inputs::{RequestAnswered, RequestRead};
+use raft_async::trace::inputs::{RequestAnswered, RequestRead};
 use sim_io::nemesis::{PlannedCustomFault, Target, When};
 use sim_io::records::ConnectionEnded;
 use sim_io::simulation::{Draws, Phase, Run};

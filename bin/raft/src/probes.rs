@@ -6,8 +6,8 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use oracles::operation_names::FIRST_OF_PROBES;
-use oracles::{Call, Recorder};
+use oracles::internal::operation_names::FIRST_OF_PROBES;
+use oracles::internal::{Call, Recorder};
 use raft_async::types::{Op, Sequence, ServerId, SessionId};
 use raft_async::{Client, ClientConfig, moments};
 use sim_io::simulation::{Probe, Probes};

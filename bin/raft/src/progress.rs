@@ -15,13 +15,10 @@ use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use oracles::Cluster;
-use oracles::quorum::Quorums;
-use oracles::replica::Replica;
+use oracles::internal::{Cluster, Quorums, Replica};
 use raft_async::Transport;
 use raft_async::membership::Members;
-use raft_async::trace::RoleKind;
-use raft_async::types::ServerId;
+use raft_async::types::{RoleKind, ServerId};
 use sim_io::simulation::{Health, Obligation, Run};
 use sim_runtime::rng::mix;
 use sim_runtime::{Handle, NodeId};

@@ -7,11 +7,9 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use oracles::Property;
-use raft_async::Sessions;
-use raft_async::machine::{StateMachine, Store};
+use oracles::internal::Property;
 use raft_async::types::{ClusterTime, Command, Index, Op, OpReply, Sequence, SessionId, Term};
-use raft_async::wire::Malformed;
+use raft_async::{Malformed, Sessions, StateMachine, Store};
 use sim_runtime::verdict::Category;
 use sim_runtime::{Handle, NodeId};
 

@@ -10,11 +10,9 @@
 //! ids are not included. Open windows are left out: with them nearly every state is new (22,632 instead of 2,220 in
 //! 300 runs), and then novelty gives no guidance.
 
-use oracles::Cluster;
-use oracles::event::{Event, decode};
-use oracles::log_tree::{LogTree, Prefix};
-use oracles::replica::Replica;
-use raft_async::trace::{Became, RoleKind, VoteReplySent};
+use oracles::internal::{Cluster, Event, LogTree, Prefix, Replica, decode};
+use raft_async::trace::{Became, VoteReplySent};
+use raft_async::types::RoleKind;
 use sim_runner::explore::Signature;
 use sim_runtime::observer::StepView;
 use sim_runtime::rng::mix;

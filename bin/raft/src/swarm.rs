@@ -10,8 +10,7 @@
 
 use std::time::Duration;
 
-use raft_async::Transport;
-use raft_async::config::Config as ServerConfig;
+use raft_async::{Config as ServerConfig, Transport};
 use sim_io::fs::DiskConfig;
 use sim_io::nemesis::faults::Drift;
 use sim_io::net::{NetConfig, TcpConfig};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use oracles::property::Property;
+use oracles::internal::Property;
 use raft_async::Planted;
 use raft_async::mutant::{Mutant, Part};
 use sim_io::simulation::{Simulation, erase_timeline};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 
-use oracles::property::{Premise, Property};
+use oracles::internal::{Premise, Property};
 use sim_runtime::verdict::Category;
 use sim_runtime::words::counted;
 

@@ -11,7 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use oracles::property::Property;
+use oracles::internal::Property;
 use sim_runner::campaign::{self, Settings};
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure, RunReport};

@@ -6,7 +6,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use oracles::Recorder;
+use oracles::internal::Recorder;
 use raft_sim::raft::format_1::migrate;
 use raft_sim::raft::{Raft, check};
 use serde_json::{Value, json};

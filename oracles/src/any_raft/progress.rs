@@ -10,8 +10,7 @@ use std::cell::RefCell;
 use std::time::Duration;
 
 use raft_async::membership::Members;
-use raft_async::trace::RoleKind;
-use raft_async::types::ServerId;
+use raft_async::types::{RoleKind, ServerId};
 use sim_io::simulation::LastingFault;
 use sim_io::time::{Instant, sleep};
 use sim_runtime::NodeId;

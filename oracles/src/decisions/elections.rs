@@ -1,9 +1,9 @@
 //! Terms, votes and pre-votes, and the moment of a candidacy.
 
-use raft_async::inputs::{MessageRead, Subject};
 use raft_async::membership::Members;
-use raft_async::trace::{Became, HardStateWritten, RoleKind, VoteCounted, VoteReplySent, VoteRequestSent};
-use raft_async::types::ServerId;
+use raft_async::trace::inputs::{MessageRead, Subject};
+use raft_async::trace::{Became, HardStateWritten, VoteCounted, VoteReplySent, VoteRequestSent};
+use raft_async::types::{RoleKind, ServerId};
 
 use super::{Decisions, Leadership, Reply, Step};
 

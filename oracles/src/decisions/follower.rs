@@ -1,8 +1,9 @@
 //! The receiver's side of AppendEntries and InstallSnapshot (Figures 2 and 13).
 
-use raft_async::inputs::AppendRead;
 use raft_async::membership::Members;
-use raft_async::trace::{AppendReplySent, CommitAdvanced, RoleKind, SnapshotInstalled};
+use raft_async::trace::inputs::AppendRead;
+use raft_async::trace::{AppendReplySent, CommitAdvanced, SnapshotInstalled};
+use raft_async::types::RoleKind;
 
 use super::{Decisions, Reply, Server, Step};
 use crate::acknowledgements::NOT_VERIFIED;

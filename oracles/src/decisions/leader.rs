@@ -1,9 +1,9 @@
 //! A leader's requests, commits, reads and changes of members, against the replies that it has read in its term.
 
-use raft_async::inputs::{AppendReplyRead, ReadConfirmed, RoundSent};
 use raft_async::membership::{Configuration, Members};
-use raft_async::trace::{AppendSent, Became, CommitAdvanced, RoleKind};
-use raft_async::types::ServerId;
+use raft_async::trace::inputs::{AppendReplyRead, ReadConfirmed, RoundSent};
+use raft_async::trace::{AppendSent, Became, CommitAdvanced};
+use raft_async::types::{RoleKind, ServerId};
 use sim_runtime::NodeId;
 
 use super::{Decisions, Step};

@@ -16,11 +16,12 @@ pub(crate) mod follower;
 pub(crate) mod leader;
 
 use raft_async::Config;
-use raft_async::inputs::{
+use raft_async::membership::Members;
+use raft_async::trace::inputs::{
     AppendRead, AppendReplyRead, MessageRead, ReadConfirmed, RoundSent, Subject, TimerReset,
 };
-use raft_async::membership::Members;
 use raft_async::trace::*;
+use raft_async::types::RoleKind;
 use raft_async::types::ServerId;
 use sim_ordered::OrderedSet;
 use sim_runtime::NodeId;

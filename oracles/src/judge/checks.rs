@@ -11,7 +11,6 @@ use crate::property::Property;
 
 impl<C> Judge<C> {
     /// Declares its checks, so that a campaign can announce them. Otherwise they appear at the end of a run.
-    #[doc(hidden)]
     pub fn declare_checks(&self, world: &Handle) {
         for topic in Topic::ALL.into_iter().filter(|topic| self.checkers.is_equipped_for(*topic)) {
             topic.declare(&world.check(topic.name()), self.checkers.disabled);

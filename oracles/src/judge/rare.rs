@@ -1,6 +1,7 @@
 //! Events that are rare in a run: restarts, elections, snapshots, and those that do not come from servers.
 
-use raft_async::trace::{Became, HardStateWritten, RoleKind, VoteReplySent, VoteRequestSent};
+use raft_async::trace::{Became, HardStateWritten, VoteReplySent, VoteRequestSent};
+use raft_async::types::RoleKind;
 use sim_io::records::NameChanged;
 use sim_runtime::trace::{NodeDown, Record};
 

@@ -14,8 +14,8 @@ use std::ops::Range;
 
 use raft_async::membership::{Configuration, Members};
 use raft_async::moments::{LEADER_ELECTED, VOTE_GRANTED};
-use raft_async::trace::{Became, EntryAppended, HardStateWritten, LogTruncated, Recovered, RoleKind};
-use raft_async::types::ServerId;
+use raft_async::trace::{Became, EntryAppended, HardStateWritten, LogTruncated, Recovered};
+use raft_async::types::{RoleKind, ServerId};
 use sim_ordered::OrderedSet;
 use sim_runtime::NodeId;
 use sim_runtime::probe::Moment;

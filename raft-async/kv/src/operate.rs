@@ -7,8 +7,7 @@ use futures::future::{join_all, select_all};
 use raft_async::membership::{Configuration, Members};
 use raft_async::operator::{NotReached, Operator};
 use raft_async::status::Status;
-use raft_async::trace::RoleKind;
-use raft_async::types::ServerId;
+use raft_async::types::{RoleKind, ServerId};
 use sim_io::time::{sleep, timeout};
 
 use crate::args::Patience;

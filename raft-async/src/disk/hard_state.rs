@@ -19,10 +19,10 @@ use crate::planted::Planted;
 use crate::types::{ServerId, Term};
 
 /// Distance between the slots: larger than any sector or page that a disk writes atomically.
-pub const SLOT_STRIDE_BYTES: u64 = 4096;
+pub(crate) const SLOT_STRIDE_BYTES: u64 = 4096;
 
 /// Size of a slot: one sector. The checksum is at its end, so that any torn write is detected.
-pub const SLOT_BYTES: usize = 512;
+pub(crate) const SLOT_BYTES: usize = 512;
 
 const CHECKSUM_AT: usize = SLOT_BYTES - 4;
 
@@ -53,11 +53,11 @@ pub struct SavedState {
 
 impl SavedState {
     /// The contents of a new file.
-    pub const FIRST: Self =
+    pub(crate) const FIRST: Self =
         Self { state: HardState { term: Term(0), voted_for: None }, sequence: 0, slot: 0 };
 
     /// The next save: in the other slot, with the next number.
-    pub fn following(self, state: HardState, planted: Planted) -> Self {
+    pub(crate) fn following(self, state: HardState, planted: Planted) -> Self {
         let slot = if planted.has(Mutant::SingleSlot) { 0 } else { 1 - self.slot };
         Self { state, sequence: self.sequence + 1, slot }
     }

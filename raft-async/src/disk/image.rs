@@ -126,7 +126,8 @@ pub(crate) fn recover_hard_state(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::types::{Command, Entry, Index, Term};
+    use crate::entries::Entry;
+    use crate::types::{Command, Index, Term};
 
     fn files() -> BTreeMap<PathBuf, Vec<u8>> {
         let mut slots = vec![0; hard_state::FILE_BYTES as usize];

@@ -11,8 +11,8 @@
 //! Not here: when a snapshot is taken or installed (`server/`), the file's writes and syncs (`storage.rs`).
 
 use crate::codec::{Malformed, Put, Reader, crc32};
-use crate::entries::Base;
-use crate::types::{Index, LastEntry, Term};
+use crate::entries::{Base, LastEntry};
+use crate::types::{Index, Term};
 
 /// The name of the file.
 pub const SNAPSHOT_FILE: &str = "snapshot";
@@ -95,7 +95,7 @@ impl Snapshot {
 ///
 /// # Errors
 /// [`Malformed`] if it is damaged or incomplete.
-pub fn read_base(file: &[u8]) -> Result<Base, Malformed> {
+pub(crate) fn read_base(file: &[u8]) -> Result<Base, Malformed> {
     let mut r = Reader(file);
     let (magic, checksum) = (r.u32()?, r.u32()?);
     if magic != MAGIC || crc32(r.0) != checksum {

@@ -23,10 +23,10 @@
 //! Not here: files and syncs (`storage.rs`).
 
 use crate::codec::{Fields, MAX_ENTRY_BYTES, Malformed, Put, Reader, crc32};
-use crate::entries::{Base, SPARE_ENTRIES};
+use crate::entries::{Base, Entry, SPARE_ENTRIES};
 use crate::mutant::Mutant;
 use crate::planted::Planted;
-use crate::types::{Entry, Index};
+use crate::types::Index;
 use crc32fast::Hasher;
 use std::sync::LazyLock;
 
@@ -109,7 +109,7 @@ impl SegmentHeader {
 
 /// Appends a frame to `out`, and returns its CRC, which is the chain of the next frame. `durable` is the position up to
 /// which the log was durable when the frame's batch was encoded.
-pub fn encode_frame(out: &mut Vec<u8>, chain: u32, durable: u64, index: Index, entry: &Entry) -> u32 {
+pub(crate) fn encode_frame(out: &mut Vec<u8>, chain: u32, durable: u64, index: Index, entry: &Entry) -> u32 {
     let mut frame = Fields::new();
     frame.put(&[0; 8]);
     frame.put_u32(chain);
@@ -164,7 +164,7 @@ fn read_frame(bytes: &[u8]) -> Result<Frame, Malformed> {
 
 /// Location of an entry's frame.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Place {
+pub(crate) struct Place {
     /// Position of the segment, from 0.
     pub segment: u32,
     /// Offset in the segment.
@@ -199,7 +199,7 @@ pub struct Recovered {
     /// The entries after it.
     pub entries: Vec<Entry>,
     /// The location of each entry.
-    pub places: Vec<Place>,
+    pub(crate) places: Vec<Place>,
     /// Its segments, in order.
     pub segments: Vec<SegmentHeader>,
     /// If the last segment has a torn tail: its length without it.

@@ -1,14 +1,15 @@
 //! Elections (§5.2, §5.4.1), and what precedes them (thesis, §9.6).
 
+use crate::entries::LastEntry;
 use crate::membership::Configuration;
 use crate::mutant::Mutant;
 use crate::planted::Planted;
-use crate::types::{LastEntry, ServerId, Term};
+use crate::types::{ServerId, Term};
 use crate::wire::{VoteReply, VoteRequest};
 
 /// The state of a server that decides its vote.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Voter {
+pub(crate) struct Voter {
     /// Its current term.
     pub term: Term,
     /// Its vote in that term.
@@ -18,7 +19,7 @@ pub struct Voter {
 }
 
 /// The size of a majority: any two of them share a server.
-pub fn majority(servers: usize, planted: Planted) -> usize {
+pub(crate) fn majority(servers: usize, planted: Planted) -> usize {
     let majority = servers / 2 + 1;
     if planted.has(Mutant::QuorumOffByOne) {
         return (majority - 1).max(1);
@@ -30,7 +31,7 @@ pub fn majority(servers: usize, planted: Planted) -> usize {
 ///
 /// A server that is about to be removed may be the only one with the entry that removes it. So it still takes part until
 /// that entry is committed.
-pub fn may_campaign(
+pub(crate) fn may_campaign(
     me: ServerId,
     latest: &Configuration,
     latest_is_committed: bool,
@@ -41,7 +42,12 @@ pub fn may_campaign(
 
 /// A server answers a pre-vote as it would answer a vote, and refuses it while there is a leader: a candidate needs a
 /// majority that "would be willing to grant the candidate their votes" (thesis, §9.6).
-pub fn may_grant_pre_vote(me: &Voter, request: &VoteRequest, hears_leader: bool, planted: Planted) -> bool {
+pub(crate) fn may_grant_pre_vote(
+    me: &Voter,
+    request: &VoteRequest,
+    hears_leader: bool,
+    planted: Planted,
+) -> bool {
     request.term >= me.term
         && log_is_current(me.last, request.last, planted)
         && (!hears_leader || planted.has(Mutant::PrevoteIgnoresLeader))
@@ -49,13 +55,13 @@ pub fn may_grant_pre_vote(me: &Voter, request: &VoteRequest, hears_leader: bool,
 
 /// "If RPC request or response contains term T > currentTerm: set currentTerm = T, convert to follower"
 /// (Figure 2, Rules for Servers).
-pub fn must_adopt(current: Term, received: Term) -> bool {
+pub(crate) fn must_adopt(current: Term, received: Term) -> bool {
     received > current
 }
 
 /// "If votedFor is null or candidateId, and candidate's log is at least as up-to-date as receiver's log,
 /// grant vote" (Figure 2, RequestVote RPC). The voter has already adopted a newer term of the request.
-pub fn may_grant_vote(me: &Voter, request: &VoteRequest, planted: Planted) -> bool {
+pub(crate) fn may_grant_vote(me: &Voter, request: &VoteRequest, planted: Planted) -> bool {
     let free_to_vote = me.voted_for.is_none_or(|voted| voted == request.candidate);
     request.term == me.term
         && (free_to_vote || planted.has(Mutant::DoubleVote))
@@ -73,7 +79,7 @@ fn log_is_current(mine: LastEntry, candidates: LastEntry, planted: Planted) -> b
 
 /// A vote counts only in the election of its term: "A candidate wins an election if it receives votes from
 /// a majority of the servers in the full cluster for the same term" (§5.2). A pre-vote is no vote.
-pub fn counts_as_vote(campaign: Term, reply: &VoteReply, planted: Planted) -> bool {
+pub(crate) fn counts_as_vote(campaign: Term, reply: &VoteReply, planted: Planted) -> bool {
     if reply.pre_vote {
         return reply.granted && planted.has(Mutant::PrevoteLeaks);
     }

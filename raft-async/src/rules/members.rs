@@ -13,7 +13,7 @@ use crate::planted::Planted;
 /// `wanted`: the voters that an operator has requested. `caught_up`: the servers that have the log up to the current
 /// configuration. Each step waits until the one before it is committed: "once the joint consensus has been committed, the
 /// system then transitions to the new configuration" (§6). A new leader completes a joint configuration that it finds.
-pub fn next_configuration(
+pub(crate) fn next_configuration(
     current: &Configuration,
     is_committed: bool,
     wanted: Option<Members>,

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 /// Whether the commit index may be used as a read index. Before a leader has committed an entry of its own term, it "may
 /// not know which" entries "are committed" (§8).
-pub fn may_take_read_index(log: &Entries, commit: Index, term: Term, planted: Planted) -> bool {
+pub(crate) fn may_take_read_index(log: &Entries, commit: Index, term: Term, planted: Planted) -> bool {
     log.term_at(commit) == Some(term) || planted.has(Mutant::ReadIndexNoNoop)
 }
 
@@ -16,7 +16,7 @@ pub fn may_take_read_index(log: &Entries, commit: Index, term: Term, planted: Pl
 /// "start + election timeout / clock drift bound, since the followers shouldn't time out before then" (thesis, §6.4.1).
 ///
 /// A clock may be `drift_percent` fast or slow, and the clocks of leader and followers may err in opposite directions.
-pub fn lease_length(shortest_timeout: Duration, drift_percent: u8, planted: Planted) -> Duration {
+pub(crate) fn lease_length(shortest_timeout: Duration, drift_percent: u8, planted: Planted) -> Duration {
     if planted.has(Mutant::LeaseNoDriftMargin) {
         return shortest_timeout;
     }

@@ -1,14 +1,14 @@
 //! Replication, acknowledgement and commitment (§5.3, §5.4).
 
-use crate::entries::Entries;
+use crate::entries::{Entries, Entry, LastEntry};
 use crate::mutant::Mutant;
 use crate::planted::Planted;
-use crate::types::{Entry, Index, LastEntry, Term};
+use crate::types::{Index, Term};
 use crate::wire::{AppendReply, ConflictHint};
 
 /// "Reply false if log doesn't contain an entry at prevLogIndex whose term matches prevLogTerm" (Figure 2,
 /// AppendEntries RPC, step 2). A compacted entry was committed, so the leader has the same one.
-pub fn holds_previous(log: &Entries, prev: LastEntry, planted: Planted) -> bool {
+pub(crate) fn holds_previous(log: &Entries, prev: LastEntry, planted: Planted) -> bool {
     let term = log.term_at(prev.index);
     term == Some(prev.term)
         || log.is_compacted(prev.index)
@@ -18,7 +18,7 @@ pub fn holds_previous(log: &Entries, prev: LastEntry, planted: Planted) -> bool 
 
 /// Changes to a follower's log when entries of a leader arrive.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Reconciliation {
+pub(crate) struct Reconciliation {
     /// The first conflicting entry. It is removed with all that follow it.
     pub cut_from: Option<Index>,
     /// The number of arriving entries that the log already has. The others are appended.
@@ -29,7 +29,7 @@ pub struct Reconciliation {
 /// and all that follow it. Append any new entries not already in the log" (Figure 2, AppendEntries RPC, steps
 /// 3 and 4). Without a conflict nothing is deleted, because the message may be older than one with more entries.
 /// Compacted entries are known.
-pub fn reconcile(
+pub(crate) fn reconcile(
     log: &Entries,
     prev: Index,
     arriving: impl Iterator<Item = Entry>,
@@ -62,7 +62,7 @@ fn cut_blindly(log: &Entries, prev: Index) -> Reconciliation {
 /// AppendEntries RPC, step 5). `verified` is the last index up to which this message proves that the logs are equal:
 /// the last new entry, or the previous entry of a heartbeat. Later entries may differ. (`end_of_log` is used by a
 /// planted defect only.)
-pub fn follower_commit(
+pub(crate) fn follower_commit(
     mine: Index,
     leaders: Index,
     verified: Index,
@@ -82,7 +82,7 @@ pub fn follower_commit(
 /// The index up to which a follower may acknowledge its log. State is "updated on stable storage before responding to
 /// RPCs" (Figure 2, persistent state), so entries must be equal to the leader's and durable, also in the reply to a
 /// heartbeat. (`heartbeat` is used by a planted defect only.)
-pub fn acknowledgeable(verified: Index, durable: Index, heartbeat: bool, planted: Planted) -> Index {
+pub(crate) fn acknowledgeable(verified: Index, durable: Index, heartbeat: bool, planted: Planted) -> Index {
     let index = verified.min(durable);
     if planted.has(Mutant::AckBeforeFsync) || planted.has(Mutant::EmptyAppendAcksUnsynced) && heartbeat {
         return verified;
@@ -92,7 +92,7 @@ pub fn acknowledgeable(verified: Index, durable: Index, heartbeat: bool, planted
 
 /// The match index of the leader itself. It writes to its disk while it replicates, so only synced entries count
 /// (thesis, §10.2.1).
-pub fn own_match_index(end_of_log: Index, durable: Index, planted: Planted) -> Index {
+pub(crate) fn own_match_index(end_of_log: Index, durable: Index, planted: Planted) -> Index {
     let synced = durable.min(end_of_log);
     if planted.has(Mutant::LeaderCountsUnsynced) {
         return end_of_log;
@@ -104,7 +104,13 @@ pub fn own_match_index(end_of_log: Index, durable: Index, planted: Planted) -> I
 /// currentTerm: set commitIndex = N" (Figure 2, Rules for Leaders). An entry of an older term may be on a
 /// majority and still be overwritten (Figure 8). It is committed together with the first entry of this term after it.
 /// Terms never decrease along a log, so only the greatest N on a majority must be checked.
-pub fn leader_commit(log: &Entries, replicated: Index, term: Term, commit: Index, planted: Planted) -> Index {
+pub(crate) fn leader_commit(
+    log: &Entries,
+    replicated: Index,
+    term: Term,
+    commit: Index,
+    planted: Planted,
+) -> Index {
     let of_this_term = log.term_at(replicated) == Some(term);
     if replicated > commit && (of_this_term || planted.has(Mutant::Figure8)) { replicated } else { commit }
 }
@@ -112,7 +118,7 @@ pub fn leader_commit(log: &Entries, replicated: Index, term: Term, commit: Index
 /// The hint in a follower's refusal: "the follower can include the term of the conflicting entry and the first index it
 /// stores for that term" (§5.3). If the follower's entry has a later term than the leader's, so have all entries after it.
 /// None of them can match, so the hint is the same as if the log ended before them.
-pub fn conflict_hint(log: &Entries, prev: LastEntry) -> ConflictHint {
+pub(crate) fn conflict_hint(log: &Entries, prev: LastEntry) -> ConflictHint {
     match log.term_at(prev.index) {
         Some(term) if term < prev.term => ConflictHint { term, first: log.first_of_term_at(prev.index) },
         _ => ConflictHint { term: Term(0), first: log.last_up_to_term(prev.term).next() },
@@ -124,7 +130,12 @@ pub fn conflict_hint(log: &Entries, prev: LastEntry) -> ConflictHint {
 /// of that term, the logs can diverge only after the last of them.
 ///
 /// Invariant: the result is at most `refused`, and above `matched`.
-pub fn next_after_conflict(log: &Entries, refused: Index, hint: ConflictHint, matched: Index) -> Index {
+pub(crate) fn next_after_conflict(
+    log: &Entries,
+    refused: Index,
+    hint: ConflictHint,
+    matched: Index,
+) -> Index {
     let mut next = hint.first;
     if hint.term != Term(0) {
         let last = log.last_up_to_term(hint.term);
@@ -135,7 +146,7 @@ pub fn next_after_conflict(log: &Entries, refused: Index, hint: ConflictHint, ma
 }
 
 /// Whether a reply to AppendEntries belongs to this term, and not to an earlier leadership of the same server.
-pub fn answers_this_term(term: Term, reply: &AppendReply) -> bool {
+pub(crate) fn answers_this_term(term: Term, reply: &AppendReply) -> bool {
     reply.term == term
 }
 

@@ -9,12 +9,12 @@
 //!
 //! Invariant: a client is told `done` only for the entry that carries its command, found by index *and* term.
 
-use crate::inputs::ReadConfirmed;
 use crate::mutant::Mutant;
 use crate::server::node::Node;
 use crate::server::reads::Read;
 use crate::server::snapshots;
 use crate::trace::CommandAcknowledged;
+use crate::trace::inputs::ReadConfirmed;
 use crate::types::{Command, Index, Op, OpReply, Sequence, SessionId, Term};
 use crate::wire::{Answer, ClientReply, ClientRequest, Message, SessionAnswer, SessionReply, SessionRequest};
 use sim_runtime::time;

@@ -14,18 +14,17 @@
 
 use crate::disk::hard_state::HardState;
 use crate::halt::Halt;
-use crate::inputs::TimerReset;
 use crate::mutant::Mutant;
 use crate::network::Inbox;
 use crate::rules;
 use crate::server::election_timer::ElectionTimer;
-use crate::server::install;
 use crate::server::node::{Node, Role};
-use crate::server::planted;
 use crate::server::pre_vote::PreVotes;
 use crate::server::voter::answer_vote;
-use crate::trace::{AppendReplySent, RoleKind};
-use crate::types::{Index, ServerId, Term};
+use crate::server::{install, planted};
+use crate::trace::AppendReplySent;
+use crate::trace::inputs::TimerReset;
+use crate::types::{Index, RoleKind, ServerId, Term};
 use crate::wire::{AppendOutcome, AppendReply, AppendRequest, ConflictHint, Message};
 use sim_runtime::select;
 use std::rc::Rc;

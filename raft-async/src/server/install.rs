@@ -11,17 +11,17 @@
 //! retain log entries following it".
 //! Not here: the sender (`transfer.rs`, `replicator.rs`).
 
+use crate::codec::Malformed;
 use crate::disk::snapshot::{Snapshot, SnapshotId};
 use crate::entries::Base;
 use crate::halt::Halt;
 use crate::moments;
 use crate::mutant::Mutant;
-use crate::server::follower;
 use crate::server::node::Node;
-use crate::server::{planted, snapshots};
+use crate::server::{follower, planted, snapshots};
 use crate::trace::{SnapshotInstalled, SnapshotReceived};
 use crate::types::Term;
-use crate::wire::{Malformed, Message, SnapshotChunk, SnapshotReply};
+use crate::wire::{Message, SnapshotChunk, SnapshotReply};
 use sim_runtime::probe;
 use std::rc::Rc;
 

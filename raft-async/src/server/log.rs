@@ -16,7 +16,7 @@
 
 use crate::config::Config;
 use crate::disk::segments::Segments;
-use crate::entries::{Base, Entries};
+use crate::entries::{Base, Entries, Entry, LastEntry};
 use crate::halt::Halt;
 use crate::membership::Configuration;
 use crate::mutant::Mutant;
@@ -25,7 +25,7 @@ use crate::rules::{self, Reconciliation};
 use crate::server::node::Node;
 use crate::server::planted;
 use crate::trace::{self, ConfigurationAdopted, EntryAppended, LogCompacted, LogTruncated};
-use crate::types::{Command, Entry, Index, LastEntry, Term};
+use crate::types::{Command, Index, Term};
 use crate::wire;
 use sim_runtime::Handle;
 use sim_runtime::sync::Notify;

@@ -8,7 +8,7 @@
 //! | `election_timer`, `lazy_timer` | §5.2 | timers that nearly every message resets |
 //! | `pre_vote` | thesis, §9.6 | whether an election could be won |
 //! | `candidate` | §5.2 | elections |
-//! | `leader`, `replicator`, [`progress`] | §5.3, §5.4.2 | commands, replication, commitment |
+//! | `leader`, `replicator`, `progress` | §5.3, §5.4.2 | commands, replication, commitment |
 //! | `leader/goals` | §6; thesis, §3.10 | changes of the members, leadership transfer |
 //! | `reads` | §8 | linearizable reads by a quorum round |
 //! | `leader/lease` | thesis, §6.4.1 | linearizable reads without one |
@@ -30,7 +30,7 @@ mod pre_vote;
 mod candidate;
 mod leader;
 mod replicator;
-pub mod progress;
+mod progress;
 mod reads;
 mod log;
 mod applier;

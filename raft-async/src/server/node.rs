@@ -4,6 +4,7 @@
 //!
 //! Invariants: the commit index never falls; the term that is read here is durable.
 
+use crate::codec::Malformed;
 use crate::config::Config;
 use crate::disk::hard_state::HardState;
 use crate::disk::image::Corrupt;
@@ -25,11 +26,11 @@ use crate::server::log::Log;
 use crate::server::planted;
 use crate::server::snapshots::Snapshots;
 use crate::status::Status;
-use crate::trace::{Became, CommitAdvanced, LeaderHeard, LogSummary, RoleKind};
-use crate::types::{Index, ServerId, Term};
+use crate::trace::{Became, CommitAdvanced, LeaderHeard, LogSummary};
+use crate::types::{Index, RoleKind, ServerId, Term};
 use crate::wire::{
-    Answer, Ballot, ClientReply, ClientRequest, GoalState, Malformed, Message, OperatorReply,
-    OperatorRequest, SessionAnswer, SessionReply, SessionRequest, VoteRequest,
+    Answer, Ballot, ClientReply, ClientRequest, GoalState, Message, OperatorReply, OperatorRequest,
+    SessionAnswer, SessionReply, SessionRequest, VoteRequest,
 };
 use sim_runtime::Handle;
 use sim_runtime::sync::Notify;

@@ -34,7 +34,7 @@ struct Sent {
 
 /// Replication progress of one follower.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Progress {
+pub(crate) struct Progress {
     matched: Index,
     next: Index,
     /// In the order sent.
@@ -189,9 +189,9 @@ impl Progress {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::entries::Base;
     use crate::entries::fixtures::log;
-    use crate::types::{LastEntry, Term};
+    use crate::entries::{Base, LastEntry};
+    use crate::types::Term;
 
     const SOUND: Planted = Planted::NONE;
 

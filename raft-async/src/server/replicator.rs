@@ -7,7 +7,6 @@
 //!
 //! Not here: which entries may be sent (`progress.rs`), acknowledgements (`leader.rs`).
 
-use crate::inputs::RoundSent;
 use crate::moments;
 use crate::mutant::Mutant;
 use crate::server::lazy_timer::LazyTimer;
@@ -15,6 +14,7 @@ use crate::server::leader::{Follower, Leadership};
 use crate::server::node::Node;
 use crate::server::progress::Progress;
 use crate::trace::AppendSent;
+use crate::trace::inputs::RoundSent;
 use crate::types::{Index, Term};
 use crate::wire::{AppendRequest, Entries, MAX_CHUNK_BYTES, MAX_ENTRIES_PER_FRAME, Message, SnapshotChunk};
 use sim_runtime::probe;

@@ -2,7 +2,8 @@
 
 use crate::codec::{Fields, Malformed, Put, Reader};
 use crate::disk::snapshot::SnapshotId;
-use crate::types::{Index, LastEntry, ServerId, Term};
+use crate::entries::LastEntry;
+use crate::types::{Index, ServerId, Term};
 
 /// A part of the leader's snapshot.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

@@ -1,7 +1,8 @@
 //! RequestVote (§5.2), PreVote (thesis, §9.6), and the request that an election begin at once (thesis, §3.10).
 
 use crate::codec::{Fields, Malformed, Put, Reader};
-use crate::types::{LastEntry, ServerId, Term};
+use crate::entries::LastEntry;
+use crate::types::{ServerId, Term};
 
 /// What a vote is requested for.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

@@ -2,8 +2,8 @@
 
 use raft_async::disk::snapshot::{SNAPSHOT_FILE, Snapshot};
 use raft_async::disk::{image, wal};
-use raft_async::entries::Entries;
-use raft_async::types::{Command, Entry, Index, ServerId, Term};
+use raft_async::entries::{Entries, Entry};
+use raft_async::types::{Command, Index, ServerId, Term};
 use raft_async::wire::{self, AppendOutcome, AppendRequest, Message, SnapshotChunk};
 use raft_async::{Config, Kv, Planted, Sessions, StateMachine, run};
 use sim_io::fs::{self, DiskConfig, Disks};

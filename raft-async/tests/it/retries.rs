@@ -1,8 +1,8 @@
 //! Retries of pending operations: when they are needed, and what they cost.
 
 use raft_async::types::{Command, Index, Key, Op, OpReply, Sequence, ServerId, SessionId, Term};
-use raft_async::wire::{self, Answer, ClientReply, ClientRequest, Malformed, Message};
-use raft_async::{Client, ClientConfig, Config, Kv, Planted, Sessions, StateMachine, run};
+use raft_async::wire::{self, Answer, ClientReply, ClientRequest, Message};
+use raft_async::{Client, ClientConfig, Config, Kv, Malformed, Planted, Sessions, StateMachine, run};
 use sim_io::net::{Net, NetConfig, UdpSocket, addr_of};
 use sim_runtime::{NodeId, Options, World};
 use std::cell::Cell;

@@ -2,7 +2,8 @@
 
 use divan::counter::ItemsCount;
 use divan::{Bencher, black_box};
-use raft_async::types::{Command, Entry, Index, Key, LastEntry, Op, Sequence, ServerId, SessionId, Term};
+use raft_async::entries::{Entry, LastEntry};
+use raft_async::types::{Command, Index, Key, Op, Sequence, ServerId, SessionId, Term};
 use raft_async::wire::{AppendRequest, Entries, decode, encode_append};
 
 /// None is a heartbeat.

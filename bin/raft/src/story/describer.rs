@@ -6,15 +6,12 @@
 //!
 //! Not here: messages (`messages.rs`), reads (`reads.rs`), crashes and disks (`restarts.rs`).
 
-use oracles::Cluster;
-use oracles::event::{Event, decode};
-use oracles::log_tree::Prefix;
-use oracles::records::{Acknowledged, Invoked, Unknown};
-use oracles::replica::{HardState, Replica};
+use oracles::internal::records::{Acknowledged, Invoked, Unknown};
+use oracles::internal::{Cluster, Event, HardState, Prefix, Replica, decode};
 use raft_async::membership::{Configuration, Members};
 use raft_async::trace as raft;
-use raft_async::trace::{Group, RoleKind};
-use raft_async::types::Command;
+use raft_async::trace::Group;
+use raft_async::types::{Command, RoleKind};
 use raft_async::wire::{self, FRAME_HEADER_BYTES, Message};
 use sim_io::story::{Description, Frame, Program, Seen, Span, Tape, UNKNOWN_MARK, Weight, frames};
 use sim_ordered::OrderedMap;

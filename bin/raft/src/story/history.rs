@@ -1,11 +1,11 @@
 //! History of a node: the records that changed its state, to name them as causes of later records.
 //!
-//! The state itself (role, term, log, commit index) is in the model, [`oracles::Cluster`]. In this file, `at` and all other
+//! The state itself (role, term, log, commit index) is in the model, `Cluster`. In this file, `at` and all other
 //! numbers without a unit or name of their own are ordinals of records.
 
 use sim_ordered::{OrderedMap, OrderedSet};
 
-use oracles::replica::HardState;
+use oracles::internal::HardState;
 
 use super::words::Call;
 

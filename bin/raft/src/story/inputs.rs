@@ -2,8 +2,8 @@
 //!
 //! They say again what a message or another record says, so a story shows them only as evidence.
 
-use raft_async::inputs::{self, Subject};
 use raft_async::trace as raft;
+use raft_async::trace::inputs::{self, Subject};
 use sim_io::story::{Description, Weight};
 use sim_runtime::trace::Record;
 use sim_runtime::words::counted;
@@ -90,12 +90,12 @@ fn of_log(record: &Record) -> Option<String> {
         let members = raft_async::membership::Members::from_words([low, high]);
         let members = if members.is_empty() { "none".to_owned() } else { members.to_string() };
         format!("names the {group} of a configuration: {members}")
-    } else if let Some(oracles::records::Saved { .. }) = record.get() {
+    } else if let Some(oracles::internal::records::Saved { .. }) = record.get() {
         "encodes the state of its state machine".to_owned()
-    } else if let Some(oracles::records::Quiesced {}) = record.get() {
+    } else if let Some(oracles::internal::records::Quiesced {}) = record.get() {
         "clients begin no more operations".to_owned()
     } else {
-        let oracles::records::Settled {} = record.get()?;
+        let oracles::internal::records::Settled {} = record.get()?;
         "the time to recover is over".to_owned()
     })
 }

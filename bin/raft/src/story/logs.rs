@@ -1,9 +1,9 @@
 //! Describes logs: entries that are appended, removed, committed, applied and executed.
 
-use oracles::log_tree::Prefix;
-use oracles::records::{Applied, Executed};
+use oracles::internal::Prefix;
+use oracles::internal::records::{Applied, Executed};
 use raft_async::trace as raft;
-use raft_async::trace::RoleKind;
+use raft_async::types::RoleKind;
 use sim_io::story::{Description, Weight};
 use sim_runtime::trace::Record;
 use sim_runtime::words::listed;

@@ -1,7 +1,6 @@
 //! Describes messages: their contents, their causes, and the log of the receiver.
 
-use raft_async::trace::RoleKind;
-use raft_async::types::Index;
+use raft_async::types::{Index, RoleKind};
 use raft_async::wire::{self, Answer, AppendOutcome, AppendRequest, Ballot, Message};
 use sim_io::story::{Description, Seen, Weight};
 
@@ -14,7 +13,7 @@ impl Describer {
         Description::joined(seen.messages.iter().map(|(frame, sent)| match wire::decode(frame) {
             Ok(message) if seen.arrives => self.received(seen, *sent, FrameId::of(frame), &message),
             Ok(message) => self.sent(seen, FrameId::of(frame), &message),
-            Err(wire::Malformed) => Description::new(Weight::Cause, "a malformed frame"),
+            Err(raft_async::Malformed) => Description::new(Weight::Cause, "a malformed frame"),
         }))
     }
 

@@ -29,7 +29,7 @@ mod evidence;
 mod states;
 
 use linearizability::{Options, Verdict};
-use oracles::{Property, Recorder};
+use oracles::internal::{Property, Recorder};
 use sim_io::simulation::Recorded;
 use sim_io::story::{Proof, Story, TimelineEntries};
 use sim_runtime::verdict::Category;

@@ -1,7 +1,6 @@
 //! Describes crashes, syncs and restarts of servers: lost data, and the recovered state.
 
-use oracles::log_tree::Prefix;
-use oracles::replica::HardState;
+use oracles::internal::{HardState, Prefix};
 use raft_async::trace as raft;
 use sim_io::records as io;
 use sim_io::story::{Description, Origin, Tape, Weight};

@@ -1,6 +1,6 @@
 //! Describes snapshots: stored, installed, restored, and the compaction of logs.
 
-use oracles::records::Restored;
+use oracles::internal::records::Restored;
 use raft_async::trace as raft;
 use sim_io::story::{Description, Weight};
 use sim_runtime::trace::Record;

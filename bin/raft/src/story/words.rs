@@ -3,12 +3,12 @@
 //! `c2#3` is the third operation of client 2 (`c2s4#3` in its fourth session, `s9#3` in the session that entry 9 opened), `v2.7` the value of its seventh write,
 //! `5/2` the entry of term 2 at index 5, `t3` term 3.
 
-pub(super) use oracles::operation_names::{call, op, value};
-use oracles::replica::HardState;
+use oracles::internal::HardState;
+pub(super) use oracles::internal::operation_names::{call, op, value};
 use raft_async::Halt;
+use raft_async::entries::{Entry, LastEntry};
 use raft_async::membership::Configuration;
-use raft_async::trace::RoleKind;
-use raft_async::types::{Command, Entry, LastEntry, OpReply, ServerId, Value};
+use raft_async::types::{Command, OpReply, RoleKind, ServerId, Value};
 use sim_runtime::words::millis;
 
 use raft_async::wire::{

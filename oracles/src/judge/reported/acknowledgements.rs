@@ -6,7 +6,7 @@
 //!
 //! Each step is compared with the one before it.
 
-use raft_async::trace::RoleKind;
+use raft_async::types::RoleKind;
 use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 

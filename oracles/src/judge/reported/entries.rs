@@ -1,8 +1,8 @@
 //! The facts about entries: appended, persisted, committed, applied, or replaced by a snapshot.
 
 use raft_async::moments::LEADER_COMMITTED;
-use raft_async::trace::{CommitAdvanced, EntryAppended, LogTruncated, RoleKind, SnapshotInstalled};
-use raft_async::types::ServerId;
+use raft_async::trace::{CommitAdvanced, EntryAppended, LogTruncated, SnapshotInstalled};
+use raft_async::types::{RoleKind, ServerId};
 
 use super::advances::LeaderAppend;
 use super::{LEADER_APPENDED, Reported};

@@ -8,7 +8,7 @@
 //! Not here: the rules (`member_changes.rs`).
 
 use raft_async::membership::Configuration;
-use raft_async::trace::RoleKind;
+use raft_async::types::RoleKind;
 use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 

@@ -1,6 +1,6 @@
 //! Reports that cannot be meant as they are. The run fails with their likely cause, and not with a rule that they seem to break.
 
-use raft_async::trace::RoleKind;
+use raft_async::types::RoleKind;
 use sim_runtime::NodeId;
 
 use super::Reported;

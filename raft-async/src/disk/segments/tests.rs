@@ -2,7 +2,8 @@
 
 use super::*;
 use crate::disk::{image, storage};
-use crate::types::{Command, Entry, ServerId};
+use crate::entries::Entry;
+use crate::types::{Command, ServerId};
 use sim_io::fs::{DiskConfig, Disks};
 use sim_io::net::addr_of;
 use sim_runtime::time::sleep;

@@ -199,7 +199,7 @@ fn covered_segments_may_be_missing() {
     assert_eq!((found.before, &found.entries[..]), (Index(2), &log.entries[2..]));
 
     let base = |index, term| Base {
-        last: crate::types::LastEntry { term: Term(term), index: Index(index) },
+        last: crate::entries::LastEntry { term: Term(term), index: Index(index) },
         ..Base::default()
     };
     assert_eq!(found.after(base(4, 2)), Some(&log.entries[4..]));

@@ -8,14 +8,14 @@
 //! Not here: the steps of a change (`rules/members.rs`).
 
 use super::{Follower, Leader};
+use crate::entries::Entry;
 use crate::membership::{Configuration, Members};
-use crate::moments;
 use crate::mutant::Mutant;
-use crate::rules;
 use crate::server::node::Role;
 use crate::trace::SuccessorAsked;
-use crate::types::{Command, Entry, Index, ServerId};
+use crate::types::{Command, Index, ServerId};
 use crate::wire::{Goal, GoalState, Message, OperatorRequest, TimeoutNow};
+use crate::{moments, rules};
 use sim_runtime::probe::{self, WindowGuard};
 use sim_runtime::time::Instant;
 use std::net::SocketAddr;

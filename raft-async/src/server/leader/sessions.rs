@@ -10,8 +10,9 @@
 //! Not here: the table of sessions (`sessions.rs`).
 
 use super::Leader;
+use crate::entries::Entry;
 use crate::server::applier::PendingSession;
-use crate::types::{ClusterTime, Command, Entry, Index};
+use crate::types::{ClusterTime, Command, Index};
 use crate::wire::SessionRequest;
 use sim_runtime::time::Instant;
 use std::net::SocketAddr;

@@ -5,10 +5,11 @@
 mod faults;
 
 use raft_async::mutant::Mutant;
-use raft_async::trace::{Became, RoleKind};
-use raft_async::types::{Command, Index, Key, Op, OpReply, Sequence, ServerId, SessionId, Term, Value};
-use raft_async::wire::Malformed;
-use raft_async::{Client, ClientConfig, Config, Halt, Kv, Planted, Sessions, StateMachine, run};
+use raft_async::trace::Became;
+use raft_async::types::{
+    Command, Index, Key, Op, OpReply, RoleKind, Sequence, ServerId, SessionId, Term, Value,
+};
+use raft_async::{Client, ClientConfig, Config, Halt, Kv, Malformed, Planted, Sessions, StateMachine, run};
 use sim_io::fs::{DiskConfig, Disks};
 use sim_io::net::{Net, NetConfig, addr_of};
 use sim_runtime::invariant::{Invariant, View};

@@ -1,9 +1,9 @@
 //! Runs scenes: one that must violate a property, and a similar one that must not.
 
-use oracles::{Premise, Property};
+use crate::property::{Premise, Property};
 use sim_runtime::verdict::Findings;
 
-use crate::script::Script;
+use crate::tests::script::Script;
 
 /// The property or premise of a scene.
 #[derive(Copy, Clone)]
@@ -59,19 +59,18 @@ pub fn is_no_violation(subject: Subject, scene: fn(&mut Script)) {
 }
 
 /// Declares scenes: each is played as a test of its own.
-#[macro_export]
 macro_rules! scenes {
     ($subject:expr; $($(#[$doc:meta])* $wrong:ident $bad:expr, $right:ident $good:expr;)*) => {
         $(
             $(#[$doc])*
             #[test]
             fn $wrong() {
-                $crate::scenes::is_caught_by_its_oracle_alone($subject, $bad);
+                $crate::tests::scenes::is_caught_by_its_oracle_alone($subject, $bad);
             }
             $(#[$doc])*
             #[test]
             fn $right() {
-                $crate::scenes::is_no_violation($subject, $good);
+                $crate::tests::scenes::is_no_violation($subject, $good);
             }
         )*
     };

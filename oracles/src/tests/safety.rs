@@ -1,11 +1,10 @@
 //! Elections, logs, commitment (§5.2-§5.4).
 
 mod election_safety {
-    use crate::scenes;
-    use crate::scenes::Subject;
-    use crate::script::Script;
-    use oracles::Property;
-    use raft_async::trace::RoleKind;
+    use crate::property::Property;
+    use crate::tests::scenes::Subject;
+    use crate::tests::script::Script;
+    use raft_async::types::RoleKind;
 
     scenes! {
         Subject::Property(Property::ElectionSafety);
@@ -49,11 +48,10 @@ mod election_safety {
 }
 
 mod leader_append_only {
-    use crate::scenes;
-    use crate::scenes::Subject;
-    use crate::script::Script;
-    use oracles::Property;
-    use raft_async::trace::RoleKind;
+    use crate::property::Property;
+    use crate::tests::scenes::Subject;
+    use crate::tests::script::Script;
+    use raft_async::types::RoleKind;
 
     scenes! {
         Subject::Property(Property::LeaderAppendOnly);
@@ -87,10 +85,9 @@ mod leader_append_only {
 }
 
 mod log_matching {
-    use crate::scenes;
-    use crate::scenes::Subject;
-    use crate::script::Script;
-    use oracles::Property;
+    use crate::property::Property;
+    use crate::tests::scenes::Subject;
+    use crate::tests::script::Script;
 
     scenes! {
         Subject::Property(Property::LogMatching);
@@ -160,10 +157,9 @@ mod log_matching {
 }
 
 mod leader_completeness {
-    use crate::scenes;
-    use crate::scenes::Subject;
-    use crate::script::Script;
-    use oracles::Property;
+    use crate::property::Property;
+    use crate::tests::scenes::Subject;
+    use crate::tests::script::Script;
 
     scenes! {
         Subject::Property(Property::LeaderCompleteness);
@@ -282,10 +278,9 @@ mod leader_completeness {
 }
 
 mod state_machine_safety {
-    use crate::scenes;
-    use crate::scenes::Subject;
-    use crate::script::Script;
-    use oracles::Property;
+    use crate::property::Property;
+    use crate::tests::scenes::Subject;
+    use crate::tests::script::Script;
 
     scenes! {
         Subject::Property(Property::StateMachineSafety);

@@ -6,24 +6,27 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use oracles::records::{
+use crate::clients::Recorder;
+use crate::config::JudgeConfig;
+use crate::fidelity::Sweeps;
+use crate::judge::Judge;
+use crate::records::{
     Acknowledged, Applied, Executed, Healed, Invoked, Quiesced, Restored, Saved, Settled, Unknown,
 };
-use oracles::{Judge, JudgeConfig, Recorder, Sweeps};
 use raft_async::disk::hard_state;
-use raft_async::entries::Entries;
+use raft_async::entries::{Entries, Entry};
 use raft_async::trace::{
     AppendReplySent, AppendSent, Became, CommandAcknowledged, CommitAdvanced, EntryAppended, EntryWritten,
-    HardStateWritten, LogCompacted, LogSummary, LogTruncated, ReadServed, Recovered, RoleKind,
-    SnapshotInstalled, SnapshotStored, VoteCounted, VoteReplySent, VoteRequestSent,
+    HardStateWritten, LogCompacted, LogSummary, LogTruncated, ReadServed, Recovered, SnapshotInstalled,
+    SnapshotStored, VoteCounted, VoteReplySent, VoteRequestSent,
 };
-use raft_async::types::{Command, Entry, Index, Key, Op, Sequence, SessionId, Term};
+use raft_async::types::{Command, Index, Key, Op, RoleKind, Sequence, SessionId, Term};
 use sim_io::records::{DirSynced, FileResized, FsyncDone, NameChanged};
 use sim_runtime::NodeId;
 use sim_runtime::trace::{Down, NodeDown, NodeUp, Payload, Record};
 use sim_runtime::verdict::Findings;
 
-use crate::fake_disks::{FakeDisks, image};
+use crate::tests::fake_disks::{FakeDisks, image};
 
 /// The client of every scene.
 pub const CLIENT: u16 = 9;

@@ -1,5 +1,5 @@
 //! Acknowledgements of a follower that is removed and added again within a term
-//! ([`Mutant::ReaddSameSession`](raft_async::mutant::Mutant::ReaddSameSession)).
+//! ([`Mutant::ReaddSameSession`](crate::mutant::Mutant::ReaddSameSession)).
 
 use std::collections::BTreeSet;
 

@@ -21,10 +21,8 @@ sim_runtime::records! {
     /// A leader will answer a read once it has applied `index`. Its commit index was `commit` when the read arrived.
     ReadConfirmed = 235 { index, arrived_ns, commit }
     /// A server reads the request of a client.
-    #[doc(hidden)]
     RequestRead = 236 { session, sequence }
     /// A server sends its reply to a client: a result, or a redirection.
-    #[doc(hidden)]
     RequestAnswered = 237 { session, sequence }
 }
 

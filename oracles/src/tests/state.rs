@@ -1,10 +1,9 @@
 //! What must not go back (Figure 2).
 
 mod monotonicity {
-    use crate::scenes;
-    use crate::scenes::Subject;
-    use crate::script::Script;
-    use oracles::Property;
+    use crate::property::Property;
+    use crate::tests::scenes::Subject;
+    use crate::tests::script::Script;
 
     scenes! {
         Subject::Property(Property::Monotonicity);

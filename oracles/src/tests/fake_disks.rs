@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::rc::Rc;
 
-use oracles::disk_state::DiskState;
+use crate::disk_state::DiskState;
 use raft_async::disk::hard_state;
 use raft_async::disk::image::{Corrupt, Image};
 use raft_async::types::{ServerId, Term};
 use sim_runtime::NodeId;
 
-use crate::script::{Item, entry};
+use crate::tests::script::{Item, entry};
 
 /// Durable bytes, and what a server would recover.
 #[derive(Default)]

@@ -1,11 +1,11 @@
 //! Replica, node and disk.
 
 mod fidelity {
-    use crate::scenes;
-    use crate::scenes::Subject;
-    use crate::script::{Script, digest_of};
-    use oracles::Property;
-    use raft_async::trace::{Became, LogSummary, RoleKind};
+    use crate::property::Property;
+    use crate::tests::scenes::Subject;
+    use crate::tests::script::{Script, digest_of};
+    use raft_async::trace::{Became, LogSummary};
+    use raft_async::types::RoleKind;
     use sim_runtime::trace::Down;
 
     fn elected_with(s: &mut Script, last_index: u64, last_term: u64) {
@@ -170,7 +170,7 @@ mod fidelity {
     /// Files that lose their name take their entries with them.
     #[test]
     fn what_was_in_a_removed_file_is_not_durable() {
-        crate::scenes::is_no_violation(Subject::Property(Property::Fidelity), |s| {
+        crate::tests::scenes::is_no_violation(Subject::Property(Property::Fidelity), |s| {
             s.append(1, &[(1, 0), (1, 1)]);
             s.truncate(1, 1);
             s.append_in_memory(1, (1, 0));

@@ -1,15 +1,17 @@
 //! Each rule on the decisions of `raft-async` has a scene that breaks it. Campaigns show that the correct Raft breaks none.
 
-use oracles::{Judge, JudgeConfig};
-use raft_async::inputs::{
+use crate::config::JudgeConfig;
+use crate::judge::Judge;
+use raft_async::trace::inputs::{
     AppendRead, AppendReplyRead, MessageRead, ReadConfirmed, RoundSent, Subject, TimerReset,
 };
 use raft_async::trace::*;
+use raft_async::types::RoleKind;
 use sim_runtime::NodeId;
 use sim_runtime::trace::{Payload, Record};
 use sim_runtime::verdict::Findings;
 
-use crate::script::Script;
+use crate::tests::script::Script;
 
 fn at<P: Payload>(node: u16, payload: P) -> Record {
     let (aux, words) = payload.encode();

@@ -1,7 +1,7 @@
 //! The judge as a whole.
 
-use crate::script::Script;
-use oracles::{Premise, Property};
+use crate::property::{Premise, Property};
+use crate::tests::script::Script;
 use sim_runtime::trace::Down;
 
 /// One long scene with everything that goes wrong in a healthy cluster.

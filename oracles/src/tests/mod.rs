@@ -5,12 +5,12 @@
 
 mod fake_disks;
 mod script;
+#[macro_use]
 mod scenes;
 mod safety;
 mod state;
 mod clients;
 mod decisions;
-mod facts;
 mod disks;
 mod snapshots;
 mod premises;

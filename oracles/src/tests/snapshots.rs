@@ -1,9 +1,8 @@
 //! Snapshots and compacted logs (§7).
 
-use crate::scenes;
-use crate::scenes::Subject;
-use crate::script::Script;
-use oracles::{Premise, Property};
+use crate::property::{Premise, Property};
+use crate::tests::scenes::Subject;
+use crate::tests::script::Script;
 
 mod state {
     use super::*;

@@ -1,6 +1,6 @@
 //! What clients rely on (§8, §5.6): durability, exactly-once, liveness, linearizability.
 
-use crate::script::Script;
+use crate::tests::script::Script;
 
 /// n1 leads, everything is applied everywhere, and the client is served.
 fn serve(s: &mut Script) {
@@ -28,10 +28,9 @@ fn settle(s: &mut Script) {
 
 mod durability {
     use super::{serve, settle};
-    use crate::scenes;
-    use crate::scenes::Subject;
-    use crate::script::Script;
-    use oracles::Property;
+    use crate::property::Property;
+    use crate::tests::scenes::Subject;
+    use crate::tests::script::Script;
 
     scenes! {
         Subject::Property(Property::Durability);
@@ -71,7 +70,7 @@ mod durability {
     /// An acknowledged read promises nothing for later.
     #[test]
     fn a_read_need_not_be_found() {
-        crate::scenes::is_no_violation(Subject::Property(Property::Durability), |s| {
+        crate::tests::scenes::is_no_violation(Subject::Property(Property::Durability), |s| {
             serve(s);
             s.invoke_read(2);
             s.reply_read(2);
@@ -81,11 +80,10 @@ mod durability {
 }
 
 mod exactly_once {
-    use crate::scenes;
-    use crate::scenes::Subject;
-    use crate::script::Script;
-    use oracles::Property;
-    use oracles::records::Executed;
+    use crate::property::Property;
+    use crate::records::Executed;
+    use crate::tests::scenes::Subject;
+    use crate::tests::script::Script;
 
     fn execute(s: &mut Script, n: u16, sequence: u64, index: u64) {
         s.emit(n, Executed { session: 1, sequence, index });
@@ -114,7 +112,7 @@ mod exactly_once {
         but_it_may_get_its_own_or_none |s: &mut Script| {
             s.apply_at(1, 1, (1, 5), 70);
             s.apply_at(1, 2, (1, 5), 70);
-            s.apply_at(1, 3, (1, 5), oracles::instrumented::FORGOTTEN);
+            s.apply_at(1, 3, (1, 5), crate::instrumented::FORGOTTEN);
             s.apply_at(1, 4, (1, 6), 71);
         };
 
@@ -134,11 +132,10 @@ mod exactly_once {
 
 mod liveness {
     use super::{serve, settle};
-    use crate::scenes;
-    use crate::scenes::Subject;
-    use crate::script::Script;
-    use oracles::Property;
-    use raft_async::trace::RoleKind;
+    use crate::property::Property;
+    use crate::tests::scenes::Subject;
+    use crate::tests::script::Script;
+    use raft_async::types::RoleKind;
     use sim_runtime::trace::Down;
 
     scenes! {
@@ -297,8 +294,9 @@ mod liveness {
 }
 
 mod linearizability {
-    use crate::script::Script;
-    use oracles::{Property, Recorder};
+    use crate::clients::Recorder;
+    use crate::property::Property;
+    use crate::tests::script::Script;
     use raft_async::types::{Key, Op, OpReply, Sequence, SessionId, Value};
     use sim_runtime::verdict::{Category, Findings};
 

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use raft_async::Planted;
-use raft_async::mutant::Mutant;
-use raft_async::rules::{self, Voter};
-use raft_async::types::{Index, LastEntry, ServerId, Term};
-use raft_async::wire::{Ballot, VoteRequest};
+use crate::entries::LastEntry;
+use crate::mutant::Mutant;
+use crate::planted::Planted;
+use crate::rules::{self, Voter};
+use crate::types::{Index, ServerId, Term};
+use crate::wire::{Ballot, VoteRequest};
 use test_support::quick_or_full;
 
 /// The one term that the model is about.

@@ -1,9 +1,8 @@
 //! Rules whose breach does no harm by itself.
 
-use crate::scenes;
-use crate::scenes::Subject;
-use crate::script::Script;
-use oracles::Premise;
+use crate::property::Premise;
+use crate::tests::scenes::Subject;
+use crate::tests::script::Script;
 
 mod claimed_not_chosen {
     use super::*;
@@ -74,7 +73,7 @@ mod claimed_not_chosen {
     /// What survived a power loss is durable, and was accepted.
     #[test]
     fn entries_that_survive_count() {
-        crate::scenes::is_no_violation(Subject::Premise(Premise::ClaimedNotChosen), |s| {
+        crate::tests::scenes::is_no_violation(Subject::Premise(Premise::ClaimedNotChosen), |s| {
             s.elect(1, 2);
             s.append(1, &[(2, 0)]);
             s.adopt([2], 2);

@@ -29,7 +29,6 @@ pub struct Destination {
     /// As the user wrote it.
     path: PathBuf,
     sink: Sink,
-    /// `None` for a program's own output, which cannot be recognized.
     kind: Kind,
     /// The file that was found replaceable.
     checked: Option<Identity>,

@@ -19,7 +19,7 @@ use sim_runtime::verdict::Category;
 use sim_runtime::{Handle, NodeId};
 
 use super::model::Model;
-use super::{Node, clients, parameters};
+use super::parameters::{self, Node};
 
 /// An operator whose answers are compared with the judge's model.
 pub(super) struct CheckedOperator {
@@ -35,7 +35,7 @@ pub(super) fn fail(shape: &str, evidence: String) {
 
 impl CheckedOperator {
     pub(super) async fn new(me: &Node) -> Self {
-        let operator = Operator::new(&clients::client_config(me, SessionId(0))).await;
+        let operator = Operator::new(&parameters::client_config(me, SessionId(0))).await;
         Self {
             me: me.clone(),
             operator: operator.expect("an operator has free ports"),

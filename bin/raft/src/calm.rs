@@ -18,9 +18,9 @@ use sim_io::net::TcpConfig;
 use sim_io::simulation::Draws;
 use sim_runtime::NodeId;
 
-use super::parameters::{Config, OperatorParameters, recovery_time};
+use super::parameters::{Config, OperatorParameters, RaftTimeline, recovery_time};
 use super::pursuit::Pursuit;
-use super::{RaftTimeline, operator, progress};
+use super::{operator, progress};
 
 const MS: u64 = 1_000_000;
 

@@ -22,8 +22,8 @@ use std::time::Duration;
 
 use oracles::internal::{Property, Recorder, operation_names};
 use raft_async::types::{Key, Op, OpReply, Sequence, ServerId, SessionId, Value};
-use raft_async::{Client, ClientConfig, Unknown};
-use sim_io::simulation::{ENDLESS_OPERATIONS, Phase, Run};
+use raft_async::{Client, Unknown};
+use sim_io::simulation::{ENDLESS_OPERATIONS, Phase};
 use sim_runtime::condition::Condition;
 use sim_runtime::device::DeviceApi;
 use sim_runtime::rng::mix;
@@ -33,11 +33,9 @@ use sim_runtime::verdict::Category;
 use sim_runtime::{Handle, NodeId, cancellable, task};
 
 use super::operator;
-use super::parameters::{self, Config, Parameters};
+use super::parameters::{self, Config, Node, Parameters};
 use super::patience::{self, Call, Requests};
 use sim_io::checks::{OPERATIONS_FAILED, OPERATIONS_OK, OPERATIONS_UNKNOWN};
-
-use super::Node;
 
 pub(super) const OPERATION: Condition = Condition::new("client operation");
 pub(super) const THINK: Condition = Condition::new("client think time");
@@ -91,17 +89,6 @@ pub(super) async fn run(me: Node) {
     first.read_everything().await;
 }
 
-/// The configuration of a session.
-pub(super) fn client_config(me: &Run<Parameters>, session: SessionId) -> ClientConfig {
-    let Parameters { raft, attempt_timeout_ms, retry_pause_ms, .. } = me.parameters();
-    ClientConfig {
-        attempt_timeout_ms: *attempt_timeout_ms,
-        retry_pause_ms: *retry_pause_ms,
-        transport: raft.transport,
-        ..ClientConfig::new(session, parameters::server_addresses(me))
-    }
-}
-
 /// State shared by the lanes of a client.
 struct Shared {
     me: Node,
@@ -130,7 +117,7 @@ impl Shared {
         // A restarted client must not continue the sessions of its previous incarnation.
         let life = u64::from(self.me.incarnation - 1);
         let session = SessionId(u64::from(self.me.workload()) << 32 | life << 20 | u64::from(number));
-        let config = client_config(&self.me, session);
+        let config = parameters::client_config(&self.me, session);
         let client = match self.me.parameters().raft.session_timeout_ms {
             Some(_) => Client::open_session(config, FOR_EVER).await,
             None => Client::new(config).await,

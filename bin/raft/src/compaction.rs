@@ -18,8 +18,8 @@ use sim_io::simulation::{Health, Obligation, Run};
 use sim_runtime::probe::is_window_open;
 use sim_runtime::{Handle, NodeId};
 
-use super::Parameters;
 use super::model::{Activity, Model};
+use super::parameters::Parameters;
 
 /// A server that writes a snapshot gets so many times the usual patience.
 const SYNCS_OF_SNAPSHOT: u32 = 3;

@@ -1,12 +1,16 @@
 //! Tests of the checks that no planted defect breaks. Each runs servers with one defect, and the same servers without it.
 
+use oracles::internal::Instrumented;
 use raft_async::types::{ClusterTime, Command, Index, Op, OpReply, Sequence, SessionId, Term};
 use raft_async::{Halt, Kv, Malformed, Origin, Sessions, StateMachine, Store, moments};
 use sim_io::nemesis::PlanConfig;
 use sim_runner::scenario::Scenario;
 use sim_runtime::probe;
 
-use super::{CheckedSessions, Instrumented, Measured, Node, Parameters, Profile, Raft, parameters};
+use super::flags::{Profile, Raft};
+use super::footprint::Measured;
+use super::parameters::{self, Node, Parameters};
+use super::session_table::CheckedSessions;
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Defect {

@@ -19,8 +19,8 @@ use sim_runtime::device::DeviceApi;
 use sim_runtime::time::sleep;
 use sim_runtime::{Handle, NodeId, task};
 
-use super::Parameters;
 use super::cluster_stats::ReplicationLag;
+use super::parameters::Parameters;
 
 /// The follower that is cut off, by round.
 pub(super) const CUT: Condition = Condition::new("link cut while idle");

@@ -11,7 +11,7 @@ use raft_async::{Malformed, Origin, Store};
 use sim_runtime::Handle;
 use sim_runtime::verdict::Category;
 
-use super::Node;
+use super::parameters::Node;
 
 /// Shared by all servers, since one can get keys from the snapshot of another.
 #[derive(Default)]

@@ -11,8 +11,7 @@ use sim_io::{ActiveFault, CustomFault, FaultName};
 use sim_runtime::time::sleep;
 use sim_runtime::{Handle, NodeId, Owner};
 
-use super::RaftTimeline;
-use super::parameters::{self, Config, Parameters};
+use super::parameters::{self, Config, Parameters, RaftTimeline};
 
 const IDLE_CONNECTIONS: FaultName = FaultName::new("idle connections");
 

@@ -18,7 +18,7 @@ use sim_runtime::probe::is_window_open;
 use sim_runtime::{Handle, NodeId};
 
 use super::model::Model;
-use super::{Node, Parameters, RaftTimeline};
+use super::parameters::{Node, Parameters, RaftTimeline};
 
 const LOST_FILES: FaultName = FaultName::new("lost files");
 

@@ -18,8 +18,8 @@ use sim_runtime::trace::{Kind, Payload, Record};
 use sim_runtime::verdict::Findings;
 use sim_runtime::{NodeId, World};
 
-use super::Parameters;
 use super::cluster_stats::ClusterStats;
+use super::parameters::Parameters;
 use super::renames::Renames;
 
 /// A shared value of a run.

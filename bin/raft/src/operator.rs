@@ -21,11 +21,10 @@ use sim_runtime::device::DeviceApi;
 use sim_runtime::sync::{Notify, race};
 use sim_runtime::time::{Instant, sleep};
 
-use super::Node;
 use super::answers::{self, CheckedOperator};
 use super::cluster_stats::ReplicationLag;
 use super::model::Model;
-use super::parameters::{self, OperatorParameters, Parameters};
+use super::parameters::{self, Node, OperatorParameters, Parameters};
 
 pub(super) const ACTION: Condition = Condition::new("operator action");
 

@@ -5,16 +5,19 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use raft_async::types::{Key, ServerId};
-use raft_async::{Config as ServerConfig, Transport};
+use raft_async::types::{Key, ServerId, SessionId};
+use raft_async::{ClientConfig, Config as ServerConfig, Transport};
 use serde::{Deserialize, Serialize};
+use sim_io::fs::DiskConfig;
 use sim_io::nemesis::faults::Drift;
-use sim_io::simulation::{Run, SimulationConfig};
-
-use super::Node;
+use sim_io::simulation::{Run, SimulationConfig, SimulationTimeline};
 
 /// The configuration of a run of Raft.
 pub type Config = SimulationConfig<Parameters>;
+/// A timeline of Raft.
+pub type RaftTimeline = SimulationTimeline<Parameters>;
+/// A server or client.
+pub(super) type Node = sim_io::simulation::Node<Parameters>;
 
 /// The port on which servers listen.
 const SERVER_PORT: u16 = 7_000;
@@ -152,6 +155,22 @@ pub(super) fn server_config(me: &Node) -> ServerConfig {
         may_be_new: me.incarnation == 1 || !can_lose_disk,
         ..me.parameters().raft.clone()
     }
+}
+
+/// The configuration of a session.
+pub(super) fn client_config(me: &Run<Parameters>, session: SessionId) -> ClientConfig {
+    let Parameters { raft, attempt_timeout_ms, retry_pause_ms, .. } = me.parameters();
+    ClientConfig {
+        attempt_timeout_ms: *attempt_timeout_ms,
+        retry_pause_ms: *retry_pause_ms,
+        transport: raft.transport,
+        ..ClientConfig::new(session, server_addresses(me))
+    }
+}
+
+/// Whether data that was durable may be damaged or gone.
+pub(super) fn loses_data(disk: &DiskConfig) -> bool {
+    disk.bit_rot_per_million > 0 || disk.lost_with_power
 }
 
 /// The operator of this run. With bad disks there is none: their servers halt for ever, and some changes could never end.

@@ -27,8 +27,8 @@ use sim_runtime::trace::{Kind, NodeDown, Payload};
 use sim_runtime::verdict::Findings;
 use sim_runtime::{Handle, NodeId};
 
+use super::parameters::{Node, Parameters, RaftTimeline};
 use super::pursuit::Pursuit;
-use super::{Node, Parameters, RaftTimeline};
 
 /// [`Parameters`] is released and cannot gain a field, so a timeline has this as a fault at its start.
 const PATIENT_CLIENTS: FaultName = FaultName::new("patient clients");

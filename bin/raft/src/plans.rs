@@ -9,7 +9,8 @@ use sim_io::fs::FSYNC_IN_FLIGHT;
 use sim_io::nemesis::{Aim, FaultKind, PlanConfig};
 use sim_io::probe::Moment;
 
-use super::swarm::TIMEOUT_MS;
+/// The usual election timeout. All other times of the profile are in proportion to it.
+pub(super) const TIMEOUT_MS: u64 = 100;
 
 /// Windows and points as aims.
 pub(super) fn aims(windows: &[Moment], points: &[Moment]) -> Vec<Aim> {

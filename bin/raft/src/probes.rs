@@ -13,7 +13,7 @@ use raft_async::{Client, ClientConfig, moments};
 use sim_io::simulation::{Probe, Probes};
 use sim_runtime::Handle;
 
-use super::{Node, Parameters, clients};
+use super::parameters::{self, Node, Parameters};
 
 /// Sessions, processes and values of probes lie above those of the clients' own operations.
 const FIRST_PROCESS: u32 = 1 << 31;
@@ -41,7 +41,7 @@ async fn call(me: Node, probe: Probe, op: impl FnOnce(u64) -> Op) -> Result<(), 
     let mut config = ClientConfig {
         attempt_timeout_ms: patience_ms,
         retry_pause_ms: patience_ms,
-        ..clients::client_config(&me, session)
+        ..parameters::client_config(&me, session)
     };
     config.servers.retain(|id, _| *id == ServerId(probe.server.0));
     let (client, op) = (Client::new(config).await.expect("a client has free ports"), op(session.0));

@@ -12,7 +12,7 @@ use sim_io::simulation::Run;
 use sim_runtime::NodeId;
 use sim_runtime::verdict::Findings;
 
-use super::{Parameters, loses_data};
+use super::parameters::{Parameters, loses_data};
 
 pub(super) struct Renames(pub(super) Run<Parameters>);
 

@@ -13,7 +13,7 @@ use raft_async::{Malformed, Sessions, StateMachine, Store};
 use sim_runtime::verdict::Category;
 use sim_runtime::{Handle, NodeId};
 
-use super::Node;
+use super::parameters::Node;
 
 /// The latest time in the applied log of each server that is known to have sessions which can end.
 #[derive(Default)]

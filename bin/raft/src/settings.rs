@@ -13,8 +13,9 @@ use sim_io::{CustomFault, FaultName};
 use sim_runtime::rng::mix;
 use sim_runtime::{Handle, NodeId};
 
+use super::calm;
+use super::parameters::{Node, Parameters, RaftTimeline};
 use super::pursuit::Pursuit;
-use super::{Node, Parameters, RaftTimeline, calm};
 
 const NEW_SETTINGS: FaultName = FaultName::new("new settings");
 

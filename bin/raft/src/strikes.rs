@@ -19,8 +19,9 @@ use sim_io::simulation::Draws;
 use sim_runtime::probe::PREMISE_BROKEN;
 use sim_runtime::rng::Stream;
 
+use super::parameters::RaftTimeline;
 use super::pursuit::Pursuit;
-use super::{RaftTimeline, calm, idle_connections, lost_files, operator, patience, settings};
+use super::{calm, idle_connections, lost_files, operator, patience, settings};
 
 const OLD_DATAGRAMS: FaultName = FaultName::new("old datagrams");
 

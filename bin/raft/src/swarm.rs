@@ -17,12 +17,11 @@ use sim_io::net::{NetConfig, TcpConfig};
 use sim_io::simulation::{Draws, LastingFault, Simulation};
 use sim_runtime::NodeId;
 
+use super::flags::Raft;
 use super::parameters::{Config, OperatorParameters, Parameters, recovery_time};
+use super::plans::{self, TIMEOUT_MS};
 use super::pursuit::Pursuit;
-use super::{Raft, calm, clients, patience, plans, strikes, throughput};
-
-/// The usual election timeout. Everything below is in proportion to it.
-pub(super) const TIMEOUT_MS: u64 = 100;
+use super::{calm, clients, patience, strikes, throughput};
 
 /// Estimated number of messages per run, without retransmissions and elections. A reference run has about as many.
 const MESSAGES: u64 = 2_800;
@@ -407,7 +406,7 @@ mod tests {
     use sim_runner::scenario::Scenario;
 
     use super::*;
-    use crate::Profile;
+    use crate::flags::Profile;
 
     const SEEDS: u64 = 2_000;
 

@@ -21,7 +21,6 @@ use sim_runtime::trace::Record;
 use super::beliefs::Beliefs;
 use super::history::{History, Receipt, records};
 use super::inputs;
-use super::restarts::Unsynced;
 use super::words::{self, Call};
 
 /// Describes runs of Raft. Numbers without another meaning are ordinals of records.
@@ -90,6 +89,24 @@ pub(super) struct Leader {
     pub votes: Vec<(u64, u64)>,
     /// Term and index of the last entry of its log at the election.
     pub last: (u64, u64),
+}
+
+/// What a disk had not stored when its power failed.
+#[derive(Copy, Clone, Debug, Default)]
+pub(super) struct Unsynced {
+    pub has_data: bool,
+    pub has_names: bool,
+}
+
+impl Unsynced {
+    pub(super) fn words(self) -> &'static str {
+        match (self.has_data, self.has_names) {
+            (false, false) => "nothing",
+            (true, false) => "data other than entries and votes",
+            (false, true) => "names of files",
+            (true, true) => "names of files, and data other than entries and votes",
+        }
+    }
 }
 
 /// A server restarted without an entry that it had acknowledged.

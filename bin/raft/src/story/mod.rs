@@ -34,7 +34,8 @@ use sim_io::simulation::Recorded;
 use sim_io::story::{Proof, Story, TimelineEntries};
 use sim_runtime::verdict::Category;
 
-use super::{Parameters, flapping};
+use super::flapping;
+use super::parameters::Parameters;
 use describer::Describer;
 
 /// The story of a recorded run.

@@ -10,24 +10,6 @@ use super::describer::{Describer, Lost};
 use super::history::Life;
 use super::words;
 
-/// What a disk had not stored when its power failed.
-#[derive(Copy, Clone, Debug, Default)]
-pub(super) struct Unsynced {
-    has_data: bool,
-    has_names: bool,
-}
-
-impl Unsynced {
-    fn words(self) -> &'static str {
-        match (self.has_data, self.has_names) {
-            (false, false) => "nothing",
-            (true, false) => "data other than entries and votes",
-            (false, true) => "names of files",
-            (true, true) => "names of files, and data other than entries and votes",
-        }
-    }
-}
-
 impl Describer {
     /// The records of a disk follow that of the power loss.
     pub(super) fn read_power_losses(&mut self, tape: &Tape) {

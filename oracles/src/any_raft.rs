@@ -167,7 +167,11 @@ impl Invariant for FactJudge {
         show_servers_of_stuck_run(&reported, found);
 
         for failure in &mut found.failures {
-            failure.evidence += doubt_about_report(failure);
+            let doubt = doubt_about_report(failure);
+            failure.amend(|mut details| {
+                details.sentence += doubt;
+                details
+            });
         }
     }
 }
@@ -190,11 +194,12 @@ fn doubt_about_report(failure: &Failure) -> &'static str {
 
 /// The roles and logs of the servers say more than the list of the tasks that wait, so they take its place.
 fn show_servers_of_stuck_run(reported: &Reported, found: &mut Findings) {
-    let Some(place) = found.failures.iter().position(is_over_time) else { return };
-    found.amend(place, |mut details| {
-        let lines = details.why_stuck.iter().cloned().chain(servers::lines(reported));
+    let Some(failure) = found.failures.iter_mut().find(|failure| is_over_time(failure)) else { return };
+    failure.amend(|mut details| {
+        let reason = details.stuck.take().and_then(|stuck| stuck.reason);
+        let lines = reason.into_iter().chain(servers::lines(reported));
         details.sentence = Vec::from_iter(lines).join("\n");
-        details.abridged = None;
+        details.sequel.clear();
         details
     });
 }

@@ -1,98 +1,99 @@
-//! A failure in parts. Its evidence is rendered from them, and stories and debuggers read them.
+//! A failure in parts. Code reads the parts, and the evidence is rendered from them:
 //!
-//! Not here: finding the cause in the output of a program (crate `sim-process`).
+//! ```text
+//!   db-1 exits with exit status 2; it printed:     sentence, and the beginning of the sequel
+//!   cannot open /data/log                          sequel
+//!     note: it was failing to reach db-2           notes, then advice
+//!     when the time ran out: main waits for a lock postscripts
+//!     note: stack of `db` on n1                    stacks
+//! ```
+//!
+//! The fields are what the executor knows. An upper layer attaches its own facts as a [`Part`].
 
+use std::any::Any;
+use std::borrow::Cow;
 use std::fmt;
-use std::ops::Range;
+use std::panic::RefUnwindSafe;
+use std::sync::Arc;
 
-use crate::stacks::as_note;
+use serde::{Deserialize, Serialize};
+
+use crate::NodeId;
+use crate::stacks;
 use crate::verdict::{Category, NOTE};
-use crate::words::without_numbers;
-use crate::{Handle, NodeId};
 
-/// Stands in the shape of an exit whose cause was not printed. Such a kind may have any number of causes. The words of a cause
-/// have no comma, so no program can print this into a shape.
-pub const UNKNOWN_CAUSE: &str = ", cause unknown";
-
-/// Why a program has ended, in its own words.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Cause {
-    /// For people.
-    pub line: String,
-    /// For kinds: without times, numbers and ids.
-    pub words: String,
-}
-
-/// The parts of a failure; see [`Handle::fail_with`](crate::Handle::fail_with). It is displayed as its evidence.
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
+/// The parts of a [`Failure`](crate::verdict::Failure). It is displayed as its evidence.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Details {
-    /// What happened. `exit` continues it.
+    /// What happened.
     pub sentence: String,
-    /// The node that has failed.
-    pub node: Option<NodeId>,
-    /// How its program ended: `exit status 2`.
-    pub exit: Option<String>,
-    /// Why it ended.
-    pub cause: Option<Cause>,
-    /// The last lines that it printed.
-    pub output: Option<String>,
+    /// What follows the sentence, such as quoted output or the state of devices.
+    pub sequel: Vec<Passage>,
     /// Further facts.
     pub notes: Vec<String>,
     /// What the user can do.
     pub advice: Vec<String>,
-    /// The [stacks](crate::stacks) of processes that crashed before.
+    /// What further runs have found out.
+    pub postscripts: Vec<String>,
+    /// The stacks of processes that crashed or hang. They come last, since they are long and say less.
     pub stacks: Vec<String>,
+    /// The node that has failed.
+    pub node: Option<NodeId>,
+    /// If the failure is a panic.
+    pub panic: Option<Panic>,
+    /// If the sentence is the executor's list of waiting tasks.
+    pub stuck: Option<Stuck>,
     /// Its kinds in earlier releases, as category, property and shape. Users' patterns and timelines still have them.
     pub former_kinds: Vec<(Category, String, String)>,
-    /// For the story of a stuck run: the sentence without the main task, which always waits.
-    pub abridged: Option<String>,
+    /// At most one of each type.
+    #[serde(skip)]
+    parts: Vec<Arc<dyn Part>>,
+}
+
+/// A fact that an upper layer attaches to a failure, and finds again by its type.
+///
+/// A part is not displayed, and does not leave its process.
+pub trait Part: Any + fmt::Debug + Send + Sync + RefUnwindSafe {}
+
+/// A piece of the text of a failure.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Passage {
+    /// Displayed as it is.
+    Text(String),
+    /// Displayed on a new line, after `note:`.
+    Note(String),
+}
+
+/// A panic of simulated code.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Panic {
+    /// As in `src/lib.rs:3:5`.
+    pub place: String,
+    /// Its payload.
+    pub message: String,
+    /// The place of the last panic that the program survived before this one.
+    pub earlier_place: Option<String>,
+}
+
+/// A run that the executor has ended as stuck.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Stuck {
     /// The reason for which an invariant has called the run stuck. The sentence adds the waiting tasks to it.
-    pub why_stuck: Option<String>,
-    /// Whether its run has made the first start of a cluster, which most runs have behind them. Reports list such failures apart.
-    #[doc(hidden)]
-    pub is_of_first_start: bool,
-    /// If two overlapping requests have caused it: the time from which a client has sent them, and no other. Such a failure does not
-    /// follow from the others of its run.
-    #[doc(hidden)]
-    pub overlap_from_ns: Option<u64>,
-    /// If the program has lost most of its throughput.
-    #[doc(hidden)]
-    pub slowdown: Option<Slowdown>,
-    /// The parameters, as JSON, of a smaller run that should have the same failure. Shrinking tries them.
-    #[doc(hidden)]
-    pub simpler_parameters: Option<String>,
-    /// If some nodes have not advanced their work.
-    #[doc(hidden)]
-    pub stall: Option<Stall>,
-    /// For a failed test: one line with its name and the way in which it fails, which other seeds and unrelated edits leave alone.
-    /// Patterns of known failures match it.
-    pub signature: Option<String>,
-    /// Whether its run has made all its other checks in spite of it.
-    pub spares_other_checks: bool,
+    pub reason: Option<String>,
+    /// The sentence without the main task, which always waits.
+    pub abridged: String,
 }
 
-/// Two periods of a run with very different throughput.
-#[doc(hidden)]
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Slowdown {
-    /// The processes that no fault has struck.
-    pub healthy: Vec<NodeId>,
-    /// The period with the usual throughput.
-    pub calm_ns: Range<u64>,
-    /// The period with the least.
-    pub slow_ns: Range<u64>,
-}
-
-/// Work that has not advanced.
-#[doc(hidden)]
+/// Work that has not advanced. `sim-world` reports it and `sim-runner` explains it, and neither crate knows the other.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Stall {
-    /// Those that had to advance it. The first is the one that drives it.
+    /// The nodes that had to advance it. The first is the one that drives it.
     pub nodes: Vec<NodeId>,
     /// When it was first seen as it is.
     pub since_ns: u64,
 }
+
+impl Part for Stall {}
 
 impl Details {
     /// With nothing but a sentence.
@@ -104,6 +105,23 @@ impl Details {
     #[must_use]
     pub fn on(self, node: NodeId) -> Self {
         Self { node: Some(node), ..self }
+    }
+
+    /// Adds `text` to the sequel.
+    #[must_use]
+    pub fn followed_by(mut self, text: String) -> Self {
+        self.sequel.push(Passage::Text(text));
+        self
+    }
+
+    /// Adds the whole text of `other` to the sequel. Its notes and stacks stay notes.
+    #[must_use]
+    pub fn quoting(mut self, other: &Self) -> Self {
+        let passages = other.pieces().map(|Piece { is_note, text }| {
+            if is_note { Passage::Note(text.into_owned()) } else { Passage::Text(text.into_owned()) }
+        });
+        self.sequel.extend(passages);
+        self
     }
 
     /// Adds notes.
@@ -120,6 +138,13 @@ impl Details {
         self
     }
 
+    /// Adds a postscript.
+    #[must_use]
+    pub fn postscript(mut self, text: String) -> Self {
+        self.postscripts.push(text);
+        self
+    }
+
     /// Adds a kind that an earlier release gave this failure.
     #[must_use]
     pub fn formerly(mut self, category: Category, property: &str, shape: &str) -> Self {
@@ -127,45 +152,151 @@ impl Details {
         self
     }
 
-    /// The texts with which the evidence ends.
-    pub(crate) fn displayed_notes(&self) -> impl DoubleEndedIterator<Item = String> {
-        let notes = self.notes.iter().chain(&self.advice).map(|note| format!("{NOTE}{note}"));
-        notes.chain(self.stacks.iter().map(|stack| as_note(stack)))
+    /// Attaches `part`, in place of an earlier one of its type.
+    #[must_use]
+    pub fn with<T: Part>(mut self, part: T) -> Self {
+        self.parts.retain(|other| downcast::<T>(other).is_none());
+        self.parts.push(Arc::new(part));
+        self
     }
 
-    /// The sentence with the exit.
-    pub fn headline(&self) -> String {
-        match &self.exit {
-            Some(exit) => format!("{} {exit}", self.sentence),
-            None => self.sentence.clone(),
+    /// The attached part of this type.
+    pub fn part<T: Part>(&self) -> Option<&T> {
+        self.parts.iter().find_map(downcast)
+    }
+
+    /// Whether a part of this type is attached.
+    pub fn has<T: Part>(&self) -> bool {
+        self.part::<T>().is_some()
+    }
+
+    /// Replaces each text by what `change` makes of it. Former kinds and attached parts stay as they are.
+    #[must_use]
+    pub fn map_texts(mut self, change: impl Fn(&str) -> String) -> Self {
+        let mut texts = vec![&mut self.sentence];
+        texts.extend(self.sequel.iter_mut().map(|(Passage::Text(text) | Passage::Note(text))| text));
+        for list in [&mut self.notes, &mut self.advice, &mut self.postscripts, &mut self.stacks] {
+            texts.extend(list);
         }
+        texts.extend(self.panic.as_mut().map(|panic| &mut panic.message));
+        if let Some(Stuck { reason, abridged }) = &mut self.stuck {
+            texts.extend(reason.iter_mut().chain([abridged]));
+        }
+
+        for text in texts {
+            *text = change(text);
+        }
+        self
+    }
+
+    /// For the story of a stuck run: the abridged sentence with its sequel.
+    pub fn abridged(&self) -> Option<String> {
+        let sentence = self.stuck.as_ref()?.abridged.clone();
+        Some(Self { sequel: self.sequel.clone(), ..Self::new(sentence) }.to_string())
+    }
+
+    /// The offsets in the displayed text at which a note or a stack begins, in order. [`NOTE`] stands at each.
+    pub fn note_starts(&self) -> Vec<usize> {
+        let mut starts = Vec::new();
+        let mut offset = 0;
+        for Piece { is_note, text } in self.pieces() {
+            if is_note {
+                starts.push(offset);
+                offset += NOTE.len();
+            }
+            offset += text.len();
+        }
+        starts
+    }
+
+    /// The whole text, in order.
+    fn pieces(&self) -> impl Iterator<Item = Piece<'_>> {
+        let sequel = self.sequel.iter().map(|passage| match passage {
+            Passage::Text(text) => Piece::text(text),
+            Passage::Note(note) => Piece::note(note),
+        });
+        let notes = self.notes.iter().chain(&self.advice).map(Piece::note);
+        let postscripts =
+            self.postscripts.iter().map(|text| Piece::text(format!("\n  {}", text.replace('\n', "\n  "))));
+        let stacks = self.stacks.iter().map(|stack| Piece::note(stacks::in_words(stack)));
+
+        [Piece::text(&self.sentence)].into_iter().chain(sequel).chain(notes).chain(postscripts).chain(stacks)
+    }
+}
+
+fn downcast<T: Part>(part: &Arc<dyn Part>) -> Option<&T> {
+    (&**part as &dyn Any).downcast_ref()
+}
+
+/// A [`Passage`] that may borrow its text.
+struct Piece<'a> {
+    is_note: bool,
+    text: Cow<'a, str>,
+}
+
+impl<'a> Piece<'a> {
+    fn text(text: impl Into<Cow<'a, str>>) -> Self {
+        Self { is_note: false, text: text.into() }
+    }
+
+    fn note(text: impl Into<Cow<'a, str>>) -> Self {
+        Self { is_note: true, text: text.into() }
+    }
+}
+
+impl From<String> for Details {
+    fn from(sentence: String) -> Self {
+        Self::new(sentence)
     }
 }
 
 impl fmt::Display for Details {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.headline())?;
-        self.output.iter().try_for_each(|output| write!(f, "; it printed:\n{output}"))?;
-        self.displayed_notes().try_for_each(|note| f.write_str(&note))
+        for Piece { is_note, text } in self.pieces() {
+            if is_note {
+                f.write_str(NOTE)?;
+            }
+            f.write_str(&text)?;
+        }
+        Ok(())
     }
 }
 
-#[doc(hidden)]
-impl Handle {
-    /// Keeps the kind of an exit, since users' code passes its error on as any type.
-    pub fn note_exit(&self, error: String, kind: String) {
-        self.core.findings.borrow_mut().last_exit = Some((error, kind));
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_notes_and_stacks_have_starts_also_in_a_quotation() {
+        let mut exit = Details::new("db exits".to_owned())
+            .followed_by(format!("; it printed:{NOTE}its own"))
+            .notes(["a fact".to_owned()])
+            .postscript("main waits\nfor a lock".to_owned());
+        exit.stacks.push("db\n#0 main".to_owned());
+        let quotation = Details::new("first: ".to_owned()).quoting(&exit);
+
+        let text = quotation.to_string();
+        assert_eq!(
+            text,
+            "first: db exits; it printed:\n  note: its own\n  note: a fact\n  main waits\n  for a lock\n  \
+             note: stack of db\n    #0 main"
+        );
+        let first_lines = quotation.note_starts().into_iter().map(|start| text[start..].lines().nth(1));
+        assert_eq!(Vec::from_iter(first_lines.flatten()), ["  note: a fact", "  note: stack of db"]);
     }
 
-    /// The main function of the current node has returned an error, which `evidence` quotes.
-    pub fn fail_for_error(&self, property: &str, evidence: String) {
-        let exit = self.core.findings.borrow_mut().last_exit.take();
-        let shape = exit.and_then(|(error, kind)| {
-            Some(format!("{} {kind}", without_numbers(evidence.split_once(&error)?.0)))
-        });
-        let former = without_numbers(&evidence);
-        let details =
-            Details::new(evidence).on(self.owner().node).formerly(Category::Crash, property, &former);
-        self.fail_with(Category::Crash, property, &shape.unwrap_or_default(), details);
+    #[test]
+    fn a_part_replaces_only_that_of_its_type() {
+        #[derive(Debug)]
+        struct Mark;
+        impl Part for Mark {}
+
+        let stall = |since_ns| Stall { nodes: Vec::new(), since_ns };
+        let details = Details::default().with(stall(1));
+        assert!(!details.has::<Mark>());
+
+        let details = details.with(Mark).with(stall(2));
+        assert!(details.has::<Mark>());
+        assert_eq!(details.part(), Some(&stall(2)));
     }
 }

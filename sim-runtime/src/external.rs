@@ -7,6 +7,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use crate::context;
+use crate::details::Details;
 use crate::device::DeviceApi;
 use crate::handle::Handle;
 use crate::marks::HELP_IN_EVIDENCE;
@@ -57,8 +58,8 @@ impl ExternalProgram {
     }
 
     /// Ends the run with the verdict `hung`.
-    pub fn end_run_as_hung(&self, evidence: String) {
-        self.world.fail(Category::Hung, "a task never yields", "node process", evidence);
+    pub fn end_run_as_hung(&self, details: Details) {
+        self.world.fail_with(Category::Hung, "a task never yields", "node process", details);
         self.world.core.end();
     }
 

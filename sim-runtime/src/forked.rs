@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 use crate::assert::{Assertions, Hits, Listed};
 use crate::check::{Check, Need, Reason, State, Why};
 use crate::decision::{Decision, TakenFreedom};
-use crate::details::Details;
 use crate::device::Coverage;
 use crate::export::interned;
 use crate::freedom::{Freedom, Offer, Subject};
@@ -29,7 +28,7 @@ pub struct ForkedReport {
     coverage: Coverage,
     events: BTreeMap<String, u64>,
     assertions: Vec<ForkedHits>,
-    failures: Vec<ForkedFailure>,
+    failures: Vec<Failure>,
     checks: Vec<(String, Need, ForkedState)>,
     survived_panics: Vec<(String, String)>,
     traffic: (u64, String),
@@ -45,16 +44,6 @@ struct ForkedHits {
     counts: [u64; 3],
     range: Option<(i64, i64)>,
     values: BTreeSet<Vec<i64>>,
-}
-
-#[derive(Serialize, Deserialize)]
-struct ForkedFailure {
-    failure: Failure,
-    sentence: String,
-    /// Its notes, its advice and its stacks.
-    lists: [Vec<String>; 3],
-    abridged: Option<String>,
-    why_stuck: Option<String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -91,12 +80,6 @@ impl ForkedReport {
             range: hits.range,
             values: hits.values.clone(),
         });
-        let failures = findings.failures.iter().map(|failure| {
-            let Details { sentence, notes, advice, stacks, abridged, why_stuck, .. } =
-                findings.details(failure);
-            let lists = [notes, advice, stacks];
-            ForkedFailure { failure: failure.clone(), sentence, lists, abridged, why_stuck }
-        });
         let checks = findings.checks().into_iter().map(|Check { name, need, state, .. }| {
             let state = match state {
                 State::Held { amount, unit } => ForkedState::Held(amount, unit.to_owned()),
@@ -121,10 +104,10 @@ impl ForkedReport {
             coverage: report.coverage,
             events: report.events.counts,
             assertions: hits.collect(),
-            failures: failures.collect(),
             checks: checks.collect(),
             last_waits: last_waits.collect(),
             freedoms,
+            failures: findings.failures,
             survived_panics: findings.survived_panics,
             traffic: findings.traffic,
             runtimes: findings.hosts.runtimes,
@@ -138,9 +121,6 @@ impl ForkedReport {
             ([key, Freedom::Switches.value(0), 0], Subject::Process, owner.node)
         };
         let freedoms = Vec::from_iter(switching.map(freedom));
-        let sentence = failure.evidence.clone();
-        let failure =
-            ForkedFailure { failure, sentence, lists: Default::default(), abridged: None, why_stuck: None };
         Self { numbers: [seed, 0, 0, 0, 0, 0, 0], failures: vec![failure], freedoms, ..Self::default() }
     }
 
@@ -155,13 +135,7 @@ impl ForkedReport {
         }
 
         let mut findings = Findings::default();
-        for ForkedFailure { failure, sentence, lists, abridged, why_stuck } in self.failures {
-            let [notes, advice, stacks] = lists;
-            let details =
-                Details { sentence, notes, advice, stacks, abridged, why_stuck, ..Details::default() };
-            findings.details.push((failure.clone(), details));
-            findings.failures.push(failure);
-        }
+        findings.failures = self.failures;
         for (name, need, state) in self.checks {
             let state = match state {
                 ForkedState::Held(amount, unit) => Some(State::Held { amount, unit: interned(&unit) }),

@@ -129,24 +129,15 @@ impl Handle {
 
     /// Puts a failure on record, as the harness's own judgement.
     pub fn fail(&self, category: Category, property: &str, shape: &str, evidence: String) {
-        let failure = Failure {
-            category,
-            property: property.to_owned(),
-            shape: shape.to_owned(),
-            evidence,
-            time_ns: self.now_ns(),
-            record: self.core.trace.borrow().len(),
-        };
-        self.core.findings.borrow_mut().failures.push(failure);
+        self.fail_with(category, property, shape, Details::new(evidence));
     }
 
     /// The same for a failure in parts.
     #[doc(hidden)]
     pub fn fail_with(&self, category: Category, property: &str, shape: &str, details: Details) {
-        self.fail(category, property, shape, String::new());
-        let mut findings = self.core.findings.borrow_mut();
-        let last = findings.failures.len() - 1;
-        findings.amend(last, |_| details);
+        let records = self.core.trace.borrow().len();
+        let failure = Failure::new(category, property, shape, details).at(self.now_ns(), records);
+        self.core.findings.borrow_mut().failures.push(failure);
     }
 
     /// Whether a failure is on record.

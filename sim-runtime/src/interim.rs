@@ -54,13 +54,13 @@ impl Handle {
         let core = &self.core;
         let mut findings = core.findings.borrow().clone();
         findings.checks = core.checks.borrow().clone();
-        findings.embedded_notes = core.embedded_notes.borrow().clone();
-        findings.masking.secrets = core.secrets.borrow().clone();
 
         // The program may still handle the panic of a task, which is then no failure.
         findings.failures.retain(|failure| core.options.panic_ends_run || failure.property != PANIC);
+        self.complete(&mut findings.failures);
+        let secrets = core.secrets.borrow();
         for failure in &mut findings.failures {
-            core.secrets.borrow().mask(&mut failure.evidence);
+            failure.amend(|details| details.map_texts(|text| secrets.masked(text).into_owned()));
         }
 
         RunReport {

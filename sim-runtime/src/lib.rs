@@ -56,6 +56,7 @@
 //! | [`invariant`] | properties that are checked after every step |
 //! | [`subscriptions`] | events that invariants look for, and whether they occurred |
 //! | [`verdict`] | verdicts and failures |
+//! | [`details`] | a failure in parts |
 //! | [`monitor`] | steps of a run, for watchdogs on other threads |
 //! | [`frames`] | finds the program's own line in a backtrace |
 //! | [`words`] | text of reports |
@@ -86,8 +87,7 @@
 // | `guest` | threads that run within a task, as those of a task node do |
 // | `hooks` | the calls of the crate `sim-hooks` arrive here |
 // | `check` | what a run has judged, and what it could not judge |
-// | `details` | a failure in parts |
-// | `notes` | the places of the notes and stacks in its evidence |
+// | `notes` | notes and exits that reach a failure as text |
 // | `counter` | what the counters of a run mean, and their sections in reports |
 // | `stacks` | the stacks of processes that crashed, as notes of a report |
 // | `tally` | the counters of a run while it goes on |
@@ -175,7 +175,6 @@ pub mod subscriptions;
 pub mod verdict;
 #[doc(hidden)]
 pub mod check;
-#[doc(hidden)]
 pub mod details;
 #[doc(hidden)]
 pub mod notes;

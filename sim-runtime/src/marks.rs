@@ -1,7 +1,7 @@
 //! The marks between the parts of a text, where a released type holds only a string, and their readers.
 //!
 //! Invariant: writers and readers share these constants, so the words around them can change freely.
-//! Not here: failures whose parts are fields (`details`), and their notes (`notes`).
+//! Not here: failures whose parts are fields (`details`).
 
 /// Begins each piece of advice in the message of an error. Users' programs write it too, so it never changes.
 pub const HELP: &str = "\nhelp: ";

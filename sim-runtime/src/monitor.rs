@@ -32,6 +32,8 @@ pub struct RunMonitor {
     mark: AtomicU64,
     /// The run does work of the simulator's own, which may take any time.
     pub(crate) is_excused: AtomicBool,
+    /// Set by the thread when it describes its hang.
+    may_wait_for_thread: AtomicBool,
     seed: AtomicU64,
     thread: Arc<ThreadSlot>,
     hung_after: Option<Duration>,
@@ -44,6 +46,7 @@ impl Default for RunMonitor {
             started_by: thread::current().name().map(str::to_owned),
             mark: AtomicU64::default(),
             is_excused: AtomicBool::default(),
+            may_wait_for_thread: AtomicBool::default(),
             seed: AtomicU64::default(),
             thread: Arc::default(),
             hung_after: None,
@@ -80,9 +83,15 @@ impl RunMonitor {
 
     /// Describes a run that has taken no step for `waited`: its task, where that is known, and the stack.
     pub fn describe_hang(&self, waited: Duration) -> String {
+        self.may_wait_for_thread.store(false, Ordering::Release);
         let seconds = waited.as_secs();
         let stack = self.thread.ask(describe_this_thread).unwrap_or_default();
         format!("no step for {seconds} s of real time: a task never yields{stack}")
+    }
+
+    /// Whether the [described](Self::describe_hang) hang may be due to the simulator: a loop waits for a thread that never gets its turn.
+    pub fn may_wait_for_thread(&self) -> bool {
+        self.may_wait_for_thread.load(Ordering::Acquire)
     }
 
     /// The name of the thread that started the run: of a test it is the test's.
@@ -143,7 +152,10 @@ fn describe_this_thread() -> String {
 
     let text =
         format!("{task}\n{}", Frames::parse(&Backtrace::force_capture().to_string()).within_tokio_task());
-    if context::try_current().is_some_and(|world| world.core.has_threads_in_turns.get()) {
+    if let Some(world) = context::try_current().filter(|world| world.core.has_threads_in_turns.get()) {
+        if let Some(progress) = &world.core.progress {
+            progress.may_wait_for_thread.store(true, Ordering::Release);
+        }
         return format!("{}\n  note: {MAY_WAIT_FOR_THREAD}", text.trim_end());
     }
     text

@@ -1,79 +1,108 @@
-//! The places of the notes and stacks in the evidence of a failure.
+//! Notes and exits that reach a failure as text.
 //!
-//! Most notes are fields of [`Details`]. Some must travel as text: the error of a process passes through the user's code, which may
-//! return it or panic with it. The run keeps each such note, and recognises it by its whole value.
+//! Most notes are fields of [`Details`] from the start. But the error of a process passes through the user's code, which may return it
+//! as any type or panic with it, and a device describes itself in a string. So the run keeps what it has handed out, and takes it out of
+//! the text of each failure once, for the report.
 //!
 //! Invariant: no text is a note because it looks like one. Programs print `note:` too.
 
 use sim_ordered::OrderedSet;
 
 use crate::Handle;
-use crate::details::Details;
-use crate::stacks::as_note;
-use crate::verdict::{Failure, Findings, NOTE};
+use crate::details::{Details, Passage};
+use crate::verdict::{Category, NOTE};
+use crate::words::without_numbers;
 
-/// The notes and stacks that a run has handed out as text, in their displayed form.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct EmbeddedNotes {
+/// What a run has handed out as text.
+#[derive(Debug, Default)]
+pub(crate) struct Embedded {
     notes: OrderedSet<String>,
-    stacks: OrderedSet<String>,
+    /// The error and the kind of the last exit of a node process.
+    last_exit: Option<(String, String)>,
 }
 
-impl EmbeddedNotes {
-    fn starts_in<'a>(&'a self, text: &'a str) -> impl Iterator<Item = usize> {
-        let all = self.notes.iter().chain(self.stacks.iter());
-        all.flat_map(|note| text.match_indices(note.as_str()).map(|(start, _)| start))
+impl Embedded {
+    /// The text before the first note in `text`, that note, and the text after it.
+    fn split_once<'a>(&self, text: &'a str) -> Option<(&'a str, &'a str, &'a str)> {
+        text.match_indices(NOTE).find_map(|(start, _)| {
+            let rest = &text[start + NOTE.len()..];
+            let notes = self.notes.iter().filter(|note| rest.starts_with(note.as_str()));
+            let (note, after) = rest.split_at(notes.map(String::len).max()?);
+            Some((&text[..start], note, after))
+        })
     }
 
-    /// The part of `text` before the first of them.
-    pub(crate) fn before_first<'a>(&self, text: &'a str) -> &'a str {
-        &text[..self.starts_in(text).min().unwrap_or(text.len())]
+    /// The part of `text` before the first note.
+    pub(crate) fn before_first_note<'a>(&self, text: &'a str) -> &'a str {
+        self.split_once(text).map_or(text, |(before, ..)| before)
+    }
+
+    fn passages(&self, mut text: &str) -> Vec<Passage> {
+        let mut passages = Vec::new();
+        while let Some((before, note, after)) = self.split_once(text) {
+            passages.extend([Passage::Text(before.to_owned()), Passage::Note(note.to_owned())]);
+            text = after;
+        }
+        passages.push(Passage::Text(text.to_owned()));
+        passages.retain(|passage| !matches!(passage, Passage::Text(text) if text.is_empty()));
+        passages
+    }
+
+    /// Makes a passage of each note in the sentence and the sequel. The displayed text stays the same.
+    pub(crate) fn separate(&self, mut details: Details) -> Details {
+        let rest = details.sentence.split_off(self.before_first_note(&details.sentence).len());
+        let sequel = [Passage::Text(rest)].into_iter().chain(details.sequel);
+        details.sequel = Vec::from_iter(sequel.flat_map(|passage| match passage {
+            Passage::Text(text) => self.passages(&text),
+            note @ Passage::Note(_) => vec![note],
+        }));
+        details
     }
 }
 
 /// Displays `note` for the end of a text that may become evidence in the current run.
 pub fn embed(note: &str) -> String {
-    let text = format!("{NOTE}{note}");
     if let Some(world) = Handle::try_current() {
-        world.core.embedded_notes.borrow_mut().notes.insert(text.clone());
+        world.core.embedded.borrow_mut().notes.insert(note.to_owned());
     }
-    text
-}
-
-/// The same for a [stack](crate::stacks).
-pub fn embed_stack(stack: &str) -> String {
-    let text = as_note(stack);
-    if let Some(world) = Handle::try_current() {
-        world.core.embedded_notes.borrow_mut().stacks.insert(text.clone());
-    }
-    text
+    format!("{NOTE}{note}")
 }
 
 #[doc(hidden)]
-impl Findings {
-    /// The offsets in the evidence of `failure` at which a note or a stack begins, in order. [`NOTE`] stands at each.
-    pub fn note_starts(&self, failure: &Failure) -> Vec<usize> {
-        let evidence = &failure.evidence;
-        let mut starts: OrderedSet<usize> = self.embedded_notes.starts_in(evidence).collect();
-
-        // The evidence of nondeterminism quotes another failure.
-        for (quoted, details) in &self.details {
-            if let Some(offset) = evidence.find(&quoted.evidence) {
-                let mut start = offset + quoted.evidence.len();
-                for note in details.displayed_notes().rev() {
-                    start -= note.len();
-                    starts.insert(start);
-                }
-            }
-        }
-        starts.into_iter().collect()
+impl Handle {
+    /// Keeps the kind of an exit, since users' code passes its error on as any type.
+    pub fn note_exit(&self, error: String, kind: String) {
+        self.core.embedded.borrow_mut().last_exit = Some((error, kind));
     }
 
-    /// `failure` without the stacks in its evidence.
-    pub fn without_stacks(&self, failure: &Failure) -> Failure {
-        let evidence = Details { stacks: Vec::new(), ..self.details(failure) }.to_string();
-        let evidence =
-            self.embedded_notes.stacks.iter().fold(evidence, |text, stack| text.replace(stack, ""));
-        Failure { evidence, ..failure.clone() }
+    /// The main function of the current node has returned an error, which `evidence` quotes.
+    pub fn fail_for_error(&self, property: &str, evidence: String) {
+        let exit = self.core.embedded.borrow_mut().last_exit.take();
+        let shape = exit.and_then(|(error, kind)| {
+            Some(format!("{} {kind}", without_numbers(evidence.split_once(&error)?.0)))
+        });
+        let former = without_numbers(&evidence);
+        let details =
+            Details::new(evidence).on(self.owner().node).formerly(Category::Crash, property, &former);
+        self.fail_with(Category::Crash, property, &shape.unwrap_or_default(), details);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_notes_of_the_run_are_separated() {
+        let notes = ["ours", "ours too"].map(str::to_owned).into();
+        let embedded = Embedded { notes, last_exit: None };
+        let details = Details::new(format!("it fails{NOTE}its own{NOTE}ours too, it says"))
+            .followed_by(format!("{NOTE}ours"));
+
+        let separated = embedded.separate(details.clone());
+        assert_eq!(separated.to_string(), details.to_string());
+        assert_eq!(separated.sentence, format!("it fails{NOTE}its own"));
+        let [first, text, second] = ["ours too", ", it says", "ours"].map(str::to_owned);
+        assert_eq!(separated.sequel, [Passage::Note(first), Passage::Text(text), Passage::Note(second)]);
     }
 }

@@ -7,6 +7,7 @@ use std::sync::Once;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::context;
+use crate::details::{Details, Panic};
 use crate::export::{Exported, export};
 use crate::external::needs_process;
 use crate::frames::with_slashes;
@@ -26,11 +27,6 @@ const USE_ON_TOKIO: &str = "tokio code runs in a node of its own: return a `Simu
 
 /// Of the panics that a program has survived, the run remembers so many of the latest.
 const SURVIVED_PANICS: usize = 4;
-
-pub(crate) struct Panic {
-    place: String,
-    message: String,
-}
 
 thread_local! {
     /// The last two panics in a run, the latest last: two, because a second one during the first ends the process.
@@ -85,7 +81,7 @@ fn note(world: &Handle, info: &PanicHookInfo<'_>) {
         if captured.len() == 2 {
             captured.remove(0);
         }
-        captured.push(Panic { place, message: message.to_owned() });
+        captured.push(Panic { place, message: message.to_owned(), earlier_place: None });
     });
 }
 
@@ -160,16 +156,16 @@ impl Handle {
         let captured = CAPTURED.with(|captured| std::mem::take(&mut *captured.borrow_mut())).pop();
         let place = captured.map_or_else(|| "an unknown place".to_owned(), |panic| panic.place);
         if message.contains(NO_TOKIO_RUNTIME) {
-            return self.report_panic(&place, &format!("{message}{HELP_IN_EVIDENCE}{USE_ON_TOKIO}"));
+            return self.report_panic(&place, &format!("{message}{HELP_IN_EVIDENCE}{USE_ON_TOKIO}"), None);
         }
-        self.report_panic(&place, message)
+        self.report_panic(&place, message, None)
     }
 
     /// A panic in another process. A program that survives panics decides for itself.
     pub(crate) fn import_panic(&self, place: &str, message: &str) {
         let message = without_task_ids(message);
         if self.core.options.panic_ends_run {
-            self.report_panic(place, &message);
+            self.report_panic(place, &message, None);
             return;
         }
 
@@ -177,7 +173,7 @@ impl Handle {
         if survived.len() == SURVIVED_PANICS {
             survived.remove(0);
         }
-        survived.push(Panic { place: place.to_owned(), message });
+        survived.push(Panic { place: place.to_owned(), message, earlier_place: None });
     }
 
     /// Their places and messages.
@@ -191,25 +187,34 @@ impl Handle {
             return;
         }
 
-        let mut message = without_task_ids(message);
+        let message = without_task_ids(message);
         let mut survived = self.core.survived_panics.take();
         let fatal = survived.iter().rposition(|panic| panic.message == message).map(|at| survived.remove(at));
-        // A main future often fails only because a task has.
-        if let Some(Panic { place, message: cause }) = survived.last() {
-            message += &crate::notes::embed(&format!("the panic before it was at {place}: {cause}"));
-        }
+        let place = fatal.as_ref().map_or("an unknown place", |panic| &panic.place);
 
-        self.report_panic(fatal.as_ref().map_or("an unknown place", |panic| &panic.place), &message);
+        // A main future often fails only because a task has.
+        self.report_panic(place, &message, survived.last());
         self.core.end();
     }
 
-    fn report_panic(&self, place: &str, message: &str) -> String {
+    /// `earlier` is the last panic that the program has survived.
+    fn report_panic(&self, place: &str, message: &str, earlier: Option<&Panic>) -> String {
         let core = &self.core;
-        let text = format!("{}: panicked at {place}: {message}", CurrentCode(core));
-        let without_notes = core.embedded_notes.borrow().before_first(&text);
+        let sentence = format!("{}: panicked at {place}: {message}", CurrentCode(core));
+        let without_notes = core.embedded.borrow().before_first_note(&sentence);
         self.emit(TaskPanicked { digest: hash_bytes(0, without_notes.as_bytes()) });
+
+        let note = earlier.map(|it| format!("the panic before it was at {}: {}", it.place, it.message));
+        let mut details = Details::new(sentence).notes(note);
+        details.panic = Some(Panic {
+            place: place.to_owned(),
+            message: message.to_owned(),
+            earlier_place: earlier.map(|it| it.place.clone()),
+        });
+        let text = details.to_string();
+
         let shape = format!("{place}: {}", without_numbers(message));
-        self.fail(Category::Crash, PANIC, &shape, text.clone());
+        self.fail_with(Category::Crash, PANIC, &shape, details);
         if core.options.panic_ends_run {
             core.end();
         }

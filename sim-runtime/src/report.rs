@@ -1,7 +1,10 @@
 //! The report of a run.
 
+use std::sync::Arc;
+
 use crate::context;
 use crate::executor::Occasion;
+use crate::handle::Handle;
 use crate::verdict::{Failure, RunReport};
 use crate::world::World;
 
@@ -12,10 +15,14 @@ impl World {
         let mut report = self.report();
         let known = report.findings.failures.len();
         self.drop_program();
-        let late = self.handle.core.findings.borrow().failures[known..].to_vec();
-        // They come after the last record that anyone is shown.
-        let at_the_end = |failure| Failure { record: report.records, ..failure };
-        report.findings.failures.extend(late.into_iter().map(at_the_end));
+
+        let mut late = self.handle.core.findings.borrow().failures[known..].to_vec();
+        self.handle.complete(&mut late);
+        for failure in &mut late {
+            // They come after the last record that anyone is shown.
+            failure.record = report.records;
+        }
+        report.findings.failures.extend(late);
         report
     }
 
@@ -54,11 +61,28 @@ impl World {
             host_calls: core.ambient.uses(),
         };
         report.findings.checks = self.concluded_checks(&report);
-        report.findings.embedded_notes = core.embedded_notes.borrow().clone();
         report.findings.hosts = core.hosts.borrow().clone();
         report.findings.survived_panics = self.handle.survived_panics();
-        report.findings.masking.secrets = core.secrets.borrow().clone();
+        self.handle.complete(&mut report.findings.failures);
         crate::stacks::attach(&mut report);
         report
+    }
+}
+
+impl Handle {
+    /// Gives `failures` what only their run knows, before they leave it.
+    pub(crate) fn complete(&self, failures: &mut [Failure]) {
+        if failures.is_empty() {
+            return;
+        }
+        let mut masking = self.core.findings.borrow().masking.clone();
+        masking.secrets = self.core.secrets.borrow().clone();
+        let masking = Arc::new(masking);
+
+        let embedded = self.core.embedded.borrow();
+        for failure in failures {
+            failure.amend(|details| embedded.separate(details));
+            failure.masking = Some(masking.clone());
+        }
     }
 }

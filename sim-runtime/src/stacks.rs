@@ -11,7 +11,6 @@
 
 use crate::Handle;
 use crate::counter::Counter;
-use crate::details::Details;
 use crate::verdict::{NOTE, RunReport};
 
 /// A failure shows so many different stacks, the latest ones.
@@ -32,9 +31,14 @@ impl Handle {
     }
 }
 
-/// Such a text as a note, for the end of evidence.
+/// Such a text as the words of a note.
+pub(crate) fn in_words(text: &str) -> String {
+    format!("stack of {}", text.replace('\n', "\n    "))
+}
+
+/// The same for the end of a message.
 pub fn as_note(text: &str) -> String {
-    format!("{NOTE}stack of {}", text.replace('\n', "\n    "))
+    format!("{NOTE}{}", in_words(text))
 }
 
 /// Moves the stacks that were noted to the failure that gives the verdict, or to the counters.
@@ -44,16 +48,19 @@ pub(crate) fn attach(report: &mut RunReport) {
     if stacks.is_empty() {
         return;
     }
-    let first = findings.first().and_then(|first| findings.failures.iter().position(|it| it == first));
+    let first = findings.first_mut();
     let mut shown = Vec::new();
     for NotedStack { time_ns, text } in stacks.into_iter().rev() {
-        match first {
+        match &first {
             _ if shown.contains(&text) => {}
-            Some(at) if time_ns <= findings.failures[at].time_ns && shown.len() < SHOWN => shown.push(text),
+            Some(first) if time_ns <= first.time_ns && shown.len() < SHOWN => shown.push(text),
             _ => report.coverage.add(&Counter::Stack(&text).stored_name(), 1),
         }
     }
-    if let Some(at) = first {
-        findings.amend(at, |details| Details { stacks: shown, ..details });
+    if let Some(first) = first {
+        first.amend(|mut details| {
+            details.stacks.extend(shown);
+            details
+        });
     }
 }

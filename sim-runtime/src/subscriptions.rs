@@ -15,7 +15,6 @@ use std::fmt;
 
 use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
 
-use crate::check::CheckTable;
 use crate::trace::{EventCaptured, Kind, LibraryEvent, OPEN_KINDS, Payload, kinds_of_concern};
 use crate::words::counted;
 use crate::world::World;
@@ -97,9 +96,6 @@ pub struct EventCoverage {
     pub(crate) counts: BTreeMap<String, u64>,
     /// By invariant and subject: in how many runs it occurred.
     subscriptions: OrderedMap<(&'static str, Subject), u64>,
-    /// The checks of the runs of a summary, which is a released type and cannot gain a field for them.
-    #[doc(hidden)]
-    pub checks: CheckTable,
 }
 
 impl EventCoverage {
@@ -171,7 +167,6 @@ impl EventCoverage {
 
     /// Adds those of other runs.
     pub fn merge(&mut self, other: &Self) {
-        self.checks.merge(&other.checks);
         other.events().for_each(|(name, n)| self.add(name, n));
         for ((invariant, subject), runs) in &other.subscriptions {
             *self.subscriptions.entry((invariant, subject.clone())).or_default() += runs;

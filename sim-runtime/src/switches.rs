@@ -12,7 +12,7 @@ const OF_TEST: &str = "task nodes beside a real thread, which the test has start
 crate::declare_counters!(Nodes: UNAVAILABLE, IN_TURNS, REAL, OF_TEST);
 
 /// Ends the description of a run that hangs, if that may be due to the simulator.
-pub const MAY_WAIT_FOR_THREAD: &str =
+pub(crate) const MAY_WAIT_FOR_THREAD: &str =
     "a task node has threads, which take turns only at system calls, so a loop that waits for one cannot end
   help: use `on_tokio` in place of `on_tokio_task`";
 

@@ -3,12 +3,16 @@
 //! A run goes on after its first violation, so that all of them are known. The verdict is the first failure of the gravest
 //! category. Premise findings ("a rule was broken, without harm so far") are counted apart, and fail a run only on request.
 
+mod failure;
+
 use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use sim_ordered::OrderedMap;
 
+use self::failure::BROKEN_PREMISE;
+pub use self::failure::{Compared, Failure};
 use crate::ambient::HostCallUse;
 use crate::assert::Assertions;
 use crate::check::RunChecks;
@@ -17,9 +21,8 @@ use crate::device::Coverage;
 use crate::event::FieldError;
 use crate::node::NodeId;
 use crate::probe::{Moment, PREMISE_BROKEN};
-use crate::rng::{hash_bytes, mix};
+use crate::rng::mix;
 use crate::subscriptions::EventCoverage;
-use crate::words::without_numbers;
 
 /// The kinds of verdict.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -108,24 +111,6 @@ impl fmt::Display for Category {
     }
 }
 
-/// One thing that was found wrong.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Failure {
-    /// What kind of thing.
-    pub category: Category,
-    /// The property that is violated.
-    pub property: String,
-    /// What violations of one cause have in common: roles and relations, no numbers. Where it is empty, the words of the
-    /// evidence are taken for it.
-    pub shape: String,
-    /// What happened, in a sentence.
-    pub evidence: String,
-    /// Global virtual time at which it was noticed.
-    pub time_ns: u64,
-    /// How many records there were then.
-    pub record: u64,
-}
-
 /// Begins a note in the evidence of a failure. Notes can depend on the machine, so they enter no digest.
 #[doc(hidden)]
 pub const NOTE: &str = "\n  note: ";
@@ -172,43 +157,6 @@ pub const COPIED_VALUE: &str = "a node process cannot share a value";
 #[doc(hidden)]
 pub const PANIC: &str = "panic";
 
-/// The shape of a failure that is a broken premise.
-const BROKEN_PREMISE: &str = "a premise is broken";
-
-impl Failure {
-    /// Whether the real machine has ended the run, at a moment that does not follow from the seed.
-    #[doc(hidden)]
-    pub fn is_from_machine(&self) -> bool {
-        [KILLED_FROM_OUTSIDE, MEMORY_LIMIT, UNFIT_MACHINE, NEEDS_PROCESS, COPIED_VALUE]
-            .contains(&self.property.as_str())
-    }
-
-    /// Whether it is a broken premise, which need not have done harm.
-    #[doc(hidden)]
-    pub fn is_of_premise(&self) -> bool {
-        self.shape == BROKEN_PREMISE
-    }
-
-    /// A number for (category, property, shape): failures that share it are taken for one kind.
-    pub fn fingerprint(&self) -> u64 {
-        let of_evidence = self.shape.is_empty().then(|| without_numbers(&self.evidence));
-        fingerprint(self.category, &self.property, of_evidence.as_ref().unwrap_or(&self.shape))
-    }
-}
-
-fn fingerprint(category: Category, property: &str, shape: &str) -> u64 {
-    hash_bytes(hash_bytes(mix(0, category as u64), property.as_bytes()), shape.as_bytes())
-}
-
-/// What an invariant looked at when it found a violation: for the story of the run.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Compared {
-    /// Records that it named; see [`Findings::because`].
-    pub records: Vec<u64>,
-    /// Names of the events that it asked for at that step. Kept only in a run that keeps its trace.
-    pub names: Vec<String>,
-}
-
 /// What the judges of one run found.
 #[derive(Clone, Debug, Default)]
 pub struct Findings {
@@ -224,16 +172,9 @@ pub struct Findings {
     premise_order: Vec<&'static str>,
     /// The records that it was about then.
     premise_records: OrderedMap<&'static str, Vec<u64>>,
-    /// By fingerprint of the failure.
-    compared: OrderedMap<u64, Compared>,
     /// Records that the next violation is about.
     named: Vec<u64>,
-    /// By fingerprint of the failure, where its check has measured it.
-    harms: OrderedMap<u64, u64>,
-    /// Of the failures that were reported in parts.
-    pub(crate) details: Vec<(Failure, Details)>,
-    /// Empty until the report is made.
-    pub(crate) embedded_notes: crate::notes::EmbeddedNotes,
+    /// Until the report is made.
     pub(crate) masking: crate::secrets::Masking,
     pub(crate) unwindings: crate::unwinding::Unwindings,
     /// Fingerprints of the failures that the program has marked as known.
@@ -242,8 +183,6 @@ pub struct Findings {
     pub(crate) checks: RunChecks,
     /// Until the report is made.
     pub(crate) stacks: Vec<crate::stacks::NotedStack>,
-    /// The error and the kind of the last exit of a node process.
-    pub(crate) last_exit: Option<(String, String)>,
     /// Of the next violation.
     measured: Option<u64>,
     /// The moments that invariants have seen in the current step. One without a node is on that of the latest record.
@@ -294,50 +233,20 @@ impl Findings {
 
     /// The harm of [`Findings::first`], as [`Findings::with_harm`] defines it; 0 for a pass.
     pub fn harm(&self) -> u64 {
-        let Some(first) = self.first() else { return 0 };
-        let named = || self.compared(first).map_or(0, |compared| compared.records.len() as u64);
-        self.harms.get(&first.fingerprint()).copied().unwrap_or_else(named)
-    }
-
-    /// What was looked at when that failure was found.
-    pub fn compared(&self, failure: &Failure) -> Option<&Compared> {
-        self.compared.get(&failure.fingerprint())
-    }
-
-    /// The parts of `failure`. One that was reported as text has only a sentence.
-    #[doc(hidden)]
-    pub fn details(&self, failure: &Failure) -> Details {
-        let kept = self.details.iter().find(|(other, _)| other == failure);
-        kept.map_or_else(|| Details::new(failure.evidence.clone()), |(_, details)| details.clone())
+        let Some(Compared { records, harm, .. }) = self.first().map(Failure::compared) else { return 0 };
+        harm.unwrap_or(records.len() as u64)
     }
 
     /// The failure that has the fingerprint `stored`, or had it in an earlier release.
     #[doc(hidden)]
     pub fn of_kind(&self, stored: u64) -> Option<&Failure> {
-        let was = |(category, property, shape): &(Category, String, String)| {
-            fingerprint(*category, property, shape) == stored
-        };
-        self.failures.iter().find(|it| {
-            it.fingerprint() == stored
-                || self.details(it).former_kinds.iter().any(was)
-                || self.formerly_masked(it).iter().any(|former| former.fingerprint() == stored)
-        })
-    }
-
-    /// Changes the parts of the failure at `index`, and renders its evidence from them.
-    #[doc(hidden)]
-    pub fn amend(&mut self, index: usize, change: impl FnOnce(Details) -> Details) {
-        let details = change(self.details(&self.failures[index]));
-        let failure = &mut self.failures[index];
-        self.details.retain(|(other, _)| other != failure);
-        failure.evidence = details.to_string();
-        self.details.push((failure.clone(), details));
+        self.failures.iter().find(|failure| failure.is_of_kind(stored))
     }
 
     /// The failures after the first `known` were found by an invariant that asked for events of these names.
     pub(crate) fn found_by(&mut self, known: usize, names: &[String]) {
-        for failure in &self.failures[known..] {
-            self.compared.entry(failure.fingerprint()).or_default().names = names.to_vec();
+        for failure in &mut self.failures[known..] {
+            failure.compared.names = names.to_vec();
         }
     }
 
@@ -349,18 +258,19 @@ impl Findings {
 
     /// Something of another category is wrong.
     pub fn failure(&mut self, category: Category, property: &'static str, shape: &str, evidence: String) {
+        self.failure_with(category, property, shape, Details::new(evidence));
+    }
+
+    /// The same for a failure in parts. A run keeps only the first with one category, property and shape.
+    pub fn failure_with(&mut self, category: Category, property: &str, shape: &str, details: Details) {
         let (records, harm) = (std::mem::take(&mut self.named), self.measured.take());
         let known = |f: &Failure| f.category == category && f.property == property && f.shape == shape;
         if self.failures.len() >= KEPT_FAILURES || self.failures.iter().any(known) {
             return;
         }
-        let (property, shape) = (property.to_owned(), shape.to_owned());
-        let (time_ns, record) = (self.now_ns, self.record);
-        let failure = Failure { category, property, shape, evidence, time_ns, record };
-        if !records.is_empty() {
-            self.compared.entry(failure.fingerprint()).or_default().records = records;
-        }
-        self.harms.extend(harm.map(|harm| (failure.fingerprint(), harm)));
+
+        let mut failure = Failure::new(category, property, shape, details).at(self.now_ns, self.record);
+        *failure.compared = Compared { records, names: Vec::new(), harm };
         self.failures.push(failure);
     }
 
@@ -438,10 +348,20 @@ impl Findings {
     /// The failure that is the run's verdict: the first of the lowest [`Category::rank`]. One that is marked as known comes after
     /// all other failures.
     pub fn first(&self) -> Option<&Failure> {
-        let order = |failure: &&Failure| {
+        Some(&self.failures[self.place_of_first()?])
+    }
+
+    /// The same failure as [`Findings::first`], to amend it.
+    pub fn first_mut(&mut self) -> Option<&mut Failure> {
+        let place = self.place_of_first()?;
+        Some(&mut self.failures[place])
+    }
+
+    fn place_of_first(&self) -> Option<usize> {
+        (0..self.failures.len()).min_by_key(|place| {
+            let failure = &self.failures[*place];
             (!failure.category.is_failure(), self.is_known(failure), failure.category.rank())
-        };
-        self.failures.iter().min_by_key(order)
+        })
     }
 
     /// The first premise that was broken, if that fails the run and came no later than the verdict. The other violations of the run

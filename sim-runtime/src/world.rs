@@ -32,7 +32,7 @@ use crate::interim::Interim;
 use crate::invariant::Invariant;
 use crate::monitor::RunMonitor;
 use crate::node::{Node, Owner};
-use crate::notes::EmbeddedNotes;
+use crate::notes::Embedded;
 use crate::observer::{RunContext, RunObserver, tell};
 pub use crate::options::Options;
 use crate::probe::Windows;
@@ -113,7 +113,7 @@ pub(crate) struct Core {
     pub(crate) cancellations: Cancellations,
     pub(crate) tokio_queues: RefCell<Vec<crate::tokio_order::Queue>>,
     pub(crate) freedoms: crate::freedom::Grants,
-    pub(crate) survived_panics: RefCell<Vec<crate::panics::Panic>>,
+    pub(crate) survived_panics: RefCell<Vec<crate::details::Panic>>,
     pub(crate) decisions: Option<DecisionLog>,
     /// Only an examined run has it.
     pub(crate) waits: Option<Box<RefCell<Recorder>>>,
@@ -128,7 +128,7 @@ pub(crate) struct Core {
     pub(crate) secrets: RefCell<Secrets>,
     /// Those of the secrets that no server has issued.
     pub(crate) given_secrets: RefCell<Secrets>,
-    pub(crate) embedded_notes: RefCell<EmbeddedNotes>,
+    pub(crate) embedded: RefCell<Embedded>,
     pub(crate) refused: RefCell<RefusedCalls>,
     pub(crate) status: Status,
     pub(crate) interim: Interim,
@@ -248,7 +248,7 @@ impl World {
             counters: RefCell::default(),
             secrets: RefCell::default(),
             given_secrets: RefCell::default(),
-            embedded_notes: RefCell::default(),
+            embedded: RefCell::default(),
             refused: RefCell::default(),
             status: Status::default(),
             interim: Interim::default(),

@@ -5,13 +5,14 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use sim_runtime::details::{Cause, Details, UNKNOWN_CAUSE};
+use sim_runner::known::UNKNOWN_CAUSE;
+use sim_runtime::details::{Details, Part, Passage};
 use sim_runtime::marks::HELP_IN_EVIDENCE;
 use sim_runtime::notes::embed;
 use sim_runtime::verdict::NOTE;
 
-use crate::cause::{self, Line};
-use crate::frozen;
+use crate::cause::{self, Cause, Line};
+use crate::stored;
 
 /// Why a program has failed.
 #[doc(hidden)]
@@ -35,6 +36,8 @@ pub struct Explanation {
     pub frame: Option<String>,
     pub(crate) formerly_quoted: String,
 }
+
+impl Part for Explanation {}
 
 /// Real files that a node looked for and cannot see.
 #[doc(hidden)]
@@ -81,33 +84,35 @@ impl Explanation {
     pub fn former_cause(&self) -> String {
         let printed = if self.printed.is_some() { "; it printed:" } else { "" };
         let hidden = self.hidden_files.as_ref().map(|files| format!("{NOTE}{files}")).unwrap_or_default();
-        frozen::cause(&format!("{}{printed}{}{hidden}", self.summary, self.formerly_quoted))
+        stored::cause(&format!("{}{printed}{}{hidden}", self.summary, self.formerly_quoted))
     }
 
-    /// As a failure. The summary continues `sentence`, as in "db-1 exits with".
+    /// As a failure, of which it is a part. The summary continues `sentence`, as in "db-1 exits with".
     pub fn to_details(&self, sentence: String) -> Details {
-        let mut details = Details::new(sentence);
-        details.exit = Some(self.summary.clone());
-        details.cause.clone_from(&self.cause);
-        details.output.clone_from(&self.printed);
-        details.notes(self.notes.clone()).notes(self.hidden_files.as_ref().map(HiddenFiles::to_string))
+        let mut details = Details::new(sentence + " " + &self.summary);
+        details.sequel.extend(self.quoted_output().map(Passage::Text));
+        details.notes(self.all_notes()).with(self.clone())
     }
 
     /// The lines after the summary, each after a line break.
     pub fn details(&self) -> String {
         let printed = self.printed.as_ref().map(|lines| format!("\n{lines}")).unwrap_or_default();
-        self.to_details(String::new()).notes.iter().fold(printed, |text, note| text + &embed(note))
+        self.all_notes().fold(printed, |text, note| text + &embed(&note))
+    }
+
+    fn quoted_output(&self) -> Option<String> {
+        self.printed.as_ref().map(|lines| format!("; it printed:\n{lines}"))
+    }
+
+    fn all_notes(&self) -> impl Iterator<Item = String> {
+        self.notes.iter().cloned().chain(self.hidden_files.as_ref().map(HiddenFiles::to_string))
     }
 }
 
 impl fmt::Display for Explanation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut details = self.to_details(self.summary.clone());
-        details.exit = None;
-        let notes = std::mem::take(&mut details.notes);
-
-        details.fmt(f)?;
-        notes.iter().try_for_each(|note| f.write_str(&embed(note)))
+        write!(f, "{}{}", self.summary, self.quoted_output().unwrap_or_default())?;
+        self.all_notes().try_for_each(|note| f.write_str(&embed(&note)))
     }
 }
 

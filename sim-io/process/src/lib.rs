@@ -45,7 +45,7 @@
 //! | `program_tree` | the programs that a command has started |
 //! | `signal_names` | the names of signals |
 //! | `explanation` | the parts of the error of a program |
-//! | `cause`, `frozen` | the cause of an exit, read from the output; its name in earlier releases |
+//! | `cause`, `stored` | the cause of an exit, read from the output; its name in earlier releases |
 //! | `other_systems` | the same interface for systems on which node processes cannot run |
 //!
 //! The simulator's own interfaces (`sim_io::net`, `sim_io::time`, [`Run::shared`]) do not work in a node process: calls panic, or
@@ -123,7 +123,7 @@ pub mod copy_rules;
 mod cause;
 #[doc(hidden)]
 pub use cause::without_colours;
-mod frozen;
+mod stored;
 mod explanation;
 pub use explanation::{Explanation, HiddenFiles};
 #[cfg(supported)]

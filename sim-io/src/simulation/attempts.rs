@@ -24,6 +24,7 @@ use sim_runtime::verdict::{Failure, RunReport};
 use super::struck::{Struck, must_strike};
 use super::{Core, CoreTimeline, Parameters, Run, Simulation};
 use crate::holds;
+use crate::parts::SimplerParameters;
 
 /// What a program knows of its attempts. Parameters are given as JSON.
 pub trait Attempts: Send + Sync {
@@ -63,8 +64,8 @@ impl Lead {
     /// The lead of the verdict of `report`, if that proposes parameters.
     pub fn of(report: &RunReport) -> Option<Self> {
         let failure = report.findings.first()?;
-        let proposed = report.findings.details(failure).simpler_parameters?;
-        Some(Self { kind: failure.fingerprint(), parameters: serde_json::from_str(&proposed).ok()? })
+        let SimplerParameters(proposed) = failure.details().part()?;
+        Some(Self { kind: failure.fingerprint(), parameters: serde_json::from_str(proposed).ok()? })
     }
 }
 

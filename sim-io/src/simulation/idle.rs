@@ -41,12 +41,6 @@ pub(super) fn judge(report: &mut RunReport, nodes: u16) {
 }
 
 fn add(report: &mut RunReport, property: &str, evidence: String) {
-    report.findings.failures.push(Failure {
-        category: Category::Idle,
-        property: property.to_owned(),
-        shape: String::new(),
-        evidence,
-        time_ns: report.virtual_ns,
-        record: report.records,
-    });
+    let failure = Failure::new(Category::Idle, property, "", evidence);
+    report.findings.failures.push(failure.at(report.virtual_ns, report.records));
 }

@@ -23,6 +23,7 @@ use sim_runtime::verdict::{Failure, Findings, RunReport};
 use super::reduce::Clues;
 use super::{Core, CoreConfig, CoreRecorded, CoreTimeline, MS, Parameters, Simulation};
 use crate::diagnoser::Diagnoser;
+use crate::parts::SimplerParameters;
 use crate::plan::Plan;
 
 impl<P: Parameters> Simulation<P> {
@@ -104,13 +105,14 @@ impl Scenario for Costly<'_> {
         let has_rounds = self.core.pacing.as_ref().is_some_and(|pacing| pacing(&run).rounds.is_some());
         self.has_rounds.store(has_rounds, Ordering::Relaxed);
         if let Some(failure) = report.findings.first() {
-            let named = report.findings.compared(failure).into_iter().flat_map(|compared| &compared.records);
+            let named = failure.compared().records.iter();
             let mut evidence_ns: Vec<u64> = named.filter_map(|record| times.of(*record)).collect();
             if evidence_ns.is_empty() {
                 evidence_ns.push(failure.time_ns);
             }
-            let proposed = report.findings.details(failure).simpler_parameters;
-            let simpler_parameters = proposed.and_then(|json| serde_json::from_str(&json).ok());
+            let proposed = failure.details().part();
+            let simpler_parameters =
+                proposed.and_then(|SimplerParameters(json)| serde_json::from_str(json).ok());
 
             let mut failed = self.failed.lock().unwrap_or_else(PoisonError::into_inner);
             failed.push((timeline.clone(), Clues { struck, evidence_ns, simpler_parameters }));

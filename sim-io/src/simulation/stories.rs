@@ -218,8 +218,7 @@ impl Core {
         let outline = || {
             let subject = self.subject(timeline, false);
             let (recorded, story) = self.read(recorded, subject);
-            let details = report.findings.details(failure);
-            let case = Case::new(&story.entries, &story.proof, &recorded.tape, failure, details, subject);
+            let case = Case::new(&story.entries, &story.proof, &recorded.tape, failure, subject);
             case.outline(&case.diagnose(&report.findings, &Reruns::default(), false))
         };
         // A program's own words for stories may panic. That must not change the verdict of its run.
@@ -271,9 +270,9 @@ impl Core {
         let examiner = Examiner { run: &run, report, node_name: &|node| story.entries.name(node) };
         let stall = stall_of(timeline, report, story);
         story.diagnosis.code.lost_work = examiner.lost_work(stall.as_ref());
-        let of_progress = report.findings.first().and_then(|failure| report.findings.details(failure).stall);
+        let of_progress = report.findings.first().and_then(|failure| failure.details().part::<Stall>());
         story.diagnosis.code.request =
-            of_progress.and_then(|it| stall::waiting_request(&it, &story.entries, &story.proof));
+            of_progress.and_then(|it| stall::waiting_request(it, &story.entries, &story.proof));
 
         if let Some(view) =
             examiner.of_stuck_run().or_else(|| examiner.of_stall()).or_else(|| examiner.of_timeout())
@@ -365,8 +364,8 @@ fn stall_of(timeline: &CoreTimeline, report: &RunReport, story: &Story) -> Optio
     if !story.diagnosis.code.stacks.is_empty() {
         return None;
     }
-    if let Some(stall) = report.findings.details(failure).stall {
-        return Some(stall);
+    if let Some(stall) = failure.details().part::<Stall>() {
+        return Some(stall.clone());
     }
 
     let since_ns = timeline.plan.heal_at_ns;
@@ -397,14 +396,7 @@ impl Told {
     ) -> (CoreTimeline, RunReport, Story) {
         let Self { timeline, report, tape, subject, mut story, removable } = self;
         if let Some(failure) = report.findings.first() {
-            let case = Case::new(
-                &story.entries,
-                &story.proof,
-                &tape,
-                failure,
-                report.findings.details(failure),
-                subject,
-            );
+            let case = Case::new(&story.entries, &story.proof, &tape, failure, subject);
             let failing = (!case.is_opaque()).then_some((&story.entries, &story.proof));
             let mut reruns = Reruns::default();
             let needs = explain_with(failing, &report, removable, &mut reruns, run);

@@ -16,6 +16,7 @@ use std::cmp::Reverse;
 use sim_ordered::{CompactSort, OrderedMap};
 use sim_runner::callers::Caller;
 use sim_runtime::NodeId;
+use sim_runtime::details::Stall;
 use sim_runtime::trace::Kind;
 use sim_runtime::verdict::{Category, Failure, Findings};
 
@@ -26,6 +27,7 @@ use super::entries::{Passage, TimelineEntries};
 use super::labels::Track;
 use super::proof::Proof;
 use super::tape::Tape;
+use crate::parts::Overlap;
 
 /// Lower kinds are those of the runtime and the devices.
 const FIRST_KIND_OF_PROGRAMS: Kind = Kind(200);
@@ -91,13 +93,13 @@ impl Code {
     ) -> Vec<u64> {
         let Some(first) = found.first() else { return Vec::new() };
         let is_violation = matches!(first.category, Category::Invariant | Category::Linearizability);
-        let details = found.details(first);
-        let has_own_explanation = details.stall.is_some() || details.overlap_from_ns.is_some();
+        let details = first.details();
+        let has_own_explanation = details.has::<Stall>() || details.has::<Overlap>();
         if !is_violation || has_own_explanation && found.origin().is_none() {
             return Vec::new();
         }
 
-        let named = |failure| found.compared(failure).map(|it| it.records.clone()).unwrap_or_default();
+        let named = |failure: &Failure| failure.compared().records.clone();
         let mut suspects = Vec::new();
         if found.origin().is_none() {
             // A rule whose breach fails no run is still the likeliest cause of the harm after it.

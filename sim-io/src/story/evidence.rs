@@ -9,7 +9,7 @@ use sim_runtime::NodeId;
 use sim_runtime::details::Details;
 use sim_runtime::event::{Event, Value};
 use sim_runtime::marks;
-use sim_runtime::verdict::{Category, Failure, Findings};
+use sim_runtime::verdict::{Category, Failure};
 
 use super::description::without_middle;
 use super::entries::TimelineEntries;
@@ -22,14 +22,14 @@ const MOST_QUOTED: usize = 8;
 const LONGEST_QUOTED: usize = 290;
 
 /// The property and the evidence of a failure, as one sentence or as lines.
-pub(super) fn sentences(failure: &Failure, found: &Findings, entries: &TimelineEntries) -> Vec<String> {
-    let details = found.details(failure);
-    let evidence = found.without_stacks(failure).evidence;
+pub(super) fn sentences(failure: &Failure, entries: &TimelineEntries) -> Vec<String> {
+    let details = failure.details();
+    let evidence = failure.without_stacks().evidence;
     let in_one_line = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let is_simulators = failure.category == Category::Crash || failure.category.is_about_progress();
     let text = if is_simulators { with_names(&evidence, entries) } else { evidence };
     let mut lines: Vec<&str> = text.lines().collect();
-    let abridged = details.abridged.as_ref().map(|abridged| with_names(abridged, entries));
+    let abridged = details.abridged().map(|abridged| with_names(&abridged, entries));
     if failure.category == Category::Stuck && text.len() > LONGEST_PARAGRAPH {
         // The first line is long: each of its clauses gets a line.
         let mut all = abridged.as_ref().unwrap_or(&text).lines();
@@ -49,7 +49,7 @@ pub(super) fn sentences(failure: &Failure, found: &Findings, entries: &TimelineE
     }
 
     let first_line = |start: usize| failure.evidence[start..].lines().find(|line| !line.is_empty());
-    let notes = Vec::from_iter(found.note_starts(failure).into_iter().filter_map(first_line));
+    let notes = Vec::from_iter(details.note_starts().into_iter().filter_map(first_line));
     // The frames of a stack are indented further than other quoted lines.
     let is_frame = |line: &str| {
         let is_ours = notes.contains(&line) || marks::is_help(line);

@@ -9,11 +9,12 @@
 //! Not here: reading the evidence (`evidence.rs`); why the run came to that (`causal_slice.rs`, `necessity.rs`).
 
 use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
+use sim_runner::hang::Slowdown;
 use sim_runner::hang::View;
 use sim_runtime::NodeId;
-use sim_runtime::details::Details;
+use sim_runtime::details::Stall;
 use sim_runtime::event::Event;
-use sim_runtime::verdict::{Category, Compared, Failure, Findings};
+use sim_runtime::verdict::{Category, Failure, Findings};
 
 use super::cited::Mention;
 use super::description::Weight;
@@ -26,6 +27,7 @@ use super::operations::operation_spans;
 use super::output::{self, Severity};
 use super::stall;
 use super::tape::Tape;
+use crate::parts::Overlap;
 
 /// Why a run is a failure.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -57,29 +59,28 @@ impl Proof {
     pub fn of_first(found: &Findings, entries: &TimelineEntries, tape: &Tape) -> Self {
         let Some(failure) = found.first() else { return Self::default() };
         let noticed = failure.record.min(entries.len());
-        let (details, unknown) = (&found.details(failure), Compared::default());
-        if let Some(slowdown) = &details.slowdown {
+        let details = failure.details();
+        if let Some(slowdown) = details.part::<Slowdown>() {
             // No single record shows a slowdown, and what follows the slow period is no part of it.
             let is_later = |record: &u64| entries[*record].time_ns > slowdown.slow_ns.end;
             let noticed = (0..noticed).find(is_later).unwrap_or(noticed);
             return Self {
-                sentences: evidence::sentences(failure, found, entries),
+                sentences: evidence::sentences(failure, entries),
                 noticed: Some(noticed),
                 ..Self::default()
             };
         }
-        if details.overlap_from_ns.is_some() {
+        if details.has::<Overlap>() {
             // The events before such a failure belong to later requests.
-            let sentences = evidence::sentences(failure, found, entries);
+            let sentences = evidence::sentences(failure, entries);
             return Self { sentences, noticed: Some(noticed), ..Self::default() };
         }
-        if let Some(stall) = &details.stall {
+        if let Some(stall) = details.part::<Stall>() {
             let mut proof = stall::last_round(stall, entries, noticed);
-            proof.sentences.splice(0..0, evidence::sentences(failure, found, entries));
+            proof.sentences.splice(0..0, evidence::sentences(failure, entries));
             return proof;
         }
-        let mut roots =
-            compared(failure, details, found.compared(failure).unwrap_or(&unknown), entries, tape);
+        let mut roots = compared(failure, entries, tape);
         ends_for_invocations(&mut roots, entries, noticed);
         roots.compact_sort();
         let noticed = end_of_operations(failure, &roots, entries).unwrap_or(noticed);
@@ -88,7 +89,7 @@ impl Proof {
         if roots.is_empty() {
             roots.extend(last_deed(failure, &named_nodes(details, entries), entries, tape, noticed));
         }
-        let mut sentences = evidence::sentences(failure, found, entries);
+        let mut sentences = evidence::sentences(failure, entries);
         let label = |root: &u64| entries[*root].description.known_label();
         let named =
             roots.iter().filter(|root| !matches!(label(root), Some(Label::Operation | Label::LogLine)));
@@ -113,14 +114,14 @@ impl Proof {
     /// Adds the tasks that wait. They take the place of the executor's list, if the sentences have that.
     pub(crate) fn show_waits(&mut self, view: &View, found: &Findings, entries: &TimelineEntries) {
         let Some(failure) = found.first() else { return };
-        let details = found.details(failure);
-        let former = evidence::sentences(failure, found, entries);
+        let details = failure.details();
+        let former = evidence::sentences(failure, entries);
 
-        if details.abridged.is_some() && self.sentences.starts_with(&former) {
-            let text = format!("{}: {}", failure.property.to_uppercase(), view.evidence(&details));
+        if details.stuck.is_some() && self.sentences.starts_with(&former) {
+            let text = format!("{}: {}", failure.property.to_uppercase(), view.applied_to(details.clone()));
             self.sentences.splice(..former.len(), text.lines().map(str::to_owned));
         } else {
-            let is_at_end = failure.category == Category::Stuck || details.stall.is_some();
+            let is_at_end = failure.category == Category::Stuck || details.has::<Stall>();
             let when = if is_at_end { "At the end" } else { "When the time ran out" };
             self.sentences.extend(format!("{when}: {}", view.text()).lines().map(str::to_owned));
         }
@@ -129,11 +130,11 @@ impl Proof {
     /// Puts the broken rule that has led to the failure before it, with the records that show the breach.
     pub(crate) fn begin_with_origin(&mut self, found: &Findings, entries: &TimelineEntries) {
         let Some(origin) = found.origin().filter(|origin| Some(*origin) != found.first()) else { return };
-        let named = found.compared(origin).into_iter().flat_map(|compared| &compared.records);
+        let named = origin.compared().records.iter();
         let end = self.noticed.unwrap_or(entries.len());
         let records: Vec<u64> = named.copied().filter(|record| *record < end).take(MOST_COMPARED).collect();
 
-        let mut sentences = evidence::sentences(origin, found, entries);
+        let mut sentences = evidence::sentences(origin, entries);
         sentences.extend(records.iter().map(|record| cited(*record, entries)));
         sentences.push("This leads to:".to_owned());
         self.sentences.splice(0..0, sentences);
@@ -209,13 +210,9 @@ fn last_deed(
 /// The events that an invariant compared: those that it named; or else the one that it saw last, and on each other node the
 /// latest of those that it asks for. Where its evidence names nodes, only theirs; where it has their values, the events with
 /// these.
-fn compared(
-    failure: &Failure,
-    details: &Details,
-    by: &Compared,
-    entries: &TimelineEntries,
-    tape: &Tape,
-) -> Vec<u64> {
+fn compared(failure: &Failure, entries: &TimelineEntries, tape: &Tape) -> Vec<u64> {
+    let details = failure.details();
+    let by = failure.compared();
     if !by.records.is_empty() {
         return by.records.iter().copied().filter(|record| *record < entries.len()).collect();
     }

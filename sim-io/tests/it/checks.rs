@@ -242,7 +242,7 @@ mod history {
             (failure.category, &*failure.property, &*failure.shape),
             (Category::Invariant, "set", "lost")
         );
-        assert_eq!(findings.compared(failure).unwrap().records.len(), 4);
+        assert_eq!(failure.compared().records.len(), 4);
     }
 
     #[test]

@@ -26,7 +26,7 @@ use sim_runtime::observer::RunContext;
 use sim_runtime::rng::mix;
 use sim_runtime::subscriptions::EventCoverage;
 use sim_runtime::verdict::{Category, Failure, Findings, NEEDS_PROCESS, RunReport};
-use sim_runtime::{status, switches, waiting_loops};
+use sim_runtime::{status, waiting_loops};
 
 use crate::determinism::{Repeater, place_of_outside_kill};
 use crate::fork_gate::Running;
@@ -112,6 +112,8 @@ pub struct Summary {
     pub assertions: Assertions,
     /// Which events occurred in all of them together, and what invariants looked for.
     pub events: EventCoverage,
+    /// The checks of all runs.
+    pub checks: CheckTable,
     /// Every run's value of the counters that were asked for, in no particular order.
     pub distributions: BTreeMap<&'static str, Vec<u64>>,
     /// Broken premises: in how many runs.
@@ -149,12 +151,6 @@ impl Summary {
         failed.min_by_key(|run| run.first.category.rank())
     }
 
-    /// The checks of all runs.
-    #[doc(hidden)]
-    pub fn checks(&self) -> &CheckTable {
-        &self.events.checks
-    }
-
     /// Adds one run.
     pub fn add(&mut self, report: &RunReport, distributions: &[&'static str]) {
         self.runs += 1;
@@ -162,7 +158,7 @@ impl Summary {
         self.coverage.merge(&report.coverage);
         self.assertions.merge(&report.assertions);
         self.events.merge(&report.events);
-        self.events.checks.add(report.seed, &report.findings);
+        self.checks.add(report.seed, &report.findings);
         for name in distributions {
             self.distributions.entry(name).or_default().push(report.coverage.get(name));
         }
@@ -189,7 +185,7 @@ impl Summary {
     fn add_lost(&mut self, lost: FailedRun) {
         let mut findings = Findings::default();
         findings.failures.push(lost.first.clone());
-        self.events.checks.add(lost.seed, &findings);
+        self.checks.add(lost.seed, &findings);
 
         self.runs += 1;
         *self.verdicts.entry(lost.first.category).or_default() += 1;
@@ -466,12 +462,14 @@ impl<'a> Tally<'a> {
             News::Ended(seed, Err(evidence)) => {
                 self.add_lost(lost(seed, Category::Crash, HARNESS_PANIC, evidence))
             }
-            News::Hung(seed, evidence) if evidence.ends_with(switches::MAY_WAIT_FOR_THREAD) => {
+            News::Hung { number: seed, evidence, may_wait_for_thread: true } => {
                 let mut run = lost(seed, Category::Undecided, NEEDS_PROCESS, evidence);
                 run.properties.push(NEVER_YIELDS.to_owned());
                 self.add_lost(run);
             }
-            News::Hung(seed, evidence) => self.add_lost(lost(seed, Category::Hung, NEVER_YIELDS, evidence)),
+            News::Hung { number: seed, evidence, .. } => {
+                self.add_lost(lost(seed, Category::Hung, NEVER_YIELDS, evidence))
+            }
             News::Overdue { number: seed, is_far_slower } => {
                 if !self.add_unfinished(seed) {
                     self.under_way.retain(|other| *other != seed);
@@ -551,7 +549,7 @@ impl<'a> Tally<'a> {
         let seed = run.seed;
         if let Some(report) = self.interim.get_mut(&seed) {
             let last = report.findings.failures.last().expect("it has a new failure");
-            let ending = Failure { time_ns: last.time_ns, record: last.record, ..run.first.clone() };
+            let ending = run.first.clone().at(last.time_ns, last.record);
             report.findings.failures.push(ending);
         }
         // The first run of a seed in `unconfirmed` has ended, so the hang of its second run is due to the machine.
@@ -587,16 +585,11 @@ impl<'a> Tally<'a> {
 }
 
 fn lost(seed: u64, category: Category, property: &str, evidence: String) -> FailedRun {
-    let property = property.to_owned();
-    let first = Failure {
-        category,
-        property: property.clone(),
-        shape: String::new(),
-        evidence,
-        time_ns: 0,
-        record: 0,
-    };
-    FailedRun { seed, first, properties: vec![property] }
+    FailedRun {
+        seed,
+        first: Failure::new(category, property, "", evidence),
+        properties: vec![property.to_owned()],
+    }
 }
 
 /// Makes the run of a number.

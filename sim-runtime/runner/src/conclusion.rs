@@ -72,7 +72,7 @@ pub struct Conclusion {
 impl Evidence {
     /// The evidence of the runs in `summary`. Known failures count as failures, and no run may be idle.
     pub fn of(summary: &Summary) -> Self {
-        Self::of_counts(&summary.verdicts, &summary.coverage, summary.checks())
+        Self::of_counts(&summary.verdicts, &summary.coverage, &summary.checks)
     }
 
     /// The same from the parts of a summary that results store.
@@ -173,7 +173,7 @@ impl Evidence {
 /// Why no further run can make these runs a pass, if none has failed. This is cheap enough to be asked after each run.
 pub fn lasting_gap(summary: &Summary) -> Option<String> {
     let mut binding =
-        summary.checks().rows().iter().filter(|row| row.need > Need::Optional && !row.is_accepted);
+        summary.checks.rows().iter().filter(|row| row.need > Need::Optional && !row.is_accepted);
     if let Some((name, run)) = binding.find_map(|row| Some((&row.name, row.suspicious_run()?))) {
         return Some(format!("the check \"{name}\" is undecided in seed {}: {}", run.seed, run.why.text));
     }

@@ -34,7 +34,7 @@ pub fn exercised(scenario: &impl Scenario, summary: &Summary) -> Vec<String> {
             lines.push(format!("{title}: {text}"));
         }
     };
-    let checks = summary.checks().rows().iter();
+    let checks = summary.checks.rows().iter();
     add("runs in which each check held", list(checks.map(|row| (row.name.as_str(), row.held))));
     add("events", list(summary.events.events()));
     for (section, counters) in sections {

@@ -9,22 +9,21 @@
 //! | `index` | finds the patterns in a text |
 //! | `paths` | removes the folders of this machine from a proposed pattern |
 //!
-//! Invariants: patterns change no run and no digest; all counts are counters of the coverage, so those of shards add up.
+//! Invariants: patterns change no run and no digest; whether a pattern matches depends only on the failure; all counts are counters of
+//! the coverage, so those of shards add up.
 //! Not here: known causes of nondeterminism (`determinism`).
 
 mod index;
 mod paths;
 
-use std::cell::LazyCell;
 use std::iter::successors;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
-use sim_ordered::{OrderedMap, OrderedSet};
+use sim_ordered::OrderedSet;
 use sim_runtime::check::accepted_by;
-use sim_runtime::details::UNKNOWN_CAUSE;
+use sim_runtime::details::{Panic, Part};
 use sim_runtime::device::Coverage;
-use sim_runtime::rng::{hash_bytes, mix};
-use sim_runtime::verdict::{Category, Failure, Findings, PANIC, RunReport};
+use sim_runtime::verdict::{Category, Failure, PANIC, RunReport};
 use sim_runtime::words::{counted, escaped, without_numbers};
 
 use self::index::Index;
@@ -41,13 +40,27 @@ const MASK: &str = "***";
 /// The property of a run that has no report.
 pub(crate) const HARNESS_PANIC: &str = "panic in the harness";
 
+/// Stands in the shape of an exit whose cause was not printed. Such a kind may have any number of causes. The words of a cause
+/// have no comma, so no program can print this into a shape.
+pub const UNKNOWN_CAUSE: &str = ", cause unknown";
+
+/// One line with the name of a failed test and the way in which it fails, which other seeds and unrelated edits leave alone. Patterns
+/// match it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Signature(pub String);
+
+impl Part for Signature {}
+
+/// Marks a failure in spite of which its run has made all its other checks.
+#[derive(Debug)]
+pub struct SparesOtherChecks;
+
+impl Part for SparesOtherChecks {}
+
 /// The patterns of one program.
 #[derive(Clone, Default, Debug)]
 pub struct KnownFailures {
     patterns: Arc<Patterns>,
-    /// By the [`key_of`] a failure: the patterns for which its [`texts_of`] give the wrong answer. Only the findings of a run know its
-    /// stacks and secrets, but summaries and users ask about a bare [`Failure`], which cannot gain a field.
-    exceptions: Arc<Mutex<OrderedMap<u64, OrderedSet<String>>>>,
 }
 
 #[derive(Clone, Default, Debug)]
@@ -111,34 +124,40 @@ impl KnownFailures {
         self.matches_of(failure).first().map(|place| self.patterns()[*place].as_str())
     }
 
-    /// Whether one of the patterns matches `failure`, which is from a [marked](Self::mark) run.
+    /// Whether `pattern` is one of the patterns, and matches `failure`.
     pub fn matches(&self, pattern: &str, failure: &Failure) -> bool {
-        let place = self.patterns.of_failures.place_of(pattern);
-        place.is_some_and(|place| self.matches_of(failure).contains(&place))
+        if self.patterns.of_failures.place_of(pattern).is_none() {
+            return false;
+        }
+        let texts = texts_of(failure);
+        let former_kinds = former_kinds_of(failure);
+        let mut all = texts.iter().chain(&former_kinds).chain(signature_of(failure));
+        all.any(|text| text.contains(pattern)) || matches_when_masked(pattern, &texts, failure)
     }
 
     fn matches_of(&self, failure: &Failure) -> Matches {
         if self.patterns().is_empty() {
             return Matches::new();
         }
-        let mut matches = self.matches_in(&texts_of(failure));
+        let of_former_kinds = self.matches_in(&former_kinds_of(failure));
+        self.matches_of_text(failure).into_iter().chain(of_former_kinds).collect()
+    }
 
-        let exceptions = self.exceptions();
-        let patterns = exceptions.get(&key_of(failure)).into_iter().flat_map(OrderedSet::iter);
-        for place in patterns.filter_map(|pattern| self.patterns.of_failures.place_of(pattern)) {
-            if !matches.remove(&place) {
-                matches.insert(place);
-            }
+    /// The same without the patterns that match only a former kind.
+    fn matches_of_text(&self, failure: &Failure) -> Matches {
+        let texts = texts_of(failure);
+        let plain = self.matches_in(texts.iter().chain(signature_of(failure)));
+        if !texts.iter().any(|text| text.contains(MASK)) {
+            return plain;
         }
-        matches
+
+        let masked = self.of_failures().filter(|pattern| matches_when_masked(pattern, &texts, failure));
+        let masked = masked.filter_map(|pattern| self.patterns.of_failures.place_of(pattern));
+        plain.into_iter().chain(masked).collect()
     }
 
-    fn matches_in(&self, texts: &[String]) -> Matches {
-        texts.iter().flat_map(|text| self.patterns.of_failures.find_in(text)).collect()
-    }
-
-    fn exceptions(&self) -> MutexGuard<'_, OrderedMap<u64, OrderedSet<String>>> {
-        self.exceptions.lock().unwrap_or_else(PoisonError::into_inner)
+    fn matches_in<'a>(&self, texts: impl IntoIterator<Item = &'a String>) -> Matches {
+        texts.into_iter().flat_map(|text| self.patterns.of_failures.find_in(text)).collect()
     }
 
     /// Marks and counts the known failures of a run. `is_complete` says whether it has reached its last checks.
@@ -147,12 +166,7 @@ impl KnownFailures {
             return;
         }
         let RunReport { findings, coverage, .. } = report;
-        let secrets = findings.secrets().clone();
-        let masked = LazyCell::new(|| self.masked(&|pattern| secrets.masked(pattern).into_owned()));
-        let matches_in_run =
-            |failure: &Failure, findings: &Findings| self.matches_in_run(failure, findings, &|| &masked);
-
-        self.note_former_kinds(findings, &matches_in_run);
+        findings.failures.iter_mut().for_each(|failure| self.note_former_kinds(failure));
         findings.accept_checks(&self.patterns.acceptances);
         if findings.is_accepted() {
             coverage.add(&accepted_counter(findings.category()), 1);
@@ -163,14 +177,13 @@ impl KnownFailures {
         let mut new = OrderedSet::new();
         let mut is_new = Vec::new();
         for failure in &findings.failures {
-            let matches = matches_in_run(failure, findings);
-            self.note_exceptions(failure, &matches);
+            let matches = self.matches_of(failure);
             matches.iter().for_each(|place| _ = matched.insert(*place));
 
             let mut causes = successors(findings.unwinding_from(failure), |it| findings.unwinding_from(it));
-            let is_known = !matches.is_empty() || causes.any(|it| !matches_in_run(it, findings).is_empty());
+            let is_known = !matches.is_empty() || causes.any(|it| self.contains(it));
             // Tests of several executables can share a name, and so a fingerprint. So can a panic of an unwinding and another one.
-            let is_distinct = failure.property == PANIC || findings.details(failure).signature.is_some();
+            let is_distinct = failure.property == PANIC || failure.details().has::<Signature>();
             if is_known {
                 known.insert(failure.fingerprint());
             } else if is_distinct {
@@ -191,122 +204,90 @@ impl KnownFailures {
         matched.iter().for_each(|place| coverage.add(&format!("{MATCHED}{}", self.patterns()[*place]), 1));
 
         let is_inconclusive = findings.failures.iter().any(|failure| !failure.category.is_failure());
-        let has_gone_on = || findings.failures.iter().all(|it| findings.details(it).spares_other_checks);
+        let has_gone_on = || findings.failures.iter().all(|it| it.details().has::<SparesOtherChecks>());
         if findings.are_all_known() && (is_inconclusive || !is_complete && !has_gone_on()) {
             coverage.add(CUT_SHORT, 1);
         }
     }
 
-    /// The patterns that `mask` changes, in their changed form.
-    fn masked(&self, mask: &dyn Fn(&str) -> String) -> Vec<(String, usize)> {
-        let all = self.patterns().iter().enumerate().filter(|(_, pattern)| accepted_by(pattern).is_none());
-        let masked = all.map(|(place, pattern)| (mask(pattern), place));
-        // A mask alone would match every failure that has any secret.
-        masked
-            .filter(|(masked, place)| {
-                *masked != self.patterns()[*place] && masked.contains(char::is_alphanumeric)
-            })
-            .collect()
-    }
-
-    /// The patterns that `failure` contains in its signature or outside its stacks, as this release masks it or as an earlier one did.
-    fn matches_in_run<'a>(
-        &self,
-        failure: &Failure,
-        findings: &Findings,
-        masked: &dyn Fn() -> &'a Vec<(String, usize)>,
-    ) -> Matches {
-        let signature = findings.details(failure).signature.filter(|_| kind_of(failure).is_some());
-        let failure = findings.without_stacks(failure);
-        let mut texts = Vec::from_iter(findings.formerly_masked(&failure).iter().flat_map(texts_of));
-        texts.extend(texts_of(&failure));
-        texts.sort_unstable();
-        texts.dedup();
-
-        let mut matches = self.matches_in(&texts);
-        for text in texts.iter().filter(|text| text.contains(MASK)) {
-            let found = masked().iter().filter(|(pattern, _)| text.contains(pattern));
-            found.for_each(|(_, place)| _ = matches.insert(*place));
-        }
-        self.matches_in(signature.as_slice()).iter().for_each(|place| _ = matches.insert(*place));
-        matches
-    }
-
-    fn note_exceptions(&self, failure: &Failure, in_run: &Matches) {
-        let by_text = self.matches_in(&texts_of(failure));
-        for place in in_run.iter().chain(by_text.iter()) {
-            if in_run.contains(place) != by_text.contains(place) {
-                self.exceptions().entry(key_of(failure)).or_default().insert(self.patterns()[*place].clone());
-            }
-        }
-    }
-
-    /// If a pattern matches only a kind that an earlier release gave a failure, the evidence says so. The pattern then matches
-    /// that note, also in summaries and files, which keep a failure without its details.
-    fn note_former_kinds(
-        &self,
-        findings: &mut Findings,
-        matches_in_run: &dyn Fn(&Failure, &Findings) -> Matches,
-    ) {
-        for index in 0..findings.failures.len() {
-            for (category, property, shape) in findings.details(&findings.failures[index]).former_kinds {
-                let kind = format!("{category}: {property}: {shape}");
-                let of_kind = self.matches_in(std::slice::from_ref(&kind));
-                if !of_kind.is_empty()
-                    && !of_kind.is_subset(&matches_in_run(&findings.failures[index], findings))
-                {
-                    findings.amend(index, |it| it.notes([format!("earlier releases called this `{kind}`")]));
-                }
+    /// If a pattern matches only a kind that an earlier release gave `failure`, its evidence says so. A reader could not see otherwise
+    /// why it is known.
+    fn note_former_kinds(&self, failure: &mut Failure) {
+        for kind in former_kinds_of(failure) {
+            let of_kind = self.matches_in([&kind]);
+            if !of_kind.is_empty() && !of_kind.is_subset(&self.matches_of_text(failure)) {
+                failure.amend(|details| details.notes([format!("earlier releases called this `{kind}`")]));
             }
         }
     }
 }
 
-fn key_of(failure: &Failure) -> u64 {
-    hash_bytes(mix(mix(failure.fingerprint(), failure.time_ns), failure.record), failure.evidence.as_bytes())
+/// Whether a failure can be known. A run that hangs, differs from its repetition or breaks the harness puts all results in doubt.
+fn can_be_known(failure: &Failure) -> bool {
+    let is_uncontrolled = matches!(failure.category, Category::Hung | Category::Nondeterministic);
+    failure.category.is_failure() && !is_uncontrolled && failure.property != HARNESS_PANIC
 }
 
-/// The texts in which a pattern may stand: the line of `failure` in a report, the name of its kind, and the proposed form of that.
+/// The texts in which a pattern may stand: the line of `failure` in a report without its stacks, the name of its kind, and the
+/// proposed form of that. Each is there as this release masks it, and as earlier ones did.
 fn texts_of(failure: &Failure) -> Vec<String> {
-    let Failure { category, property, evidence, .. } = failure;
-    let Some(kind) = kind_of(failure) else { return Vec::new() };
-    let proposed = proposed_kind(failure).filter(|proposed| *proposed != kind);
+    if !can_be_known(failure) {
+        return Vec::new();
+    }
+    let failure = failure.without_stacks();
 
-    let all = [format!("{property}: {evidence}"), kind].into_iter().chain(proposed);
-    all.map(|text| format!("{category}: {text}")).collect()
+    let mut texts = OrderedSet::new();
+    for form in failure.formerly_masked().iter().chain([&failure]) {
+        let Failure { category, property, evidence, .. } = form;
+        for text in [format!("{property}: {evidence}"), kind_of(form), proposed_kind(form)] {
+            texts.insert(format!("{category}: {text}"));
+        }
+    }
+    texts.into_iter().collect()
+}
+
+fn signature_of(failure: &Failure) -> Option<&String> {
+    failure.details().part().filter(|_| can_be_known(failure)).map(|Signature(line)| line)
+}
+
+fn former_kinds_of(failure: &Failure) -> Vec<String> {
+    let kinds = failure.details().former_kinds.iter().filter(|_| can_be_known(failure));
+    kinds.map(|(category, property, shape)| format!("{category}: {property}: {shape}")).collect()
+}
+
+/// Whether `pattern` quotes a secret that is masked in the `texts` of `failure`.
+fn matches_when_masked(pattern: &str, texts: &[String], failure: &Failure) -> bool {
+    let Some(secrets) = failure.secrets() else { return false };
+    let masked = secrets.masked(pattern);
+    // A mask alone would match every failure that has any secret.
+    masked.contains(char::is_alphanumeric) && texts.iter().any(|text| text.contains(&*masked))
 }
 
 /// The pattern to propose for the failures of this kind. An exit without a cause has none, since it would hide other exits.
 pub fn pattern_of(failure: &Failure) -> Option<String> {
-    proposed_kind(failure).filter(|_| !failure.shape.contains(UNKNOWN_CAUSE))
+    (can_be_known(failure) && !failure.shape.contains(UNKNOWN_CAUSE)).then(|| proposed_kind(failure))
 }
 
-/// The name of its kind. `None` if it cannot be known: a run that hangs, differs from its repetition or breaks the harness puts all
-/// results in doubt.
-fn kind_of(failure: &Failure) -> Option<String> {
-    let Failure { category, property, shape, evidence, .. } = failure;
-    let is_uncontrolled = matches!(category, Category::Hung | Category::Nondeterministic);
-    let shape = if shape.is_empty() { without_numbers(evidence) } else { shape.clone() };
-    (category.is_failure() && !is_uncontrolled && property != HARNESS_PANIC)
-        .then(|| format!("{property}: {shape}"))
+/// The name of its kind.
+fn kind_of(failure: &Failure) -> String {
+    let Failure { property, shape, evidence, .. } = failure;
+    let shape = if shape.is_empty() { &without_numbers(evidence) } else { shape };
+    format!("{property}: {shape}")
 }
 
 /// The same without the folders of this machine. The shape itself keeps them, since stored files have its fingerprint.
-fn proposed_kind(failure: &Failure) -> Option<String> {
-    let Failure { property, shape, evidence, .. } = failure;
-    let kind = kind_of(failure)?;
-    if shape.is_empty() {
-        return Some(format!("{property}: {}", without_numbers(&paths::portable_text(evidence))));
-    }
-
-    let of_panic = shape.split_once(": ").filter(|_| property == PANIC).and_then(|(place, words)| {
-        let (_, message) = evidence.split_once(&format!("panicked at {place}: "))?;
-        let is_same = without_numbers(message) == words;
-        let words = if is_same { without_numbers(&paths::portable_text(message)) } else { words.to_owned() };
+fn proposed_kind(failure: &Failure) -> String {
+    let portable_words = |text| without_numbers(&paths::portable_text(text));
+    match &failure.details().panic {
         // No word has a full stop, so the pattern does not match a longer message of the same line.
-        Some(format!("{PANIC}: {}: {words}.", paths::portable_place(place)))
-    });
-    Some(of_panic.unwrap_or(kind))
+        Some(Panic { place, message, .. }) => {
+            format!("{PANIC}: {}: {}.", paths::portable_place(place), portable_words(message))
+        }
+        None if failure.shape.is_empty() => {
+            format!("{}: {}", failure.property, portable_words(&failure.evidence))
+        }
+        None => kind_of(failure),
+    }
 }
 
 /// How a Rust program marks the failures with this pattern.
@@ -371,11 +352,12 @@ pub fn too_little_tested(cut_short: u64, runs: u64) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use sim_runtime::details::Details;
+
     use super::*;
 
     fn failure(category: Category, shape: &str) -> Failure {
-        let (property, evidence) = ("set".to_owned(), "value 17 is gone".to_owned());
-        Failure { category, property, shape: shape.to_owned(), evidence, time_ns: 0, record: 0 }
+        Failure::new(category, "set", shape, "value 17 is gone".to_owned())
     }
 
     fn text_matches(pattern: &str, failure: &Failure) -> bool {
@@ -385,10 +367,24 @@ mod tests {
     }
 
     fn panic(place: &str, message: &str) -> Failure {
-        Failure {
-            property: PANIC.to_owned(),
-            evidence: format!("main of n1: panicked at {place}: {message}"),
-            ..failure(Category::Crash, &format!("{place}: {}", without_numbers(message)))
+        let mut details = Details::new(format!("main of n1: panicked at {place}: {message}"));
+        details.panic =
+            Some(Panic { place: place.to_owned(), message: message.to_owned(), earlier_place: None });
+        Failure::new(Category::Crash, PANIC, &format!("{place}: {}", without_numbers(message)), details)
+    }
+
+    #[test]
+    fn a_bare_failure_matches_by_its_signature_and_former_kinds_but_not_by_its_stacks() {
+        let mut details = Details::new("db exits".to_owned())
+            .with(Signature("the test `a` fails".to_owned()))
+            .formerly(Category::Crash, "restart", "db: no lock");
+        details.stacks.push("db\n#0 append".to_owned());
+        let exit = Failure::new(Category::Crash, "exit", "db", details);
+
+        for (pattern, is_match) in [("`a` fails", true), ("restart: db: no", true), ("append", false)] {
+            let mut known = KnownFailures::default();
+            known.add(pattern).unwrap();
+            assert_eq!([known.contains(&exit), known.matches(pattern, &exit)], [is_match; 2], "{pattern}");
         }
     }
 
@@ -435,9 +431,6 @@ mod tests {
         for category in [Category::Hung, Category::Nondeterministic, Category::Undecided, Category::Idle] {
             assert!(!text_matches("set", &failure(category, "lost")), "{category}");
         }
-        assert!(!text_matches(
-            "panic",
-            &Failure { property: HARNESS_PANIC.to_owned(), ..failure(Category::Crash, "") }
-        ));
+        assert!(!text_matches("panic", &Failure::new(Category::Crash, HARNESS_PANIC, "", String::new())));
     }
 }

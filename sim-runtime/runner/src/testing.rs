@@ -52,7 +52,7 @@ use crate::determinism::{self, Fresh, Novelty};
 use crate::empty_budget::{Kind, Review};
 use crate::exercised::{blind_invariants, print_if_asked};
 use crate::fork_gate::Running;
-use crate::hang::{Examiner, before_stacks};
+use crate::hang::Examiner;
 use crate::isolation::as_repeat;
 use crate::known::{self, KnownFailures};
 use crate::page::is_page;
@@ -488,10 +488,13 @@ fn evidence_with_waits<S: Scenario>(
 ) -> Option<String> {
     let run = |context: &RunContext| run_in(scenario, timeline, context);
     let examiner = Examiner { run: &run, report, node_name: &|node| node.to_string() };
-    let first = report.findings.first()?;
+    let details = report.findings.first()?.details().clone();
 
-    let of_stuck_run = examiner.of_stuck_run().map(|view| view.evidence(&report.findings.details(first)));
-    of_stuck_run.or_else(|| Some(before_stacks(&first.evidence, &examiner.of_timeout()?.text_of_timeout())))
+    let details = match examiner.of_stuck_run() {
+        Some(view) => view.applied_to(details),
+        None => details.postscript(examiner.of_timeout()?.text_of_timeout()),
+    };
+    Some(details.to_string())
 }
 
 fn is_out_of_work(report: &RunReport) -> bool {
@@ -508,7 +511,7 @@ fn verdict_on_busy_run<S: Scenario>(
     let view = Examiner { run: &run, report, node_name: &|node| node.to_string() }.of_busy_run();
     let first = report.findings.first().expect("it has used up its work");
 
-    let mut details = report.findings.details(first);
+    let mut details = first.details().clone();
     match view {
         Some(view) if view.has_cause() => {
             return format!("{}: {}: {}", Category::Stuck, first.property, view.text());
@@ -552,7 +555,7 @@ fn expect_pass(test: &Test, summary: &Summary, known: Option<&KnownFailures>) {
         Evidence { has_failure: false, idle_allowed_per_million: HALF_PER_MILLION, ..Evidence::of(summary) };
     let conclusion = evidence.conclude();
     if conclusion.ending == Ending::Passed {
-        return refused::warn_of_unjudged(&test.path(), summary.checks());
+        return refused::warn_of_unjudged(&test.path(), &summary.checks);
     }
 
     let mut lines = vec![format!("not a pass: {}", conclusion.gaps.join("; "))];

@@ -126,7 +126,7 @@ fn may_be_assumption(failure: &Failure, test_file: &str) -> bool {
         file == test_file
             || file.split(['/', '\\']).any(|part| part.starts_with("test") || part.ends_with("tests.rs"))
     };
-    let places =
-        ["panicked at ", "the panic before it was at "].map(|words| failure.evidence.split_once(words));
-    !failure.category.is_about_progress() && places.into_iter().flatten().all(|(_, place)| is_of_test(place))
+    let panics = failure.details().panic.iter();
+    let mut places = panics.flat_map(|panic| panic.earlier_place.iter().chain([&panic.place]));
+    !failure.category.is_about_progress() && places.all(|place| is_of_test(place))
 }

@@ -51,7 +51,7 @@ pub(crate) enum News<T> {
     /// The result of the run of a number, or the message of a panic outside any world.
     Ended(u64, Result<Box<T>, String>),
     /// The run of a number was given up, with a description of the hang.
-    Hung(u64, String),
+    Hung { number: u64, evidence: String, may_wait_for_thread: bool },
     /// The run of a number was given up, since the time of the command is over.
     Overdue { number: u64, is_far_slower: bool },
     /// No run has ended for a moment.
@@ -214,7 +214,9 @@ impl<T> Shared<T> {
             if progress != run.last || fork_gate::is_waiting(&run.progress) {
                 (run.last, run.since) = (progress, now);
             } else if now.duration_since(run.since) >= limit {
-                let hung = News::Hung(run.number, run.progress.describe_hang(limit));
+                let evidence = run.progress.describe_hang(limit);
+                let may_wait_for_thread = run.progress.may_wait_for_thread();
+                let hung = News::Hung { number: run.number, evidence, may_wait_for_thread };
                 fork_gate::release(&run.progress);
                 self.work.failed.store(true, Ordering::Relaxed);
                 self.show(place, None);

@@ -5,7 +5,6 @@
 
 use std::rc::Rc;
 
-use crate::details::Details;
 use crate::handle::Handle;
 use crate::node::{Boot, NodeId, Owner};
 use crate::verdict::Failure;
@@ -91,9 +90,8 @@ impl World {
 #[doc(hidden)]
 impl Handle {
     /// The failure that is the verdict so far.
-    pub fn first_failure(&self) -> Option<(Failure, Details)> {
-        let findings = self.core.findings.borrow();
-        findings.first().map(|first| (first.clone(), findings.details(first)))
+    pub fn first_failure(&self) -> Option<Failure> {
+        self.core.findings.borrow().first().cloned()
     }
 
     /// `None` unless it is a recent record.

@@ -6,7 +6,7 @@
 //! Not here: hanging polls (`monitor.rs`), and the limit of work (`work.rs`).
 
 use super::state::ExecutorState;
-use crate::details::Details;
+use crate::details::{Details, Stuck};
 use crate::handle::Handle;
 use crate::invariant::AtLimit;
 use crate::marks::BETWEEN_CLAUSES;
@@ -71,19 +71,18 @@ impl World {
     fn end_as_stuck(&self, property: &str, why: &str) {
         let core = &self.handle.core;
         let WaitingList { all, abridged } = waiting_list(core);
-        let why_stuck = (!why.is_empty()).then(|| why.to_owned());
+        let reason = (!why.is_empty()).then(|| why.to_owned());
         let why = if why.is_empty() { String::new() } else { format!("{why}{BETWEEN_CLAUSES}") };
-        let mut devices = String::new();
+
+        let mut details = Details::new(format!("{why}{all}"));
+        details.stuck = Some(Stuck { reason, abridged: format!("{why}{abridged}") });
         for device in self.handle.devices() {
             let mut held = String::new();
             device.describe(&mut held);
             if !held.is_empty() {
-                devices = format!("{devices}\n{held}");
+                details = details.followed_by(format!("\n{held}"));
             }
         }
-        let mut details = Details::new(format!("{why}{all}{devices}"));
-        details.why_stuck = why_stuck;
-        details.abridged = Some(format!("{why}{abridged}{devices}"));
         self.handle.fail_with(Category::Stuck, property, &kind_of_stuck(core), details);
         core.end();
     }

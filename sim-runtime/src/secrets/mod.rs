@@ -9,7 +9,7 @@
 mod escapes;
 mod shortened;
 mod names;
-mod former;
+mod stored;
 
 use std::borrow::Cow;
 use std::fmt;
@@ -17,7 +17,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use crate::handle::Handle;
-pub(crate) use former::Masking;
+pub(crate) use stored::Masking;
 
 /// A shorter text occurs everywhere by chance, and is not masked.
 const MIN_BYTES: usize = 4;

@@ -32,6 +32,7 @@ use linearizability::{Options, Verdict};
 use oracles::internal::{Property, Recorder};
 use sim_io::simulation::Recorded;
 use sim_io::story::{Proof, Story, TimelineEntries};
+use sim_runtime::details::Stall;
 use sim_runtime::verdict::Category;
 
 use super::flapping;
@@ -55,7 +56,7 @@ pub(super) fn read(recorded: &Recorded<Parameters>) -> Story {
             proof = Proof { noticed, ..describer.operations_without_order(&violation, &entries) };
         }
         describer.add_evidence(failure, &mut proof);
-        if let Some(stall) = report.findings.details(failure).stall {
+        if let Some(stall) = failure.details().part::<Stall>() {
             proof.sentences.splice(1..1, describer.states_of(&stall.nodes));
             proof.roots.extend(describer.election_among(&stall.nodes));
             proof.roots.extend(describer.unanswered_among(&stall.nodes));

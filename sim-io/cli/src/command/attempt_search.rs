@@ -41,7 +41,7 @@ impl AttemptSearch {
     }
 
     pub(super) fn add(&mut self, simulation: &Core, runs: &Summary) {
-        let row = simulation.check_of_attempts().and_then(|name| runs.checks().get(name));
+        let row = simulation.check_of_attempts().and_then(|name| runs.checks.get(name));
         self.count.held += row.map_or(0, |row| row.amount);
     }
 

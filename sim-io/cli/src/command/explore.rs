@@ -201,7 +201,7 @@ impl ExploreOptions {
         };
         let conclusion = evidence.conclude();
         if !self.quiet {
-            crate::report::checks::print_table(whole_runs.checks(), out);
+            crate::report::checks::print_table(&whole_runs.checks, out);
         }
         conclusion.explanation(program.conventions.marking).iter().for_each(|line| say!(out, "{line}"));
         match conclusion.ending {
@@ -214,7 +214,7 @@ impl ExploreOptions {
         }
 
         let mut value = as_json(&explored, &scenario, &files);
-        value["checks"] = json!(whole_runs.checks());
+        value["checks"] = json!(whole_runs.checks);
         write_json(file, &value)?;
         Ok(Status::of(conclusion.ending))
     }

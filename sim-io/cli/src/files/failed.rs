@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
+use sim_io::parts::Overlap;
 use sim_io::story::Outline;
 use sim_runtime::freedom::Occurrence;
 use sim_runtime::verdict::{Category, Failure, Findings};
@@ -245,7 +246,7 @@ impl Role {
 pub(crate) fn note_starts(findings: &Findings) -> NoteStarts {
     findings
         .first()
-        .map(|first| NoteStarts::new(&first.evidence, findings.note_starts(first)))
+        .map(|first| NoteStarts::new(&first.evidence, first.details().note_starts()))
         .unwrap_or_default()
 }
 
@@ -260,22 +261,19 @@ pub(crate) fn further_failures(findings: &Findings) -> Vec<String> {
             "{}: {}: {}",
             other.category,
             other.property,
-            of_further_failure(other, findings).lines().next().unwrap_or_default()
+            of_further_failure(other).lines().next().unwrap_or_default()
         )
     };
-    let is_race = |other: &&Failure| *other != first && findings.details(other).overlap_from_ns.is_some();
+    let is_race = |other: &&Failure| *other != first && other.details().has::<Overlap>();
 
     let others = findings.failures.iter().filter(is_news).filter(|other| !is_race(other)).take(2);
     findings.failures.iter().filter(is_race).chain(others).map(line).collect()
 }
 
 /// The evidence of a failure that is not the verdict. A run that is stuck after another failure lists tasks that only have no work.
-pub(crate) fn of_further_failure(failure: &Failure, findings: &Findings) -> String {
-    let details = findings.details(failure);
-    if details.abridged.is_none() {
-        return failure.evidence.clone();
-    }
-    details.why_stuck.unwrap_or_else(|| "the run does not end".to_owned())
+pub(crate) fn of_further_failure(failure: &Failure) -> String {
+    let Some(stuck) = &failure.details().stuck else { return failure.evidence.clone() };
+    stuck.reason.clone().unwrap_or_else(|| "the run does not end".to_owned())
 }
 
 #[cfg(test)]

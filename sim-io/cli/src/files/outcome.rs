@@ -262,13 +262,13 @@ impl Outcome {
             verdicts: Category::ALL.iter().map(|c| (*c, summary.count(*c))).collect(),
             coverage: summary.coverage.clone(),
             refused_calls: refused_calls(&summary.coverage),
-            checks: summary.checks().clone(),
-            suspicious_runs: suspicion::seeds(summary.checks())
+            checks: summary.checks.clone(),
+            suspicious_runs: suspicion::seeds(&summary.checks)
                 .into_iter()
                 .map(|seed| (seed, reproduce(seed, flags)))
                 .collect(),
-            checked: checked(summary.checks(), &summary.coverage),
-            not_checked: not_checked(summary.checks(), &summary.coverage),
+            checked: checked(&summary.checks, &summary.coverage),
+            not_checked: not_checked(&summary.checks, &summary.coverage),
             distributions: distributions
                 .map(|(name, values)| ((*name).to_owned(), distribution(values)))
                 .collect(),

@@ -20,14 +20,8 @@ pub fn runs_to_save(conclusion: &Conclusion) -> BTreeMap<u64, Failure> {
     let mut runs = BTreeMap::new();
     for row in &conclusion.open_checks {
         let Some(run) = row.suspicious_run() else { continue };
-        runs.entry(run.seed).or_insert_with(|| Failure {
-            category: Category::Undecided,
-            property: row.name.clone(),
-            shape: row.name.clone(),
-            evidence: run.why.text.clone(),
-            time_ns: 0,
-            record: 0,
-        });
+        runs.entry(run.seed)
+            .or_insert_with(|| Failure::new(Category::Undecided, &row.name, &row.name, run.why.text.clone()));
     }
     runs
 }

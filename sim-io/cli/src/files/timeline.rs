@@ -19,6 +19,7 @@ use std::sync::OnceLock;
 use serde::{Deserialize, Serialize};
 use sim_io::holds::HeldLine;
 use sim_io::nemesis::{Plan, PlannedCustomFault};
+use sim_io::parts::SimplerParameters;
 use sim_io::simulation::attempts::Lead;
 use sim_io::simulation::broken_check::BrokenCheck;
 use sim_io::simulation::{
@@ -306,9 +307,8 @@ impl CoreFile {
         let loops = simulation.found_loops();
 
         let held_lines = (struck.holds.is_some() && struck.are_lines_telling).then_some(struck.lines);
-        let proposed =
-            report.findings.first().and_then(|first| report.findings.details(first).simpler_parameters);
-        let search_parameters = proposed.and_then(|json| serde_json::from_str(&json).ok());
+        let proposed = report.findings.first().and_then(|first| first.details().part());
+        let search_parameters = proposed.and_then(|SimplerParameters(json)| serde_json::from_str(json).ok());
         let search_parameters =
             search_parameters.filter(|it| *it != serde_json::json!(self.config.parameters));
         let file = Self {

@@ -24,8 +24,7 @@ pub fn print(what: &SeedOrFile, report: &RunReport, out: &mut Out) {
     for failure in shown {
         let property = escaped(&failure.property);
         let is_verdict = report.findings.first() == Some(failure);
-        let evidence =
-            if is_verdict { failure.evidence.clone() } else { of_further_failure(failure, &report.findings) };
+        let evidence = if is_verdict { failure.evidence.clone() } else { of_further_failure(failure) };
         let evidence = escaped_lines(&folded(&evidence));
         say!(out, "  {property} at {}, record {}: {evidence}", seconds(failure.time_ns), failure.record);
     }

@@ -2,7 +2,6 @@
 
 use sim_io::simulation::debugging::At;
 use sim_process::inspect::{Ending, Watchpoint};
-use sim_runtime::details::Details;
 use sim_runtime::verdict::Failure;
 use sim_runtime::{NodeId, World};
 
@@ -105,7 +104,7 @@ pub(crate) struct Stop {
     pub(crate) records: u64,
     /// The node of the record that was asked for.
     pub(crate) recorder: Option<NodeId>,
-    pub(crate) failure: Option<(Failure, Details)>,
+    pub(crate) failure: Option<Failure>,
     /// The last ends of processes by a crash, and by an error or a crash.
     pub(crate) exits: [Option<Exit>; 2],
 }

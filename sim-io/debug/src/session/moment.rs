@@ -54,7 +54,7 @@ impl Moment {
         let running = stop.thread.map(|(process, _)| process).or(cause.map(|exit| exit.process));
         let host = (named.or(stop.recorder.filter(|node| *node != NodeId::HOST)))
             .or(running.map(|(node, _)| node))
-            .or_else(|| stop.failure.as_ref().and_then(|(_, details)| failed_host(&nodes, details)))
+            .or_else(|| stop.failure.as_ref().and_then(|failure| failed_host(&nodes, failure.details())))
             .unwrap_or(NodeId(1));
         let moment = Self { replay, stop, host, nodes };
         moment.announce(request);
@@ -83,8 +83,12 @@ impl Moment {
                     sim_process::signal_name(signal)
                 )
             }
-            (_, _, Some((failure, details))) if request.at == At::Failure => {
-                format!(": {}: {}", failure.property, details.headline().lines().next().unwrap_or_default())
+            (_, _, Some(failure)) if request.at == At::Failure => {
+                format!(
+                    ": {}: {}",
+                    failure.property,
+                    failure.details().sentence.lines().next().unwrap_or_default()
+                )
             }
             _ if matches!(request.at, At::Time(time_ns) if time_ns / 1_000 > self.stop.time_ns / 1_000) => {
                 "; nothing happens from then until the time of `--at`".to_owned()
@@ -155,13 +159,14 @@ fn millis(time_ns: u64) -> String {
 
 /// The end of a process that has just become the failure.
 fn cause_of_failure(stop: &Stop) -> Option<Exit> {
-    let (failure, details) = stop.failure.as_ref().filter(|_| stop.thread.is_none())?;
+    let failure = stop.failure.as_ref().filter(|_| stop.thread.is_none())?;
+    let details = failure.details();
     let [crash, last] = stop.exits;
     let last = last.filter(|exit| match failure.category {
         Category::Crash => exit.time_ns == failure.time_ns,
         // A client or a test, whose output may be read before it is judged.
         Category::Invariant if details.node == Some(exit.process.0) => {
-            exit.time_ns == failure.time_ns || details.exit.is_some()
+            exit.time_ns == failure.time_ns || details.has::<sim_process::Explanation>()
         }
         _ => false,
     })?;

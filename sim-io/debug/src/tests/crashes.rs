@@ -61,7 +61,7 @@ fn the_stack_has_what_the_program_has_and_the_run_is_the_same() {
         let report = simulation.run_seed(1);
         expect_in_order(&failure(&report).evidence, C, parts);
         assert!(!simulation.is_known_failure(failure(&report)));
-        (report.digest(), failure(&report).fingerprint(), report.findings.without_stacks(failure(&report)))
+        (report.digest(), failure(&report).fingerprint(), failure(&report).without_stacks())
     });
     assert!(results.iter().all(|result| *result == results[0]), "{results:#?}");
 }

@@ -13,6 +13,7 @@ mod words;
 use std::ops::Range;
 
 use sim_io::diagnoser::{Case, Message, SideBySide};
+use sim_io::parts::Overlap;
 use sim_ordered::CompactSort;
 use sim_runtime::NodeId;
 
@@ -39,7 +40,7 @@ struct Step<'a> {
 }
 
 pub(crate) fn find_overlap(case: &Case<'_>) -> Option<SideBySide> {
-    let is_named = case.details.overlap_from_ns.is_some();
+    let is_named = case.details.has::<Overlap>();
     let pair = named_pair(case).or_else(|| last_pair(case))?;
     let mut pair = behind_proxies(case, pair);
     pair.compact_sort_by_key(|served| served.during.start);
@@ -91,7 +92,7 @@ fn of_clients<'a>(case: &'a Case<'_>) -> impl DoubleEndedIterator<Item = &'a Mes
 }
 
 fn named_pair<'a>(case: &'a Case<'_>) -> Option<[Served<'a>; 2]> {
-    let from_ns = case.details.overlap_from_ns?;
+    let from_ns = case.details.part::<Overlap>()?.from_ns;
     let mut later = of_clients(case).filter(|request| case.entries[request.at].time_ns >= from_ns);
 
     Some([served(case, later.next()?)?, served(case, later.next()?)?])

@@ -252,14 +252,8 @@ impl Pools {
             })
         };
         if let Some(evidence) = of_static.or_else(|| if is_refused { None } else { of_others() }) {
-            report.findings.failures = vec![Failure {
-                category: Category::Undecided,
-                property: NEEDS_PROCESS.to_owned(),
-                shape: "remembered thread".to_owned(),
-                evidence,
-                time_ns: report.virtual_ns,
-                record: report.records,
-            }];
+            let failure = Failure::new(Category::Undecided, NEEDS_PROCESS, "remembered thread", evidence);
+            report.findings.failures = vec![failure.at(report.virtual_ns, report.records)];
         }
     }
 

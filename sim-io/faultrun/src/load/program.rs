@@ -40,7 +40,7 @@ impl Steps for Program<'_> {
         let error = error_text(&error);
         let details = error.to_details(format!("{} ends with", cluster.client_title(me.id))).on(me.id);
         if !context.is_judged {
-            return context.study().change(|lessons| lessons.doubt = Some(details.headline()));
+            return context.study().change(|lessons| lessons.doubt = Some(details.sentence));
         }
         let mut tests = Tests { context, node: me.id, command, check: CHECK, were_interrupted: true };
         let report = tests.report(Some(error.clone())).await;

@@ -178,7 +178,7 @@ impl Context {
         let masked = |text: &str| self.cluster.masked.masked_output(text).into_owned();
         self.study().change(|lessons| {
             lessons.error = failure.as_ref().map(|details| masked(&details.to_string()));
-            lessons.error_headline = failure.as_ref().map(|details| masked(&details.headline()));
+            lessons.error_headline = failure.as_ref().map(|details| masked(&details.sentence));
             lessons.has_ended = true;
         });
     }

@@ -36,7 +36,7 @@ fn of_client(context: &Context, node: NodeId, state: &State) -> Option<String> {
     }
     let client = state.clients.get(&node);
     let last =
-        client.and_then(|client| client.trouble.as_ref()).map(|trouble| format!(": {}", trouble.headline()));
+        client.and_then(|client| client.trouble.as_ref()).map(|trouble| format!(": {}", trouble.sentence));
     let doing = match client.map(|client| client.stage).unwrap_or_default() {
         Stage::Starting => "waits for its first answer",
         Stage::Working if context.services.ready_ns().is_none() => "waits for the other clients",

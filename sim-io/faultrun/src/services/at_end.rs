@@ -25,9 +25,9 @@ impl<F: FnMut(&mut Findings) + 'static> Invariant for AtEnd<F> {
 
 /// Changes each failure since `from_ns`.
 pub(super) fn amend_failures(found: &mut Findings, from_ns: u64, change: impl Fn(Details) -> Details) {
-    for index in 0..found.failures.len() {
-        if found.failures[index].category.is_failure() && found.failures[index].time_ns >= from_ns {
-            found.amend(index, &change);
+    for failure in &mut found.failures {
+        if failure.category.is_failure() && failure.time_ns >= from_ns {
+            failure.amend(&change);
         }
     }
 }

@@ -165,7 +165,8 @@ pub(crate) fn mark_failures(services: &Services, found: &mut Findings) {
             return details.notes([format!("the {deploy} {progress}")]);
         }
         // Explanations leave out most notes.
-        for text in details.abridged.iter_mut().chain([&mut details.sentence]) {
+        let abridged = details.stuck.iter_mut().map(|stuck| &mut stuck.abridged);
+        for text in abridged.chain([&mut details.sentence]) {
             text.insert_str(0, &format!("the {deploy} fails even without a fault: "));
         }
         details

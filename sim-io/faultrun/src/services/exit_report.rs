@@ -8,7 +8,7 @@
 //!   note: before, with status 204: curl -X DELETE ...
 //! ```
 
-use sim_process::{Explanation, HiddenFiles, without_colours};
+use sim_process::{Explanation, without_colours};
 use sim_runtime::details::Details;
 use sim_runtime::words::shortened;
 
@@ -17,23 +17,22 @@ use super::requests::{Fate, LastRequests};
 /// A cause can join several messages, and quote a whole statement.
 const CAUSE_CHARS: usize = 400;
 
-/// The evidence with nothing of the output but the error and its place. `logs` has the rest.
-pub(super) fn brief(explanation: &Explanation, sentence: String) -> Details {
-    let mut details = explanation.to_details(sentence);
-    details.output = match &explanation.cause {
+/// The explanation with nothing of the output but the error and its place. `logs` has the rest.
+pub(super) fn brief(mut explanation: Explanation) -> Explanation {
+    explanation.printed = match &explanation.cause {
         Some(cause) => {
             let lines = [shortened(&cause.line, CAUSE_CHARS)].into_iter().chain(explanation.frame.clone());
             Some(Vec::from_iter(lines).join("\n"))
         }
         // Its output does not explain the exit, and one line is enough to find the place in the log.
-        None => details.output.and_then(|text| text.lines().last().map(str::to_owned)),
+        None => explanation.printed.and_then(|text| text.lines().last().map(str::to_owned)),
     };
-    details.notes = Vec::from_iter(explanation.hidden_files.as_ref().map(HiddenFiles::to_string));
-    details
+    explanation.notes.clear();
+    explanation
 }
 
-pub(super) fn remove_colours(details: &mut Details) {
-    for text in details.output.iter_mut().chain(&mut details.notes) {
+pub(super) fn remove_colours(explanation: &mut Explanation) {
+    for text in explanation.printed.iter_mut().chain(&mut explanation.notes) {
         *text = without_colours(text);
     }
 }

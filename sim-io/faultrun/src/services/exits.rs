@@ -228,12 +228,13 @@ impl<'a> Exit<'a> {
         let sparing = how_to_spare(services, host).filter(|_| peer.is_none() && !self.needs_no_fault());
 
         let sentence = format!("{} {verb}", host.name);
-        let whole = self.explanation.to_details(sentence.clone());
-        let former_evidence = whole.to_string();
+        let whole = self.explanation.clone();
+        let former_evidence = whole.to_details(sentence.clone()).to_string();
         // Before the cluster is ready, the user may need all output to get it running.
         let is_brief = property == EXITED && self.needs_no_fault() && services.ready_ns().is_some();
-        let mut details = if is_brief { exit_report::brief(&self.explanation, sentence) } else { whole };
-        exit_report::remove_colours(&mut details);
+        let mut shown = if is_brief { exit_report::brief(whole) } else { whole };
+        exit_report::remove_colours(&mut shown);
+        let mut details = shown.to_details(sentence);
         exit_report::name_requests(&mut details, &self.requests);
 
         let details = details

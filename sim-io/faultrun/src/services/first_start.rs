@@ -8,6 +8,7 @@
 use std::time::Duration;
 
 use sim_io::Findings;
+use sim_io::parts::FirstStart;
 use sim_io::time::{sleep, timeout};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
@@ -76,8 +77,9 @@ pub(crate) fn mark_failures(services: &Services, found: &mut Findings) {
             format!("{} {outage} during its first start", services.cluster.name_of(node))
         }
     };
-    amend_failures(found, 0, |mut details| {
-        details.is_of_first_start = true;
-        details.notes([format!("{event}; to leave that out, set `first_start: saved` in `x-faultrun`")])
+    amend_failures(found, 0, |details| {
+        details
+            .with(FirstStart)
+            .notes([format!("{event}; to leave that out, set `first_start: saved` in `x-faultrun`")])
     });
 }

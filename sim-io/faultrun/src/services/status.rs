@@ -63,7 +63,7 @@ pub(crate) fn of_host(services: &Services, host: &Host, state: &State) -> String
             None => "has not started".to_owned(),
         };
     };
-    let last = known.trouble.as_ref().map(|trouble| trouble.details("").headline()).unwrap_or_default();
+    let last = known.trouble.as_ref().map(|trouble| trouble.details("").sentence).unwrap_or_default();
     if known.is_gone() {
         "has exited with status 0".to_owned()
     } else if state.running_since(host.node).is_none() {

@@ -86,7 +86,7 @@ pub(super) fn failure(report: &RunReport) -> FailedStart {
     let Some(first) = report.findings.first() else { return FailedStart::default() };
     FailedStart {
         shape: first.shape.clone(),
-        headline: report.findings.details(first).headline(),
+        headline: first.details().sentence.clone(),
         evidence: first.evidence.clone(),
     }
 }

@@ -7,12 +7,17 @@
 
 use faultrun_common::test_output::runners::{failed_tests, has_failed_summary};
 use sim_process::inspect::{Mapping, ProcessView, processes};
+use sim_runtime::details::Part;
 
 use super::rust_tests;
 use super::verdict::{TEST, Verdict, of_test};
 use super::waiting::{NODE, plain_line};
 
-const MISSING: &str = "\n  its runner has not ended, and has printed no message";
+/// Marks a failed test whose message was not found.
+#[derive(Debug)]
+pub(super) struct NoMessage;
+
+impl Part for NoMessage {}
 
 /// Of one process.
 const MOST_READ_BYTES: u64 = 256 << 20;
@@ -30,8 +35,7 @@ pub(super) fn with_message(mut verdict: Verdict, lines: &[&str]) -> Verdict {
     let find =
         || processes(NODE).iter().find_map(|process| Memory::of(process).output_of(&name).map(str::to_owned));
     let Some(output) = has_harness.then(|| sim_runtime::external::without_watchdog(find)).flatten() else {
-        verdict.details.sentence += MISSING;
-        return verdict;
+        return without_message(verdict);
     };
 
     let report = format!("---- {name} stdout ----\n{output}failures:\n    {name}\ntest result: FAILED.");
@@ -39,13 +43,14 @@ pub(super) fn with_message(mut verdict: Verdict, lines: &[&str]) -> Verdict {
     let report = Vec::from_iter(report.iter().map(String::as_str));
     match failed_tests(&report).into_iter().find(|test| test.name == name && !test.reason.is_empty()) {
         Some(test) => verdict.details.sentence = of_test(test, None).details.sentence,
-        None => verdict.details.sentence += MISSING,
+        None => verdict = without_message(verdict),
     }
     rust_tests::with_first_panic(verdict, &report)
 }
 
-pub(super) fn lacks_message(verdict: &Verdict) -> bool {
-    verdict.details.sentence.ends_with(MISSING)
+fn without_message(mut verdict: Verdict) -> Verdict {
+    verdict.details.sentence += "\n  its runner has not ended, and has printed no message";
+    Verdict { details: verdict.details.with(NoMessage), ..verdict }
 }
 
 /// The pages that a process has written, each range with its first address.

@@ -19,6 +19,7 @@ use sim_cli::internal::files::read_text;
 use sim_io::Category;
 use sim_process::Process;
 use sim_process::program_tree::{ProgramTree, StartedProgram};
+use sim_runner::known::Signature;
 use sim_runtime::Handle;
 use sim_runtime::check::{Reason, Why, acceptance};
 use sim_runtime::details::Details;
@@ -333,9 +334,9 @@ impl Search<'_> {
     fn verdict(&self, index: usize) -> Verdict {
         let status = self.programs[index].status.unwrap_or_default();
         let shape = format!("the command `{}` ends with status {status}", self.name(index));
-        let mut details = Details::new(format!("{shape}, and names no failed test"))
-            .advice(["if the script expects that, add `|| true` to the command".to_owned()]);
-        details.signature = Some(shape.clone());
+        let details = Details::new(format!("{shape}, and names no failed test"))
+            .advice(["if the script expects that, add `|| true` to the command".to_owned()])
+            .with(Signature(shape.clone()));
         Verdict { category: Category::Invariant, property: "exit", shape, details }
     }
 }

@@ -14,6 +14,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use sim_runner::known::Signature;
 use sim_runtime::secrets::Secrets;
 use sim_runtime::status;
 use sim_runtime::words::{escaped, without_numbers};
@@ -67,7 +68,7 @@ impl Signer<'_> {
         let mut verdicts = vec![self.signed(verdict, first, printed)];
         for report in reports.into_iter().skip(1).filter(|report| seen.insert(self.signature(&name, report)))
         {
-            // The findings of a run tell failures apart by their evidence.
+            // Failures with one message may differ only in their callers.
             let callers = report.callers.iter().map(|frame| format!("called from {frame}"));
             let mut further = with_reason(name.clone(), &report.reason);
             further.details =
@@ -89,7 +90,7 @@ impl Signer<'_> {
         if let Some(helper) = self.helper_with_alike_calls(&verdict.shape, report, &signature) {
             self.unclear_helper.get_or_init(|| helper);
         }
-        verdict.details.signature = Some(signature);
+        verdict.details = verdict.details.with(Signature(signature));
         verdict
     }
 
@@ -205,7 +206,8 @@ impl Signer<'_> {
 pub(super) fn sign_if_endless(verdict: &mut Verdict, secrets: &Secrets) {
     if verdict.property == ENDLESS_TEST {
         let signature = format!("the test `{}` does not end", verdict.shape);
-        verdict.details.signature = Some(escaped(&secrets.masked(&signature)));
+        let signature = Signature(escaped(&secrets.masked(&signature)));
+        verdict.details = std::mem::take(&mut verdict.details).with(signature);
     }
 }
 

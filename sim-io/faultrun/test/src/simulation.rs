@@ -15,6 +15,8 @@ use sim_io::{Category, Findings, Invariant, Node, Simulation, View};
 use sim_process::copy_rules::CopyRules;
 use sim_process::tokio_tasks::{self, Test, TokioWatch};
 use sim_process::{Activity, Process};
+use sim_runner::hang::Deadlock;
+use sim_runner::known::{Signature, SparesOtherChecks};
 use sim_runtime::Handle;
 use sim_runtime::check::Reason;
 use sim_runtime::counter::Counter;
@@ -241,7 +243,9 @@ impl TestCommand {
         }
         for Verdict { category, property, shape, mut details } in verdicts {
             // A crash, or a command that names no test, may have ended anywhere.
-            details.spares_other_checks = !is_cut_short && details.signature.is_some();
+            if !is_cut_short && details.has::<Signature>() {
+                details = details.with(SparesOtherChecks);
+            }
             world.fail_with(category, property, &shape, details.on(NODE));
         }
         world.count(names::CONCURRENT, (Activity::threads_started(NODE) > 1).into());
@@ -405,7 +409,7 @@ impl TestCommand {
                 watch.conclude_examination();
                 progress.endless = Some(process);
                 match stuck.of_tests.filter(|_| watched.iter().any(|test| test.is_running)) {
-                    Some(why) => of_hung_tests(&watched, &why, &lines, progress),
+                    Some(why) => of_hung_tests(&watched, &why, stuck.is_deadlock, &lines, progress),
                     None => (self.of_stuck_step(stuck.verdict, &lines), Ending::Stuck),
                 }
             }
@@ -441,8 +445,8 @@ impl TestCommand {
         let is_repeated = |earlier: &Verdict| {
             let is_same = |later: &Verdict| {
                 (later.property, &later.shape) == (earlier.property, &earlier.shape)
-                    && (captured::lacks_message(earlier)
-                        || later.details.signature == earlier.details.signature)
+                    && (earlier.details.has::<captured::NoMessage>()
+                        || later.details.part::<Signature>() == earlier.details.part())
             };
             !progress.hung_tests.is_empty() && earlier.property == TEST && verdicts.iter().any(is_same)
         };
@@ -491,6 +495,7 @@ impl TestCommand {
 fn of_hung_tests(
     watched: &[Test],
     why: &str,
+    is_deadlock: bool,
     lines: &[&str],
     progress: &mut Progress,
 ) -> (Vec<Verdict>, Ending) {
@@ -505,7 +510,10 @@ fn of_hung_tests(
         sim_process::note_all_stacks(NODE);
     }
     progress.hung_tests.extend(hung.clone().map(|test| test.name.clone()));
-    let of_hung = hung.map(|test| rust_tests::of_hung_test(&test.name, why, lines));
+    let of_hung = hung.map(|test| {
+        let verdict = rust_tests::of_hung_test(&test.name, why, lines);
+        if is_deadlock { Verdict { details: verdict.details.with(Deadlock), ..verdict } } else { verdict }
+    });
     (
         of_hung.chain(failed.into_iter().map(|test| of_test(test, None))).collect(),
         Ending::HungTests { settled },
@@ -561,6 +569,6 @@ impl Invariant for HangNotes {
                 .iter()
                 .map(|test| format!("before that, the test `{}` has failed", test.name)),
         );
-        found.amend(hang, |details| details.notes(notes));
+        found.failures[hang].amend(|details| details.notes(notes));
     }
 }

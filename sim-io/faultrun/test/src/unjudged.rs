@@ -91,24 +91,13 @@ pub(super) fn failures(seed: u64) -> Vec<Failure> {
 
     // A runner prints its messages last, so nothing tells in which way these have failed.
     printed.retain(|test| !known.iter().any(|pattern| pattern.contains(&format!("`{}`", test.shape))));
-    let is_new = |verdict: &&Verdict| {
-        let signature = verdict.details.signature.as_deref().unwrap_or_default();
-        !known.iter().any(|pattern| signature.contains(pattern))
-    };
-    let mut by_text = KnownFailures::default();
-    known.iter().for_each(|pattern| by_text.add(pattern).expect("no line of the file is blank"));
+    let mut patterns = KnownFailures::default();
+    known.iter().for_each(|pattern| patterns.add(pattern).expect("no line of the file is blank"));
 
     let failure = |Verdict { category, property, shape, details }| {
         let details = details.notes([format!("this is from seed {seed}, whose run did not end")]);
-        Failure {
-            category,
-            property: property.to_owned(),
-            shape,
-            evidence: secrets.masked(&details.to_string()).into_owned(),
-            time_ns: 0,
-            record: 0,
-        }
+        Failure::new(category, property, &shape, details.map_texts(|text| secrets.masked(text).into_owned()))
     };
-    let all = transcript.verdicts.iter().filter(is_new).cloned().chain(printed).map(failure);
-    all.filter(|failure| !by_text.contains(failure)).collect()
+    let all = transcript.verdicts.iter().cloned().chain(printed).map(failure);
+    all.filter(|failure| !patterns.contains(failure)).collect()
 }

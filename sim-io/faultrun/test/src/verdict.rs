@@ -2,7 +2,8 @@
 
 use sim_io::Category;
 use sim_process::ProcessError;
-use sim_runtime::details::{Details, UNKNOWN_CAUSE};
+use sim_runner::known::UNKNOWN_CAUSE;
+use sim_runtime::details::Details;
 
 use faultrun_common::status::explained;
 use faultrun_common::test_output::has_unread_failures;

@@ -55,6 +55,8 @@ pub(super) struct Stuck {
     pub(super) verdict: Verdict,
     /// If no test has ended for a long time: the reason in the words for one test.
     pub(super) of_tests: Option<String>,
+    /// Whether every thread waits without a timeout.
+    pub(super) is_deadlock: bool,
 }
 
 /// The tests of a process with tokio.
@@ -175,7 +177,8 @@ fn of_endless_run(
     let is_silent = now.time - output.last_line_at.get() >= LONGEST_SILENCE + now.paused;
     let of_tests = tests.why_endless(news, now, keep_working);
 
-    let (shape, why, of_tests) = if sim_process::is_deadlocked(NODE) {
+    let is_deadlock = sim_process::is_deadlocked(NODE);
+    let (shape, why, of_tests) = if is_deadlock {
         let why = "it is in a deadlock, in which every thread waits without a timeout";
         ("deadlock", why.to_owned(), Some("nothing can wake it".to_owned()))
     } else if of_tests.is_some() || is_silent && tests.running().next().is_none() {
@@ -193,14 +196,14 @@ fn of_endless_run(
         verdict.details = verdict
             .details
             .notes(tests.running().map(|test| format!("the test `{}` has not ended", test.name)));
-        return Some(Stuck { verdict, of_tests: None });
+        return Some(Stuck { verdict, of_tests: None, is_deadlock });
     };
     let details = Details::new(format!("the command does not end: {why}"))
         .notes(status::last_lines(&world, NODE))
         .notes(status::refused_calls(&world));
     let verdict =
         Verdict { category: Category::Stuck, property: ENDLESS_COMMAND, shape: shape.to_owned(), details };
-    Some(Stuck { verdict, of_tests })
+    Some(Stuck { verdict, of_tests, is_deadlock })
 }
 
 /// The verdict is `hung`, since the user's limit for hangs decides when the run ends.

@@ -24,7 +24,6 @@ mod tests;
 
 use sim_io::story::output::Severity;
 use sim_ordered::CompactSort;
-use sim_runtime::details::Cause;
 use sim_runtime::rng::hash_bytes;
 
 use crate::signal_names::signal_number;
@@ -41,6 +40,15 @@ const MOST_ERRORS: usize = 4;
 const MOST_VAGUE: usize = 2;
 /// A hash stands for further words, so that a pattern fits in a line or two.
 const MOST_WORDS: usize = 24;
+
+/// Why a program has ended, in its own words.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Cause {
+    /// For people.
+    pub line: String,
+    /// For kinds: without times, numbers and ids.
+    pub words: String,
+}
 
 /// A line that a program has printed.
 #[derive(Clone, Debug)]

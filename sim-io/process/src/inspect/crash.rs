@@ -36,8 +36,8 @@ pub(crate) fn note_crash(process: &Rc<Process>) {
     world.note_stack(describe(&thread, &format!(", at {cause}"), &frames));
 }
 
-/// The stack of a thread that is stopped or in a call, as a note for the end of evidence.
-pub(crate) fn stack_note(thread: &Rc<Thread>) -> Option<String> {
+/// The stack of a thread that is stopped or in a call, for the details of a failure.
+pub(crate) fn stack_of(thread: &Rc<Thread>) -> Option<String> {
     let mut frames = frames(thread, None)?;
     // The frames that have polled a task of tokio say nothing about it, and those of std and of combinators little.
     let polls_task =
@@ -51,7 +51,7 @@ pub(crate) fn stack_note(thread: &Rc<Thread>) -> Option<String> {
             frames.lines.retain(|line| !passes_on(line));
         }
     }
-    Some(sim_runtime::notes::embed_stack(&describe(thread, "", &frames)))
+    Some(describe(thread, "", &frames))
 }
 
 /// Adds the stacks of all threads of `node` to the failure that follows. Its program must not have been dropped.

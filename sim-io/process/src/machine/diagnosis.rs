@@ -4,7 +4,6 @@
 
 use sim_io::story::output::{Severity, severity};
 use sim_ordered::OrderedSet;
-use sim_runtime::details::Cause;
 use sim_runtime::notes::embed;
 use sim_runtime::secrets;
 use sim_runtime::{Handle, NodeId};
@@ -12,9 +11,10 @@ use sim_runtime::{Handle, NodeId};
 use super::hidden_files::hidden_files;
 use super::{Ended, Launch, Machine, Thread};
 use crate::abi::Signal;
+use crate::cause::{self, Cause};
 use crate::explanation::Explanation;
 use crate::output::{Output, Stream};
-use crate::{cause, frozen};
+use crate::stored;
 
 /// How many of the last lines of a stream are shown, and how many earlier ones that report an error.
 const LAST_LINES: usize = 4;
@@ -40,7 +40,7 @@ pub(crate) fn error_of(ended: &Ended, machine: &Machine, launch: &Launch) -> Opt
     for (stream, name) in [(Stream::Stderr, "stderr"), (Stream::Stdout, "stdout")] {
         let recent = output.recent(stream);
         let recent: Vec<&str> = recent.iter().map(String::as_str).collect();
-        error.formerly_quoted += &secrets::current().masked(&frozen::quoted(&recent));
+        error.formerly_quoted += &secrets::current().masked(&stored::quoted(&recent));
         let (earlier, last) = recent.split_at(recent.len().saturating_sub(LAST_LINES));
         if stream == Stream::Stderr && !last.is_empty() && !matches!(ended, Ended::Returned(_)) {
             error.printed = Some(last.join("\n"));

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use futures::FutureExt;
+use sim_runtime::details::Details;
 use sim_runtime::{Handle, external};
 
 use super::status;
@@ -89,7 +90,7 @@ pub(super) async fn note_spin_after_call(thread: &Thread, took: Duration) {
 
 async fn end_run(thread: &Thread, stopped: Option<Rc<Thread>>, conduct: &str, limit: Duration) {
     let launch = &thread.process.launch;
-    let stack = stopped.as_ref().and_then(crash::stack_note);
+    let stack = stopped.as_ref().and_then(crash::stack_of);
     let position = match stack {
         Some(_) => String::new(),
         None => format!(
@@ -97,18 +98,18 @@ async fn end_run(thread: &Thread, stopped: Option<Rc<Thread>>, conduct: &str, li
             stopped.as_ref().and_then(position).as_deref().unwrap_or("its stack is not known")
         ),
     };
-    let evidence = format!(
+    let mut details = Details::new(format!(
         "a node process {conduct} for {} s of real time: {}, thread {} ({}){}\n  help: if it only needs more \
          time, set `SIM_HUNG_AFTER` or `--hung-after-s` (`campaign`, `replay`). If it waits, see \"Loops that wait\" in \
-         sim-io/docs/reference/limits.md{}",
+         sim-io/docs/reference/limits.md",
         limit.as_secs(),
         Handle::current().owner().node,
         thread.id().0,
         String::from_utf8_lossy(&thread.name.borrow().clone()),
         position.trim_end(),
-        stack.unwrap_or_default(),
-    );
-    launch.with_program(|program| program.end_run_as_hung(evidence));
+    ));
+    details.stacks.extend(stack);
+    launch.with_program(|program| program.end_run_as_hung(details));
     launch.has_ended_run.set(true);
     std::future::pending().await
 }

@@ -87,7 +87,8 @@ fn a_proposed_pattern_matches_one_cause_and_a_released_one_all() {
     assert!(is_known("no lock", "a workload failed: returned exit status it printed"));
 
     let found = exit("no lock").run_seed(1).findings;
-    let released = Failure { shape: String::new(), ..found.failures[0].clone() };
+    let mut released = found.failures[0].clone();
+    released.shape.clear();
     assert_eq!(found.of_kind(released.fingerprint()), found.first());
 }
 

@@ -14,7 +14,7 @@ const LAYERS: &[&str] = &[
     "test_environment",
     "abi",
     "cause",
-    "frozen",
+    "stored",
     "explanation",
     "tap",
     "engine",

@@ -61,14 +61,7 @@ fn nodes_that_are_left_keep_their_disks_clocks_and_operations() {
 }
 
 fn failure_at(time_ns: u64) -> Failure {
-    Failure {
-        category: Category::Invariant,
-        property: String::new(),
-        shape: String::new(),
-        evidence: String::new(),
-        time_ns,
-        record: 0,
-    }
+    Failure::new(Category::Invariant, "", "", String::new()).at(time_ns, 0)
 }
 
 #[test]

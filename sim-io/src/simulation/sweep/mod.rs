@@ -326,7 +326,7 @@ impl CoreSweep {
 
         let runs = report::Runs {
             accepted: &accepted,
-            checks: if is_fail_fast { &checks_of_made } else { observed.summary.checks() },
+            checks: if is_fail_fast { &checks_of_made } else { &observed.summary.checks },
             own: &own,
             made,
             missed: &missed,

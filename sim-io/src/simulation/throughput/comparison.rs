@@ -10,8 +10,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use futures::future::join;
+use sim_runner::hang::Slowdown;
 use sim_runtime::check::{CheckHandle, Reason, Why};
-use sim_runtime::details::{Details, Slowdown};
+use sim_runtime::details::Details;
 use sim_runtime::probe::Role;
 use sim_runtime::time::sleep;
 use sim_runtime::verdict::Category;
@@ -219,8 +220,8 @@ impl Comparison {
             return Err(Unjudged::Undecided(Reason::Inconclusive, text.into()));
         };
 
-        let mut details = Details::new(format!("{loss}, and later {} again", returned.rate()));
-        details.slowdown = Some(Slowdown { healthy, calm_ns: calm.times_ns(), slow_ns: slowest.times_ns() });
+        let slowdown = Slowdown { healthy, calm_ns: calm.times_ns(), slow_ns: slowest.times_ns() };
+        let details = Details::new(format!("{loss}, and later {} again", returned.rate())).with(slowdown);
         self.world.fail_with(
             Category::Invariant,
             THROUGHPUT,

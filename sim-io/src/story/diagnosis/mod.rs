@@ -176,7 +176,7 @@ pub struct Case<'a> {
     proof: &'a Proof,
     failure: &'a Failure,
     /// Those of its failure.
-    pub details: Details,
+    pub details: &'a Details,
     subject: Subject,
     /// How many records there were at the failure.
     pub end: u64,
@@ -202,7 +202,6 @@ impl<'a> Case<'a> {
         proof: &'a Proof,
         tape: &'a Tape,
         failure: &'a Failure,
-        details: Details,
         subject: Subject,
     ) -> Self {
         let end = proof.noticed.unwrap_or(failure.record).min(entries.len());
@@ -237,7 +236,7 @@ impl<'a> Case<'a> {
             tape,
             proof,
             failure,
-            details,
+            details: failure.details(),
             subject,
             end,
             requests: requests::behind(entries, proof, tape, subject),

@@ -11,6 +11,7 @@ use sim_runtime::verdict::Category;
 use super::{Case, Diagnosis, Label, Passage, TELLING};
 use crate::fs::FileId;
 use crate::holds::HOLD_THREADS;
+use crate::parts::Overlap;
 use crate::story::cited::{Cited, cited};
 use crate::story::entries::TimelineEntry;
 use crate::story::files::{ChangeKind, FileChange};
@@ -32,7 +33,7 @@ impl Case<'_> {
         // A run that hangs takes long, and ends by real time.
         let is_repeatable = self.failure.category != Category::Hung;
         // Such a failure is reported long after its requests, so the last holds are not theirs.
-        let is_of_requests = self.details.overlap_from_ns.is_some();
+        let is_of_requests = self.details.has::<Overlap>();
         (is_repeatable && !is_of_requests && (holds > 0 || first_call.is_some())).then_some(focus)
     }
 

@@ -37,7 +37,7 @@ pub(super) struct Suspect {
 
 pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Vec<Suspect> {
     if case.failure.category.is_about_progress() {
-        let mut hosts = named_nodes(&case.details, case.entries);
+        let mut hosts = named_nodes(case.details, case.entries);
         hosts.retain(|host| case.callers.contains(host) && *host > case.subject.last_server);
         let hosts: Vec<NodeId> = case.workers().take(MOST_HOSTS).chain(hosts.into_iter().take(1)).collect();
         hosts.iter().for_each(|host| show_last_calls(case, &requests_of(case, *host), diagnosis));

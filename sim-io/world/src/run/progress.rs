@@ -171,8 +171,7 @@ impl State {
                     let (complaint, names, from_ms) = (owed.complaint, names.join(", "), since_ns / MS);
                     let evidence =
                         format!("{complaint}: no progress since {from_ms} ms, and no fault of {names}");
-                    let mut details = Details::new(evidence);
-                    details.stall = Some(Stall { nodes: owed.nodes, since_ns });
+                    let details = Details::new(evidence).with(Stall { nodes: owed.nodes, since_ns });
                     return world.fail_with(Category::Invariant, PROGRESS, complaint, details);
                 }
                 self.open.borrow_mut().push((owed, since_ns));

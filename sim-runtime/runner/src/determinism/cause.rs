@@ -169,23 +169,19 @@ impl CauseKind {
     }
 }
 
-/// In [`Cause::what`], if [`Cause::place`] is only where the runs first differ. That type is released, and cannot gain a field.
-const NO_SOURCE: &str = "its own line is not known";
-/// The same where the source is a static. Known causes match the place, so that stays the first difference.
-const STATIC: &str = "the static is written in";
-/// The same where it is a random generator. The kind stays that of a static, which known causes match.
-const GENERATOR: &str = "a random generator has another seed in each run:";
 const NO_LINES: &str = "this executable has no debug information for the program, so it has no lines: build it with \
     `CARGO_PROFILE_DEV_DEBUG=line-tables-only`, or with `CARGO_PROFILE_RELEASE_DEBUG` for `--release`";
 
 /// The likely cause.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct Cause {
     /// What kind of cause.
     pub kind: CauseKind,
-    /// Which file or variable, if one has a name; for hash maps, where the first one is created. If `place` is only where the runs first
-    /// differ, this says so.
+    /// Which file or variable, if one has a name; for hash maps, where the first one is created.
     pub what: String,
+    /// What is known about the line that brings the nondeterminism in.
+    pub source: Source,
     /// The innermost line of the program, as `path:line`. Where none was running, the task and the line that spawned it.
     pub place: String,
     /// The line of a dependency that the program called there, if one did it.
@@ -194,17 +190,50 @@ pub struct Cause {
     pub backtrace: String,
 }
 
+/// The line that brings nondeterminism in. Known causes match the kind and the place of a [`Cause`], so those do not change when its
+/// source is found.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Source {
+    /// It is the place of the cause.
+    Place,
+    /// No backtrace has a line of the program, so the place is at most a task.
+    NoLine {
+        /// Whether the executable lacks debug information.
+        lacks_debug_info: bool,
+    },
+    /// It is not known, and the place is only where the runs first differ.
+    Unknown {
+        /// The other awaits at which the task that differs has last stopped.
+        stops: Vec<String>,
+    },
+    /// A static that survives a run. The place is only where the runs first differ.
+    Static {
+        /// The line that writes it.
+        line: String,
+    },
+    /// The same for a random generator that has another seed in each run.
+    Generator {
+        /// Which one.
+        name: String,
+        /// The first line that draws from it.
+        line: String,
+    },
+}
+
 impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.what.starts_with(GENERATOR) {
-            f.write_str(&self.what)?;
-        } else if self.what.is_empty() {
-            f.write_str(self.kind.says())?;
-        } else {
-            write!(f, "{} ({})", self.kind.says(), self.what)?;
+        let remark = self.remark();
+        match self.source {
+            Source::Generator { .. } => f.write_str(&remark)?,
+            _ if remark.is_empty() => f.write_str(self.kind.says())?,
+            _ => write!(f, "{} ({remark})", self.kind.says())?,
         }
         if !self.place.is_empty() {
-            let words = if self.is_at_first_difference() { "; the runs first differ in" } else { ", in" };
+            let words = match self.source {
+                Source::Place | Source::NoLine { .. } => ", in",
+                _ => "; the runs first differ in",
+            };
             write!(f, "{words} {}", self.place)?;
         }
         if self.dependency.is_empty() { Ok(()) } else { write!(f, ", by {}", self.dependency) }
@@ -212,6 +241,35 @@ impl fmt::Display for Cause {
 }
 
 impl Cause {
+    /// A cause of which only the kind is known.
+    pub fn new(kind: CauseKind) -> Self {
+        Self {
+            kind,
+            what: String::new(),
+            source: Source::NoLine { lacks_debug_info: false },
+            place: String::new(),
+            dependency: String::new(),
+            backtrace: String::new(),
+        }
+    }
+
+    /// The words for its name and its source. Users' known causes may quote them.
+    pub(super) fn remark(&self) -> String {
+        let of_source = match &self.source {
+            Source::Place | Source::NoLine { lacks_debug_info: false } => return self.what.clone(),
+            Source::NoLine { lacks_debug_info: true } => NO_LINES.to_owned(),
+            Source::Unknown { stops } if stops.is_empty() => "its own line is not known".to_owned(),
+            Source::Unknown { stops } => {
+                format!("its own line is not known; the task had last stopped at {}", stops.join(", "))
+            }
+            Source::Static { line } => format!("the static is written in {line}"),
+            Source::Generator { name, line } => {
+                format!("a random generator has another seed in each run: {name}, first in {line}")
+            }
+        };
+        if self.what.is_empty() { of_source } else { format!("{}; {of_source}", self.what) }
+    }
+
     /// To accept it in the function that it was found in.
     pub fn as_known(&self) -> KnownCause {
         let frames = Frames::parse(&self.backtrace);
@@ -225,24 +283,20 @@ impl Cause {
 
     /// Whether its place is the line that brings the nondeterminism in.
     pub(super) fn is_at_source(&self) -> bool {
-        !self.backtrace.is_empty() && !self.is_at_first_difference()
+        self.source == Source::Place
     }
 
-    fn is_at_first_difference(&self) -> bool {
-        self.what.contains(NO_SOURCE) || self.static_source().is_some()
+    pub(super) fn with_static_of(self, line: String) -> Self {
+        Self { source: Source::Static { line }, ..self }
     }
 
-    pub(super) fn with_static_of(self, line: &str) -> Self {
-        Self { what: format!("{STATIC} {line}"), ..self }
+    pub(super) fn with_generator(self, generator: &Generator, line: String) -> Self {
+        Self { source: Source::Generator { name: generator.to_string(), line }, ..self }
     }
 
-    pub(super) fn with_generator(self, generator: &Generator, line: &str) -> Self {
-        Self { what: format!("{GENERATOR} {generator}, first in {line}"), ..self }
-    }
-
-    /// The words about the line that writes the static, or that draws from the generator.
-    pub(super) fn static_source(&self) -> Option<&str> {
-        self.what.strip_prefix(STATIC).or_else(|| self.what.strip_prefix(GENERATOR))
+    /// Its source, if that is a static or a generator.
+    pub(super) fn static_source(&self) -> Option<&Source> {
+        matches!(self.source, Source::Static { .. } | Source::Generator { .. }).then_some(&self.source)
     }
 
     /// What a report offers to accept. The function in which the runs first differ is often innocent, and would hide other causes.
@@ -294,10 +348,9 @@ pub(super) fn explain(evidence: &Evidence<'_>) -> Cause {
     };
     let with_line = |text: &&'_ str| Some((Frames::parse(text), Frames::parse(text).program_line()?));
     let Some((frames, place)) = candidates.iter().find_map(with_line) else {
-        let lacks_lines = candidates.iter().any(|text| Frames::parse(text).lacks_lines());
-        let what = joined([what, if lacks_lines { NO_LINES.to_owned() } else { String::new() }]);
+        let lacks_debug_info = candidates.iter().any(|text| Frames::parse(text).lacks_lines());
         let place = evidence.task().unwrap_or_default();
-        return Cause { kind, what, place, dependency: String::new(), backtrace: String::new() };
+        return Cause { what, source: Source::NoLine { lacks_debug_info }, place, ..Cause::new(kind) };
     };
 
     let is_by_door = by_host_call.is_some_and(|text| Frames::parse(text) == frames);
@@ -307,13 +360,16 @@ pub(super) fn explain(evidence: &Evidence<'_>) -> Cause {
         CauseKind::Select => evidence.origins.iter().any(|origin| !origin.select.is_empty()),
         _ => is_by_door,
     };
-    let what = if is_source { what } else { joined([what, NO_SOURCE.to_owned(), evidence.stops(&place)]) };
+    let source = if is_source { Source::Place } else { Source::Unknown { stops: evidence.stops(&place) } };
     let dependency = if is_by_door { frames.dependency_line() } else { None };
-    Cause { kind, what, place, dependency: dependency.unwrap_or_default(), backtrace: frames.to_string() }
-}
-
-fn joined(parts: impl IntoIterator<Item = String>) -> String {
-    Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join("; ")
+    Cause {
+        kind,
+        what,
+        source,
+        place,
+        dependency: dependency.unwrap_or_default(),
+        backtrace: frames.to_string(),
+    }
 }
 
 impl Evidence<'_> {
@@ -356,16 +412,10 @@ impl Evidence<'_> {
         one != other && one.contains("0x") && without_addresses(one) == without_addresses(other)
     }
 
-    /// The awaits at which the task that differs has last stopped, other than `place`. Empty if there are none.
-    fn stops(&self, place: &str) -> String {
+    /// The awaits at which the task that differs has last stopped, other than `place`.
+    fn stops(&self, place: &str) -> Vec<String> {
         let of_origins = self.origins.iter().map(|origin| &origin.stops).find(|stops| !stops.is_empty());
-        let stops =
-            Vec::from_iter(of_origins.into_iter().flatten().map(String::as_str).filter(|it| *it != place));
-        if stops.is_empty() {
-            String::new()
-        } else {
-            format!("the task had last stopped at {}", stops.join(", "))
-        }
+        of_origins.into_iter().flatten().filter(|stop| *stop != place).cloned().collect()
     }
 
     /// The task that was running where the runs differ.

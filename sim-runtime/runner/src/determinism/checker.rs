@@ -350,10 +350,10 @@ impl<'a, S: Scenario<Config: PartialEq, Plan: PartialEq>> Checker<'a, S> {
             )
         };
         match statics::find(&self.seeds_of_process(timeline.seed), &ask) {
-            Some(Writer { line, generator: Some(generator), .. }) => cause.with_generator(&generator, &line),
-            Some(Writer { line, .. }) => cause.with_static_of(&line),
+            Some(Writer { line, generator: Some(generator), .. }) => cause.with_generator(&generator, line),
+            Some(Writer { line, .. }) => cause.with_static_of(line),
             None => match self.generator_of_clock(timeline) {
-                Some((generator, line)) => cause.with_generator(&generator, &line),
+                Some((generator, line)) => cause.with_generator(&generator, line),
                 None => cause,
             },
         }

@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use sim_runtime::ambient::{ANSWERS_ENTROPY, GuardSupport, HostVariation};
 use sim_runtime::counter::{FIX_ADDRESSES, RANDOM_ADDRESSES};
+use sim_runtime::details::Details;
 use sim_runtime::monitor::RunMonitor;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure, RunReport};
@@ -78,32 +79,29 @@ impl Repeater<'_> {
         }
         let how = match second.as_ref().map(|second| (second.findings.first(), second)) {
             Some((Some(other), second))
-                if second.findings.without_stacks(other) == report.findings.without_stacks(first)
-                    && second.digest() == report.digest() =>
+                if other.without_stacks() == first.without_stacks() && second.digest() == report.digest() =>
             {
                 return report;
             }
-            Some((Some(other), _)) if other.fingerprint() == first.fingerprint() => {
-                "the seed fails in the same way in a second run, but not with the same details".to_owned()
-            }
-            Some((Some(other), _)) => {
-                format!("the seed has another result in a second run: {}", in_words(other))
-            }
-            Some((None, _)) => "the seed passes in a second run".to_owned(),
-            None => "the harness panics in a second run".to_owned(),
+            Some((Some(other), _)) if other.fingerprint() == first.fingerprint() => Details::new(
+                "the seed fails in the same way in a second run, but not with the same details".to_owned(),
+            ),
+            Some((Some(other), _)) => quotation("the seed has another result in a second run", other),
+            Some((None, _)) => Details::new("the seed passes in a second run".to_owned()),
+            None => Details::new("the harness panics in a second run".to_owned()),
         };
         let diagnosis = match has_random_addresses(&report) {
             true => format!("  likely cause: this machine forbids fixed addresses\n  help: {FIX_ADDRESSES}"),
             false => self.diagnose(),
         };
-        let failure = Failure {
-            category: Category::Nondeterministic,
-            property: "runs of one seed differ".to_owned(),
-            // Different failures stay different kinds.
-            shape: format!("{:016x}", first.fingerprint()),
-            evidence: format!("the first run fails: {}\n  warning: {how}\n{diagnosis}", in_words(first),),
-            ..*first
-        };
+        let details = quotation("the first run fails", first)
+            .followed_by("\n  warning: ".to_owned())
+            .quoting(&how)
+            .followed_by(format!("\n{diagnosis}"));
+        // Different failures stay different kinds.
+        let shape = format!("{:016x}", first.fingerprint());
+        let failure = Failure::new(Category::Nondeterministic, "runs of one seed differ", &shape, details)
+            .at(first.time_ns, first.record);
         report.findings.failures.push(failure);
         report
     }
@@ -202,8 +200,9 @@ pub(crate) fn place_of_outside_kill(report: &RunReport) -> Option<usize> {
     report.findings.failures.iter().position(Failure::is_from_machine)
 }
 
-fn in_words(failure: &Failure) -> String {
-    format!("{}: {}: {}", failure.category, failure.property, failure.evidence)
+fn quotation(opening: &str, failure: &Failure) -> Details {
+    Details::new(format!("{opening}: {}: {}: ", failure.category, failure.property))
+        .quoting(failure.details())
 }
 
 fn entry(side: &Side) -> String {

@@ -172,14 +172,9 @@ impl Divergence {
     /// As a failure of the seed. The failures of both runs are in its sides.
     pub fn failure(&self) -> Failure {
         let line = self.first.differing().or(self.second.differing());
-        Failure {
-            category: Category::Nondeterministic,
-            property: format!("runs differ: {}", self.perturbation),
-            shape: self.cause.kind.name().to_owned(),
-            evidence: self.cause.to_string(),
-            time_ns: line.map_or(0, |line| line.time_ns),
-            record: self.record,
-        }
+        let property = format!("runs differ: {}", self.perturbation);
+        Failure::new(Category::Nondeterministic, &property, self.cause.kind.name(), self.cause.to_string())
+            .at(line.map_or(0, |line| line.time_ns), self.record)
     }
 }
 

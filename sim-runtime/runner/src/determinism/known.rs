@@ -64,7 +64,7 @@ impl fmt::Display for KnownCause {
 impl KnownCause {
     /// Whether `cause` is this one.
     pub(super) fn is(&self, cause: &Cause) -> bool {
-        self.kind == cause.kind && self.mentions(&cause.what, || Frames::parse(&cause.backtrace))
+        self.kind == cause.kind && self.mentions(&cause.remark(), || Frames::parse(&cause.backtrace))
     }
 
     fn mentions(&self, what: &str, frames: impl FnOnce() -> Frames) -> bool {

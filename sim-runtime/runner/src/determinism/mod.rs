@@ -52,7 +52,7 @@ use sim_runtime::verdict::{Category, NEEDS_PROCESS};
 
 use crate::scenario::Scenario;
 
-pub use cause::{Cause, CauseKind};
+pub use cause::{Cause, CauseKind, Source};
 pub use confirm::confirm;
 pub(crate) use confirm::{Repeater, agree_despite_addresses, place_of_outside_kill};
 pub use divergence::{Divergence, HostCallNote, Side};

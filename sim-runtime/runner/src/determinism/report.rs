@@ -125,6 +125,7 @@ impl fmt::Display for Checked {
 /// One source makes runs differ at many places.
 fn is_one_cause(one: &Cause, other: &Cause) -> bool {
     let has_no_source = !one.is_at_source() && !other.is_at_source();
-    let is_alike = has_no_source || one.place == other.place && one.what == other.what;
+    let is_alike =
+        has_no_source || one.place == other.place && one.what == other.what && one.source == other.source;
     one.kind == other.kind && one.static_source() == other.static_source() && is_alike
 }

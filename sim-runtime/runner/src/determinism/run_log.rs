@@ -167,7 +167,7 @@ impl RunLog {
     pub(super) fn conclude(&self, report: &RunReport) {
         self.end("verdict", report.findings.category().name().to_owned());
         for failure in &report.findings.failures {
-            self.end("failure", format!("{:?}", report.findings.without_stacks(failure)));
+            self.end("failure", format!("{:?}", failure.without_stacks()));
         }
         self.end("broken premises", format!("{:?}", report.findings.premise));
         self.end("evidence of premises", format!("{:?}", report.findings.premise_evidence));

@@ -114,8 +114,8 @@ fn collect(
                 }
                 (results[place as usize], latest) = (Some(ran), Instant::now());
             }
-            News::Hung(place, hang) if (place as usize) < results.len() => {
-                print_hang(seeds[place as usize], &hang);
+            News::Hung { number: place, evidence, .. } if (place as usize) < results.len() => {
+                print_hang(seeds[place as usize], &evidence);
                 return Err(Stopped::Hung);
             }
             News::Overdue { .. } => return Err(Stopped::Deadline),

@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 use sim_ordered::OrderedMap;
 use sim_runtime::assert::Site;
 use sim_runtime::condition::{ALL_CONDITIONS, Set};
+use sim_runtime::details::Details;
 use sim_runtime::rng::Stream;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
@@ -406,16 +407,14 @@ fn is_new_finding(ran: &Ran) -> bool {
 }
 
 fn harness_panic(text: &str) -> Failure {
-    let (property, shape) = (HARNESS_PANIC.to_owned(), String::new());
-    Failure { category: Category::Crash, property, shape, evidence: text.to_owned(), time_ns: 0, record: 0 }
+    Failure::new(Category::Crash, HARNESS_PANIC, "", text.to_owned())
 }
 
 fn unreproduced(failure: &Failure) -> Failure {
-    Failure {
-        category: Category::Nondeterministic,
-        evidence: format!("the same timeline ran otherwise the second time; the first: {}", failure.evidence),
-        ..failure.clone()
-    }
+    let sentence = "the same timeline ran otherwise the second time; the first: ".to_owned();
+    let details = Details::new(sentence).quoting(failure.details());
+    Failure::new(Category::Nondeterministic, &failure.property, &failure.shape, details)
+        .at(failure.time_ns, failure.record)
 }
 
 /// In how many runs of a million from a known state the fault plan is changed, too.

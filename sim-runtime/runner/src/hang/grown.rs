@@ -7,10 +7,10 @@ use std::cmp::Reverse;
 use std::ops::Range;
 
 use sim_ordered::{CompactSort, OrderedMap};
-use sim_runtime::details::Slowdown;
 use sim_runtime::waits::{TaskKind, TaskLog, WaitLog};
 
 use super::excerpt::{Excerpt, frames_of};
+use super::lost_work::Slowdown;
 use super::site::{Place, Resource, Site};
 use super::tasks::sites_of;
 use crate::certainty::sites::{self, Sites, Visit};

@@ -14,12 +14,26 @@ use std::cmp::Reverse;
 use std::ops::Range;
 
 use sim_ordered::{CompactSort, OrderedMap};
-use sim_runtime::details::{Slowdown, Stall};
+use sim_runtime::NodeId;
+use sim_runtime::details::{Part, Stall};
 use sim_runtime::words::{counted, millis};
 
 use super::excerpt::Excerpt;
 use super::tasks::{Task, Tasks};
 use crate::certainty::sites::{Site, Sites};
+
+/// Two periods of a run with very different throughput.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Slowdown {
+    /// The processes that no fault has struck.
+    pub healthy: Vec<NodeId>,
+    /// The period with the usual throughput.
+    pub calm_ns: Range<u64>,
+    /// The period with the least.
+    pub slow_ns: Range<u64>,
+}
+
+impl Part for Slowdown {}
 
 /// The lengths of the lists. Together with the verdict, they fit a screen of 40 lines.
 const MOST_BLOCKED: usize = 3;

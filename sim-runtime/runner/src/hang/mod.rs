@@ -48,13 +48,14 @@ use std::time::Instant;
 
 use sim_ordered::OrderedSet;
 use sim_runtime::NodeId;
-use sim_runtime::details::{Details, Slowdown, Stall};
+use sim_runtime::details::{Details, Part, Passage, Stall};
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, ENDLESS_COMMAND, ENDLESS_TEST, FAILED_TEST, Failure, RunReport};
 use sim_runtime::waits::{Bounds, Examination, Plan, TaskLog, Until, WaitLog};
 
 use self::causes::Diagnosis;
 use self::excerpt::Excerpt;
+pub use self::lost_work::Slowdown;
 use self::lost_work::StallPeriods;
 use self::search::{Deadline, Limit, Search};
 use self::site::{Place, Resource};
@@ -67,8 +68,11 @@ use crate::isolation::{Oversight, as_repeat, hung_after, isolated_under};
 const NOTHING_CAN_RUN: &str = "nothing can run again";
 const TIME_LIMIT: &str = "time limit";
 
-/// How `faultrun test` says that every thread waits without a timeout.
-const DEADLOCK_OF_TEST: &str = "does not end: nothing can wake it";
+/// Marks a stuck run in which every thread waits without a timeout, although the executor still has timers.
+#[derive(Debug)]
+pub struct Deadlock;
+
+impl Part for Deadlock {}
 
 /// How the error of tokio's `timeout` is printed.
 const ELAPSED: [&str; 2] = ["Elapsed(())", "deadline has elapsed"];
@@ -119,19 +123,21 @@ impl View {
         format!("{} the time ran out: {}", if self.is_early { "before" } else { "when" }, self.text())
     }
 
-    /// The evidence of a stuck run, with this view in place of the executor's list of tasks.
-    pub fn evidence(&self, details: &Details) -> String {
-        if details.abridged.is_none() {
-            return before_stacks(&details.to_string(), &self.text());
-        }
+    /// The `details` of a stuck run, with this view in place of the executor's list of tasks.
+    pub fn applied_to(&self, mut details: Details) -> Details {
+        let Some(stuck) = details.stuck.take() else { return details.postscript(self.text()) };
 
+        details.sentence = self.text();
         // The reason of an invariant is a limit, and advises a longer one. That is no help against a cause.
-        let of_devices = details.sentence.lines().skip(1);
-        let rest = details.why_stuck.as_deref().filter(|_| !self.has_cause).into_iter().chain(of_devices);
-        let sentence = rest.fold(self.text(), |text, line| format!("{text}\n  {}", line.trim_start()));
-        let mut details = details.clone();
-        details.sentence = sentence;
-        details.to_string()
+        if let Some(reason) = stuck.reason.filter(|_| !self.has_cause) {
+            details.sentence += &format!("\n  {reason}");
+        }
+        for passage in &mut details.sequel {
+            if let Passage::Text(of_device) = passage {
+                *of_device = Vec::from_iter(of_device.lines().map(str::trim_start)).join("\n  ");
+            }
+        }
+        details
     }
 }
 
@@ -155,7 +161,7 @@ impl Examiner<'_> {
             return has_tokio.then(View::unknown);
         };
 
-        let is_at_rest = failure.property == NOTHING_CAN_RUN || failure.evidence.contains(DEADLOCK_OF_TEST);
+        let is_at_rest = failure.property == NOTHING_CAN_RUN || failure.details().has::<Deadlock>();
         // The limit of a run doubles, or is far beyond its work.
         let rests_since_ns = if is_at_rest { u64::MAX } else { tasks.0.now_ns / 2 };
         self.view(tasks, Some(Limit { deadline: Deadline::None, rests_since_ns }))
@@ -199,12 +205,12 @@ impl Examiner<'_> {
         let Some(failure) = findings.first() else { return Vec::new() };
 
         let mut excerpt = Excerpt::new(self.node_name, &findings.hosts.runtimes);
-        if let Some(slowdown) = findings.details(failure).slowdown {
+        if let Some(slowdown) = failure.details().part::<Slowdown>() {
             let sites = self.sites(&slowdown.healthy, [slowdown.calm_ns.clone(), slowdown.slow_ns.clone()]);
-            if let Some(log) = self.log_of_slowdown(&slowdown) {
-                grown::tell(&log, &sites, &slowdown, &mut excerpt);
+            if let Some(log) = self.log_of_slowdown(slowdown) {
+                grown::tell(&log, &sites, slowdown, &mut excerpt);
             }
-            lost_work::tell_slowdown(&sites, &slowdown, &mut excerpt);
+            lost_work::tell_slowdown(&sites, slowdown, &mut excerpt);
         } else if let Some(stall) = stall {
             let periods = StallPeriods::new(stall, failure.time_ns);
             let tasks = self
@@ -223,7 +229,7 @@ impl Examiner<'_> {
             self.log(Plan { until: Until::Time(slowdown.slow_ns.end), periods, ..Plan::default() })?;
 
         // A run that takes another course may be slow at other times.
-        let is_same = report.findings.details(report.findings.first()?).slowdown.as_ref() == Some(slowdown);
+        let is_same = report.findings.first()?.details().part() == Some(slowdown);
         if is_same { Some(log) } else { None }
     }
 
@@ -257,7 +263,7 @@ impl Examiner<'_> {
     /// The view of the nodes whose work has not advanced, if that is the failure.
     pub fn of_stall(&self) -> Option<View> {
         let failure = self.report.findings.first()?;
-        let stall = self.report.findings.details(failure).stall?;
+        let stall = failure.details().part::<Stall>()?;
         let (mut tasks, is_same) = self.tasks(Until::Time(failure.time_ns))?;
         tasks.all.retain(|_, task| task.is_shown() && stall.nodes.contains(&task.log.owner.node));
         tasks.threads.retain(|(thread, _)| stall.nodes.contains(&thread.owner.node));
@@ -397,18 +403,9 @@ impl Examiner<'_> {
     pub fn amended_report(&self) -> Option<RunReport> {
         let view = self.of_stuck_run()?;
         let mut report = self.report.clone();
-        let first = self.report.findings.first()?;
-        let index = report.findings.failures.iter().position(|failure| failure == first)?;
-        report.findings.amend(index, |details| Details::new(view.evidence(&details)));
+        report.findings.first_mut()?.amend(|details| view.applied_to(details));
         Some(report)
     }
-}
-
-/// Adds the lines of `text` to `evidence`, before its stacks. Those are long, and say less.
-pub fn before_stacks(evidence: &str, text: &str) -> String {
-    let start = evidence.find(&sim_runtime::stacks::as_note("")).unwrap_or(evidence.len());
-    let (head, stacks) = evidence.split_at(start);
-    format!("{head}\n  {}{stacks}", text.replace('\n', "\n  "))
 }
 
 /// Whether its evidence has the error of tokio's `timeout`.

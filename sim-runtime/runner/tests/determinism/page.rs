@@ -14,8 +14,7 @@ fn source(name: &str) -> &'static str {
 
 /// What the report says of a cause.
 fn guess(kind: CauseKind) -> String {
-    let [what, place, dependency, backtrace] = [const { String::new() }; 4];
-    Cause { kind, what, place, dependency, backtrace }.to_string()
+    Cause::new(kind).to_string()
 }
 
 /// The page has the program, and what is said of it right after.

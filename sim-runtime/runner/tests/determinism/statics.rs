@@ -6,6 +6,7 @@ use std::sync::{LazyLock, Mutex, OnceLock};
 use std::time::Duration;
 
 use sim_runner::check_determinism;
+use sim_runner::determinism::Source;
 use sim_runtime::Handle;
 use sim_runtime::time::sleep;
 
@@ -28,8 +29,12 @@ fn place(name: &str) -> String {
 #[track_caller]
 fn assert_writer(name: &str, seeds: &[u64], program: Program) {
     let checked = check_determinism(&program, seeds.iter().copied());
-    let what = checked.divergences.last().map_or("", |divergence| &divergence.cause.what);
-    assert_eq!(what, format!("the static is written in {}", place(name)), "{checked}");
+    let source = checked.divergences.last().map(|divergence| &divergence.cause.source);
+    assert_eq!(source, Some(&Source::Static { line: place(name) }), "{checked}");
+    assert!(
+        checked.to_string().contains(&format!("(the static is written in {})", place(name))),
+        "{checked}"
+    );
     assert!(!checked.to_string().contains("to accept this cause"), "{checked}");
 }
 

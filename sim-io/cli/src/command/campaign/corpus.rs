@@ -226,8 +226,7 @@ fn overdue_run(place: u64) -> campaign::FailedRun {
 }
 
 fn undecided(property: &str, evidence: String) -> Failure {
-    let property = property.to_owned();
-    Failure { category: Category::Undecided, property, shape: String::new(), evidence, time_ns: 0, record: 0 }
+    Failure::new(Category::Undecided, property, "", evidence)
 }
 
 /// Each timeline of a corpus must pass alone, so its verdict is made to agree with the result of its replay.
@@ -238,13 +237,9 @@ fn settle_verdict(report: &mut RunReport) {
     if conclusion.ending == Ending::Passed {
         failures.clear();
     } else if failures.is_empty() {
-        failures.extend(conclusion.open_checks.iter().map(|check| Failure {
-            category: Category::Undecided,
-            property: check.name.clone(),
-            shape: String::new(),
-            evidence: why_open(check),
-            time_ns: report.virtual_ns,
-            record: report.records,
+        failures.extend(conclusion.open_checks.iter().map(|check| {
+            Failure::new(Category::Undecided, &check.name, "", why_open(check))
+                .at(report.virtual_ns, report.records)
         }));
     }
 }

@@ -12,6 +12,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use sim_io::parts::Overlap;
 use sim_runner::campaign::Found;
 use sim_runner::known::KnownFailures;
 use sim_runtime::verdict::{Failure, Findings};
@@ -58,7 +59,7 @@ impl<'a> EarlyFinds<'a> {
         let is_of_tests = matches!(self.tested, Tested::TestCommand(_));
 
         for failure in &findings.failures {
-            let is_race = findings.details(failure).overlap_from_ns.is_some();
+            let is_race = failure.details().has::<Overlap>();
             let is_independent = Some(failure) == verdict || is_of_tests || is_race;
             if is_independent && failure.category.is_failure() && !self.known.contains(failure) {
                 self.add(seed, failure, None);

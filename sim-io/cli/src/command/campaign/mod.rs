@@ -426,7 +426,8 @@ impl<'a> Campaign<'a> {
                 let name = file_name(first.fingerprint(), &self.origin.arguments, *seed);
                 // A run that has hung after its failure is not repeated either.
                 let category = if has_hung(*seed) { Category::Hung } else { first.category };
-                let ending = Failure { category, ..first.clone() };
+                let mut ending = first.clone();
+                ending.category = category;
                 let kept = finds.keep(&name, &self.simulation.timeline(*seed), &ending)?;
                 say!(out, "saved: {}", escaped(&kept.display().to_string()));
             }

@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use sim_io::parts::FirstStart;
 use sim_io::test_results::SERVER_ERROR;
 use sim_runner::campaign::Settings;
 use sim_runtime::verdict::{Findings, RunReport};
@@ -14,7 +15,7 @@ use crate::files::outcome::Stopped;
 
 /// Whether the failure that gives a run its verdict is marked as one of a first start.
 pub(super) fn is_of_first_start(findings: &Findings) -> bool {
-    findings.first().is_some_and(|failure| findings.details(failure).is_of_first_start)
+    findings.first().is_some_and(|failure| failure.details().has::<FirstStart>())
 }
 
 /// Ends the supply of seeds at the time limit or, with `--fail-fast`, at the first failure. Runs in progress are

@@ -113,7 +113,7 @@ impl NearbyArgs {
             "known": result.known,
             "inconclusive": summary.failures.iter().filter(|run| !run.first.category.is_failure()).count(),
             "interrupted": summary.interrupted,
-            "checks": summary.checks(),
+            "checks": summary.checks,
             "file": file,
         });
         if let Some(attempts) = &result.attempts {

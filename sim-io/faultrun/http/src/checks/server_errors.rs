@@ -84,11 +84,7 @@ pub fn report(context: &Context, known: &[String], world: &Handle, found: &mut F
         TestLog::of(world).needs_part(&shape(&check), &check);
 
         // Replicas have the same failure, which is added only once.
-        let place = found.failures.len();
-        found.failure(Category::Stuck, SERVER_ERROR, &shape(&check), String::new());
-        if found.failures.len() > place {
-            found.amend(place, |_| details.on(error.node));
-        }
+        found.failure_with(Category::Stuck, SERVER_ERROR, &shape(&check), details.on(error.node));
     }
 
     for name in working_operations(context.plan()) {

@@ -189,14 +189,10 @@ impl<I: Invariant> Invariant for Check<I> {
             return;
         }
         let of_set = found.failures.split_off(known);
-        let mut records = found.compared(&of_set[0]).map(|it| it.records.clone());
+        let mut records = Some(of_set[0].compared().records.clone());
         for Failure { shape, details, items } in failures {
             let found = found.because(records.take().unwrap_or_default()).with_harm(items as u64);
-            let index = found.failures.len();
-            found.violation(PROPERTY, &shape, String::new());
-            if index < found.failures.len() {
-                found.amend(index, |_| details);
-            }
+            found.failure_with(Category::Invariant, PROPERTY, &shape, details);
         }
     }
 }

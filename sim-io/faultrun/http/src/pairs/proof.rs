@@ -7,7 +7,7 @@
 use sim_io::simulation::attempts::Demand;
 use sim_runtime::words::counted;
 
-use super::frozen;
+use super::stored;
 use crate::plan::pairs::{FailedPair, Pairs};
 
 /// The factor for a confidence of 95 %.
@@ -44,7 +44,7 @@ pub(super) fn narrowed(plan: &Pairs, pair: FailedPair, shape: &str, tries: u32) 
 /// The only pair that `plan` sends, or `None` if it has all.
 pub(super) fn failed_pair(plan: &Pairs) -> Option<FailedPair> {
     let kind = plan.only.as_ref()?;
-    Some(plan.failed.clone().unwrap_or_else(|| frozen::failed_pair(kind)))
+    Some(plan.failed.clone().unwrap_or_else(|| stored::failed_pair(kind)))
 }
 
 /// Whether the attempt with this `number` checks a fix, since the failure has needed fewer.

@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use sim_io::NodeId;
+use sim_io::parts;
 use sim_runtime::details::Details;
 use sim_runtime::secrets;
 use sim_runtime::words::counted;
@@ -188,11 +189,11 @@ impl Overlap<'_> {
             counted(self.tries.into(), "attempt")
         );
 
-        let mut details = Details::new(format!("{shape}; {}", secrets::current().masked(fact)))
+        let details = Details::new(format!("{shape}; {}", secrets::current().masked(fact)))
             .on(self.server)
             .notes(before.chain(during).chain(after))
-            .advice([recipe]);
-        details.overlap_from_ns = Some(at_once[0].sent_ns);
+            .advice([recipe])
+            .with(parts::Overlap { from_ns: at_once[0].sent_ns });
         Race { shape, has_wrong_data: true, is_lasting: false, details }
     }
 }

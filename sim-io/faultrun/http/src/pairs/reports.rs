@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
+use sim_io::parts::{Overlap, SimplerParameters};
 use sim_io::test_results::TestLog;
 use sim_io::{Category, Findings};
 use sim_runtime::Handle;
@@ -69,7 +70,7 @@ pub(super) fn add(context: &Context, pair: Option<FailedPair>, race: &Race, trie
     }
 
     let opening = match context.has_holds {
-        _ if race.details.overlap_from_ns.is_none() => "no fault and no race is needed",
+        _ if !race.details.has::<Overlap>() => "no fault and no race is needed",
         false => "no fault is needed: the two requests only overlap",
         true => {
             "no fault is needed: the two requests overlap, and threads may have been held for some milliseconds"
@@ -77,16 +78,11 @@ pub(super) fn add(context: &Context, pair: Option<FailedPair>, race: &Race, trie
     };
     let mut details = race.details.clone();
     details.notes.insert(0, opening.to_owned());
-    details.simpler_parameters = pair.and_then(|pair| with_one_pair(context, pair, &race.shape, tries));
+    if let Some(simpler) = pair.and_then(|pair| with_one_pair(context, pair, &race.shape, tries)) {
+        details = details.with(simpler);
+    }
 
-    let failure = Failure {
-        category: Category::Invariant,
-        property: PROPERTY.to_owned(),
-        shape: race.shape.clone(),
-        evidence: details.to_string(),
-        time_ns: 0,
-        record: 0,
-    };
+    let failure = Failure::new(Category::Invariant, PROPERTY, &race.shape, details.clone());
     Handle::current().fail_with(failure.category, PROPERTY, &race.shape, details);
 
     if race.has_wrong_data {
@@ -102,9 +98,11 @@ pub(super) fn warn(race: &Race) {
     note(&format!("warning: {}\n{}", details.sentence, details.notes.join("\n")));
 }
 
-/// The parameters, as JSON, of a run that only looks for the failure with this `shape`.
-fn with_one_pair(context: &Context, pair: FailedPair, shape: &str, tries: u32) -> Option<String> {
-    context.parameters_with(proof::narrowed(context.pairs.as_ref()?, pair, shape, tries))
+/// The parameters of a run that only looks for the failure with this `shape`.
+fn with_one_pair(context: &Context, pair: FailedPair, shape: &str, tries: u32) -> Option<SimplerParameters> {
+    context
+        .parameters_with(proof::narrowed(context.pairs.as_ref()?, pair, shape, tries))
+        .map(SimplerParameters)
 }
 
 /// Call it when a run has ended. `exited` is the property of a server's exit.
@@ -117,11 +115,13 @@ pub fn conclude(context: &Context, exited: &str, found: &mut Findings) {
 /// An exit that has ended the run during a pair probably needs only that pair.
 fn propose_for_exit(context: &Context, exited: &str, found: &mut Findings) {
     let Some((pair, tries)) = context.shared::<CurrentPair>().0.take() else { return };
-    let Some(exit) = found.failures.iter().position(|failure| failure.property == exited) else { return };
+    let Some(exit) = found.failures.iter_mut().find(|failure| failure.property == exited) else { return };
 
     let shape = format!("{}: {exited}", pair.name);
-    found.amend(exit, |mut details| {
-        details.simpler_parameters = with_one_pair(context, pair, &shape, tries);
+    exit.amend(|mut details| {
+        if let Some(simpler) = with_one_pair(context, pair, &shape, tries) {
+            details = details.with(simpler);
+        }
         details.notes(context.shared::<Unconfirmed>().0.take())
     });
 }

@@ -64,8 +64,8 @@ impl<I: Invariant> Invariant for Check<I> {
     fn finish(&mut self, view: &View<'_>, found: &mut Findings) {
         let known = found.failures.len();
         self.history.finish(view, found);
-        for index in known..found.failures.len() {
-            let shape = &mut found.failures[index].shape;
+        for failure in &mut found.failures[known..] {
+            let shape = &mut failure.shape;
             if Anomaly::is_loss(shape) {
                 let (overdue, dead_call) =
                     self.context.state.read(|state| (state.overdue.clone(), state.dead_call.clone()));
@@ -73,7 +73,7 @@ impl<I: Invariant> Invariant for Check<I> {
                 if dead_call.is_some() {
                     *shape += dead_calls::SHAPE;
                 }
-                found.amend(index, |details| details.notes(overdue).notes(dead_call));
+                failure.amend(|details| details.notes(overdue).notes(dead_call));
             }
         }
         tally::counters(&self.context).into_iter().for_each(|(name, count)| view.count(name, count));

@@ -9,7 +9,6 @@ use sim_cli::internal::campaign::Outcome;
 use sim_cli::internal::{Error, unless_interrupted};
 use sim_diagnosis::causes::{Classification, Classifier, Sighting, TestRun};
 use sim_io::diagnoser::causes::FailureClass;
-use sim_runner::hang::before_stacks;
 use sim_runner::interruption::is_overdue;
 use sim_runner::isolation::as_repeat;
 use sim_runtime::freedom::Occurrence;
@@ -172,16 +171,16 @@ impl Case<'_> {
             return Ok(Some(()));
         }
 
-        let evidence = unless_interrupted(move || {
+        let details = unless_interrupted(move || {
             let waits = wants_waits.then(|| run.waits()).flatten();
             let decisions = if wants_decisions { run.decisions() } else { Vec::new() };
             let jobs = wants_jobs.then(|| run.late_jobs()).flatten();
             let added = Vec::from_iter(waits.into_iter().chain(decisions).chain(jobs)).join("\n");
-            (!added.is_empty()).then(|| before_stacks(&run.failure().evidence, &added))
+            (!added.is_empty()).then(|| run.failure().details().clone().postscript(added))
         })?;
-        let Some(evidence) = evidence else { return Ok(None) };
-        if let Some(evidence) = evidence {
-            self.kind.failure.evidence = evidence;
+        let Some(details) = details else { return Ok(None) };
+        if let Some(details) = details {
+            self.kind.failure.amend(|_| details);
         }
         Ok(Some(()))
     }

@@ -32,6 +32,7 @@ use sim_io::diagnoser::causes::FailureClass;
 use sim_io::{circumstances, holds};
 use sim_runner::campaign::FailedRun;
 use sim_runner::empty_budget::{self, Need};
+use sim_runner::known::Signature;
 use sim_runner::known::{self, KnownFailures};
 use sim_runtime::freedom::Occurrence;
 use sim_runtime::tokio_order;
@@ -294,7 +295,7 @@ struct Tallied {
     controls: Vec<u64>,
     /// The pattern that marks it as known.
     known: Option<String>,
-    /// The ways in which it has failed; see `Details::signature`.
+    /// The ways in which it has failed; see [`Signature`].
     signatures: BTreeSet<String>,
     /// The least ones, each with its form of the failure.
     examples: BTreeMap<Example, Failure>,
@@ -330,7 +331,7 @@ impl Tally {
         for failure in &report.findings.failures {
             let kind = self.count(failure, example);
             kind.has_tokio |= has_tokio;
-            kind.signatures.extend(report.findings.details(failure).signature);
+            kind.signatures.extend(failure.details().part().map(|Signature(line)| line.clone()));
             if is_usual && failure.category.is_failure() {
                 kind.can_happen = Some(Occurrence::AsItIs);
             }

@@ -66,11 +66,10 @@ pub(super) fn prepare(test: &Test) -> Result<(), &'static str> {
 
 /// The executor's list of the tasks of a stuck run has only the simulator's own.
 fn in_own_words(mut report: RunReport) -> RunReport {
-    if let Some(index) = report.findings.failures.iter().position(is_stuck) {
-        report.findings.amend(index, |mut details| {
-            let head = details.why_stuck.as_deref().unwrap_or("every thread waits");
-            details.sentence =
-                details.sentence.lines().skip(1).fold(head.to_owned(), |text, line| text + "\n" + line);
+    if let Some(failure) = report.findings.failures.iter_mut().find(|failure| is_stuck(failure)) {
+        failure.amend(|mut details| {
+            let reason = details.stuck.as_ref().and_then(|stuck| stuck.reason.clone());
+            details.sentence = reason.unwrap_or_else(|| "every thread waits".to_owned());
             details
         });
     }
@@ -220,9 +219,8 @@ impl Forked {
         let run =
             || (ForkedReport::of(state.core.run(&timeline, context), context), state.body.record().clone());
 
-        let lost = |category, property: &str, evidence, has_switches: bool| {
-            let (property, shape) = (property.to_owned(), String::new());
-            let failure = Failure { category, property, shape, evidence, time_ns: 0, record: 0 };
+        let lost = |category, property: &str, evidence: String, has_switches: bool| {
+            let failure = Failure::new(category, property, "", evidence);
             ForkedReport::of_lost_run(timeline.seed, failure, has_switches.then_some(NODE_OF_BODY))
                 .into_report(context)
         };

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
+use sim_io::parts;
 use sim_runtime::check::Reason;
 
 use super::claims::Claim;
@@ -472,7 +473,7 @@ impl<'a, 'b> RowContest<'a, 'b> {
     }
 
     pub(super) fn confirm(&mut self, mut race: Race) {
-        if self.trials.has_two_logins() && race.details.overlap_from_ns.is_some() {
+        if self.trials.has_two_logins() && race.details.has::<parts::Overlap>() {
             let advice = "give each request its own login, since two requests of one session may not overlap";
             race.details = race.details.advice([advice.to_owned()]);
         }

@@ -14,6 +14,7 @@ use faultrun_http::plan::Http;
 use faultrun_http::plan::learned::{Collection, Plan};
 use faultrun_http::plan::pairs::Pairs;
 use sim_io::Category;
+use sim_io::parts::SimplerParameters;
 use sim_io::runner::campaign::Summary;
 use sim_io::runner::conclusion::{Ending, Evidence, lasting_gap};
 use sim_io::test_results::SERVER_ERROR;
@@ -238,7 +239,10 @@ fn learn(cluster: &Arc<Cluster>, purpose: Purpose, plan: &Plan) -> Result<Plan, 
 }
 
 fn narrowed_pairs(RunReport { findings, .. }: &RunReport) -> impl Iterator<Item = Pairs> {
-    let proposed = findings.failures.iter().filter_map(|it| findings.details(it).simpler_parameters);
+    let proposed = findings
+        .failures
+        .iter()
+        .filter_map(|it| it.details().part().map(|SimplerParameters(json)| json.clone()));
     proposed.map(|json| serde_json::from_str(&json).unwrap())
 }
 

@@ -16,11 +16,9 @@ impl BrokenCheck {
     /// The check of a failure that the simulation with this name has recorded.
     pub fn of_released(simulation: &str, category: Category, property: &str, evidence: &str) -> Self {
         let named = |name: &str| Self { names: vec![name.to_owned()], ..Self::default() };
-        let by_property = Self {
-            property: Some((category, property.to_owned())),
-            evidence: evidence.to_owned(),
-            ..Self::default()
-        };
+        let recorded =
+            RecordedFailure { category, property: property.to_owned(), evidence: evidence.to_owned() };
+        let by_property = Self { recorded: Some(recorded), ..Self::default() };
         let sentence = evidence.lines().next().unwrap_or_default();
 
         match (simulation, property) {
@@ -79,6 +77,23 @@ impl BrokenCheck {
             }
         }
         self
+    }
+}
+
+/// A failure as its file has it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct RecordedFailure {
+    pub(super) category: Category,
+    pub(super) property: String,
+    evidence: String,
+}
+
+impl RecordedFailure {
+    /// Whether `check` is the built-in invariant of its property for the event in its evidence, as in `exclusive (locks)`.
+    pub(super) fn is_of_event(&self, check: &str) -> bool {
+        let event =
+            check.strip_prefix(&self.property).and_then(|rest| rest.strip_prefix(" (")?.strip_suffix(')'));
+        event.is_some_and(|event| self.evidence.contains(&format!("{event:?}")))
     }
 }
 

@@ -10,12 +10,11 @@ use sim_ordered::OrderedSet;
 
 use super::Secrets;
 use crate::Handle;
-use crate::verdict::{Failure, Findings};
+use crate::verdict::Failure;
 
 /// What a run has masked.
 #[derive(Clone, Default)]
 pub(crate) struct Masking {
-    /// Empty until the report is made.
     pub(crate) secrets: Secrets,
     /// Texts that were derived from masked output, each with its former form.
     derived: OrderedSet<(String, String)>,
@@ -39,23 +38,24 @@ impl Handle {
 }
 
 #[doc(hidden)]
-impl Findings {
-    /// The secrets of the run.
-    pub fn secrets(&self) -> &Secrets {
-        &self.masking.secrets
+impl Failure {
+    /// The secrets of its run.
+    pub fn secrets(&self) -> Option<&Secrets> {
+        self.masking.as_ref().map(|masking| &masking.secrets)
     }
 
-    /// The forms that `failure` may have had in earlier releases.
-    pub fn formerly_masked(&self, failure: &Failure) -> Vec<Failure> {
-        let changed = |change: &dyn Fn(&str) -> String| Failure {
-            shape: change(&failure.shape),
-            evidence: change(&failure.evidence),
-            ..failure.clone()
+    /// The forms that it may have had in earlier releases.
+    pub fn formerly_masked(&self) -> Vec<Self> {
+        let Some(Masking { secrets, derived }) = self.masking.as_deref() else { return Vec::new() };
+        let changed = |change: &dyn Fn(&str) -> String| {
+            let mut former = self.clone();
+            former.shape = change(&self.shape);
+            former.amend(|details| details.map_texts(change));
+            former
         };
 
-        let without_names = changed(&|text| self.secrets().masked(text).into_owned());
-        let with_tokens =
-            self.masking.derived.iter().map(|(now, former)| changed(&|text| text.replace(now, former)));
+        let without_names = changed(&|text| secrets.masked(text).into_owned());
+        let with_tokens = derived.iter().map(|(now, former)| changed(&|text| text.replace(now, former)));
         with_tokens.chain([without_names]).collect()
     }
 }

@@ -132,11 +132,15 @@ fn each_key(
         let verdict = check(&operations, &mut of_key)?;
         notes.append(&prefix, of_key);
         match (verdict, &worst) {
-            (Verdict::Invalid(mut anomaly), Verdict::Valid | Verdict::Undecided(_)) => {
+            (
+                Verdict::Invalid(mut anomaly),
+                Verdict::Valid | Verdict::Undecided(_) | Verdict::OverBudget(_),
+            ) => {
                 anomaly.explanation.insert_str(0, &prefix);
                 worst = Verdict::Invalid(anomaly);
             }
             (Verdict::Undecided(reason), Verdict::Valid) => worst = Verdict::Undecided(prefix + &reason),
+            (Verdict::OverBudget(reason), Verdict::Valid) => worst = Verdict::OverBudget(prefix + &reason),
             _ => {}
         }
     }

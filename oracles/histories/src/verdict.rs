@@ -13,8 +13,10 @@ pub enum Verdict {
     Valid,
     /// It does not.
     Invalid(Anomaly),
-    /// The history shows too little, or the search was too long, for this reason. It is not a pass.
+    /// The history shows too little, for this reason. It is not a pass.
     Undecided(String),
+    /// This search was too long. That is undecided too.
+    OverBudget(String),
 }
 
 /// A violation of a model.
@@ -63,27 +65,15 @@ impl Anomaly {
     }
 }
 
-/// The ends of the reasons for a search that has used up its budget. [`Verdict::Undecided`] has no room for a flag, so this file
-/// both writes and reads them.
-const SEARCH_STEPS: &str = "search steps";
-const USED_UP: &str = "has used up its budget";
-
 impl Verdict {
     /// For a search that has ended with `result` after its budget of `steps`.
     pub(crate) fn out_of_steps(result: &str, steps: u64) -> Self {
-        Self::Undecided(format!("{result} after {steps} {SEARCH_STEPS}"))
+        Self::OverBudget(format!("{result} after {steps} search steps"))
     }
 
     /// For a `search` that has another kind of budget.
     pub(crate) fn out_of_budget(search: &str) -> Self {
-        Self::Undecided(format!("{search} {USED_UP}"))
-    }
-
-    /// Whether the verdict is undecided because a search was too long.
-    #[doc(hidden)]
-    pub fn is_over_budget(&self) -> bool {
-        let Verdict::Undecided(reason) = self else { return false };
-        reason.ends_with(SEARCH_STEPS) || reason.ends_with(USED_UP)
+        Self::OverBudget(format!("{search} has used up its budget"))
     }
 
     /// The worse of this verdict and that of a further check, which an invalid history does not need.
@@ -91,7 +81,9 @@ impl Verdict {
         match self {
             Verdict::Invalid(_) => self,
             Verdict::Valid => check(),
-            Verdict::Undecided(_) => Some(check()).filter(|other| other.anomaly().is_some()).unwrap_or(self),
+            Verdict::Undecided(_) | Verdict::OverBudget(_) => {
+                Some(check()).filter(|other| other.anomaly().is_some()).unwrap_or(self)
+            }
         }
     }
 
@@ -99,7 +91,7 @@ impl Verdict {
     pub fn anomaly(&self) -> Option<&Anomaly> {
         match self {
             Verdict::Invalid(anomaly) => Some(anomaly),
-            Verdict::Valid | Verdict::Undecided(_) => None,
+            Verdict::Valid | Verdict::Undecided(_) | Verdict::OverBudget(_) => None,
         }
     }
 }
@@ -109,7 +101,7 @@ impl fmt::Display for Verdict {
         match self {
             Verdict::Valid => f.write_str("valid"),
             Verdict::Invalid(anomaly) => write!(f, "invalid ({}): {}", anomaly.name, anomaly.explanation),
-            Verdict::Undecided(reason) => write!(f, "undecided: {reason}"),
+            Verdict::Undecided(reason) | Verdict::OverBudget(reason) => write!(f, "undecided: {reason}"),
         }
     }
 }

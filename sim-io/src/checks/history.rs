@@ -280,7 +280,6 @@ impl Invariant for HistoryCheck {
                 view.count(Counter::Note(event).interned(), note.count as u64);
             }
         }
-        let is_over_budget = report.as_ref().is_ok_and(|report| report.verdict.is_over_budget());
 
         // The last read of a run that was cut short may be stale.
         let is_certain = |anomaly: &&Anomaly| view.has_finished() || !Anomaly::is_loss(&anomaly.name);
@@ -308,13 +307,16 @@ impl Invariant for HistoryCheck {
                     );
                 }
             }
-            Ok(Verdict::Undecided(reason)) if !events.iter().any(|event| event.kind == Kind::Ok) => {
+            Ok(Verdict::Undecided(reason) | Verdict::OverBudget(reason))
+                if !events.iter().any(|event| event.kind == Kind::Ok) =>
+            {
                 found.failure(Category::Idle, property, "no operation succeeded", reason);
             }
             Ok(Verdict::Undecided(reason)) => {
-                if is_over_budget {
-                    report_over_budget(view, &reason);
-                }
+                found.failure(Category::Undecided, property, "undecided", reason)
+            }
+            Ok(Verdict::OverBudget(reason)) => {
+                report_over_budget(view, &reason);
                 found.failure(Category::Undecided, property, "undecided", reason)
             }
             Err(error) => {

@@ -64,7 +64,7 @@ impl Lead {
     /// The lead of the verdict of `report`, if that proposes parameters.
     pub fn of(report: &RunReport) -> Option<Self> {
         let failure = report.findings.first()?;
-        let SimplerParameters(proposed) = failure.details().part()?;
+        let SimplerParameters(proposed) = failure.details().part::<SimplerParameters>()?;
         Some(Self { kind: failure.fingerprint(), parameters: serde_json::from_str(proposed).ok()? })
     }
 }

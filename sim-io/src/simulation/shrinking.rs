@@ -110,7 +110,7 @@ impl Scenario for Costly<'_> {
             if evidence_ns.is_empty() {
                 evidence_ns.push(failure.time_ns);
             }
-            let proposed = failure.details().part();
+            let proposed = failure.details().part::<SimplerParameters>();
             let simpler_parameters =
                 proposed.and_then(|SimplerParameters(json)| serde_json::from_str(json).ok());
 

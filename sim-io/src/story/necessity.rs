@@ -20,6 +20,8 @@ use super::removable::Removable;
 pub struct Need {
     /// The fault, with the time when it struck.
     pub fault: String,
+    /// Whether it is a condition of the whole run.
+    pub is_condition: bool,
     /// How a run without it ends, and the first difference.
     pub without: String,
 }
@@ -75,13 +77,13 @@ pub(crate) fn explain_with<T>(
         let Some((how, other)) = reruns.find(|(_, other)| !other.fails_as(failure)) else {
             // Conditions are always there; one that does not matter is not worth a word.
             let without = "without it, the run fails as well".to_owned();
-            return (!is_condition).then_some(Need { fault, without });
+            return (!is_condition).then_some(Need { fault, is_condition, without });
         };
         let difference =
             failing.and_then(|(entries, proof)| Comparison::new(entries, proof, &other.entries).difference());
         let difference =
             difference.map_or_else(String::new, |difference| format!(". First difference: {difference}"));
-        Some(Need { fault, without: format!("{how}, {}{difference}", other.end()) })
+        Some(Need { fault, is_condition, without: format!("{how}, {}{difference}", other.end()) })
     };
     removable.into_iter().filter_map(&mut need).collect()
 }

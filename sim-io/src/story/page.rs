@@ -25,7 +25,6 @@ use super::entries::{Passage, TimelineEntries, TimelineEntry};
 use super::labels::Track;
 use super::operations::TimedOperation;
 use super::proof::Proof;
-use super::removable::is_condition;
 use super::side_by_side::SideBySide;
 use super::spans::{TimelineSpan, spans};
 use super::{certainty, certainty_plot};
@@ -83,7 +82,7 @@ impl Story {
     /// The number of conditions of the whole run that the failure needs.
     #[doc(hidden)]
     pub fn needed_conditions(&self) -> usize {
-        self.proof.needs.iter().filter(|need| is_condition(&need.fault)).count()
+        self.proof.needs.iter().filter(|need| need.is_condition).count()
     }
 }
 

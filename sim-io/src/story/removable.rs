@@ -35,9 +35,6 @@ pub struct Removable<T> {
     pub without: Vec<(&'static str, T)>,
 }
 
-/// Stands before a condition, in place of a time.
-const THROUGHOUT: &str = "throughout: ";
-
 const WITHOUT_IT: &str = "without it";
 const DATA_KEPT: &str = "if no unsynced data is lost";
 const KILL_INSTEAD: &str = "with a kill instead of the power loss";
@@ -88,15 +85,10 @@ pub(crate) fn all_before<C: Clone>(
 /// A condition of the whole run.
 pub fn condition<T>(what: &str, without: T) -> Removable<T> {
     Removable {
-        fault: format!("{THROUGHOUT}{what}"),
+        fault: format!("throughout: {what}"),
         is_condition: true,
         without: vec![(WITHOUT_IT, without)],
     }
-}
-
-/// Whether [`condition`] has written `fault`. A [`Need`](super::Need) has only that text.
-pub(super) fn is_condition(fault: &str) -> bool {
-    fault.starts_with(THROUGHOUT)
 }
 
 /// `None` unless shrinking has found that the test does not rely on its scripted faults.

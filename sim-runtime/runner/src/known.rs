@@ -247,7 +247,7 @@ fn texts_of(failure: &Failure) -> Vec<String> {
 }
 
 fn signature_of(failure: &Failure) -> Option<&String> {
-    failure.details().part().filter(|_| can_be_known(failure)).map(|Signature(line)| line)
+    failure.details().part::<Signature>().filter(|_| can_be_known(failure)).map(|Signature(line)| line)
 }
 
 fn former_kinds_of(failure: &Failure) -> Vec<String> {

@@ -28,7 +28,7 @@ pub fn history(notes: &str) -> Vec<Event> {
 pub fn outcome(model: Model, events: &[Event], options: &Options) -> String {
     match check(model, events, options) {
         Ok(Verdict::Valid) => "valid".to_owned(),
-        Ok(Verdict::Undecided(_)) => "undecided".to_owned(),
+        Ok(Verdict::Undecided(_) | Verdict::OverBudget(_)) => "undecided".to_owned(),
         Ok(Verdict::Invalid(anomaly)) => {
             assert!(!anomaly.events.is_empty() && anomaly.events.iter().all(|at| *at < events.len()));
             assert!(anomaly.explanation.contains("process "), "{}", anomaly.explanation);

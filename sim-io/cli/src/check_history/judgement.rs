@@ -102,7 +102,7 @@ impl Judgement {
     fn add(&mut self, verdict: histories::Verdict, args: &CheckHistoryArgs) {
         match verdict {
             histories::Verdict::Valid => {}
-            histories::Verdict::Undecided(reason) => {
+            histories::Verdict::Undecided(reason) | histories::Verdict::OverBudget(reason) => {
                 self.status = Status::NotAPass;
                 self.explanations.push(reason);
             }

@@ -307,7 +307,7 @@ impl CoreFile {
         let loops = simulation.found_loops();
 
         let held_lines = (struck.holds.is_some() && struck.are_lines_telling).then_some(struck.lines);
-        let proposed = report.findings.first().and_then(|first| first.details().part());
+        let proposed = report.findings.first().and_then(|first| first.details().part::<SimplerParameters>());
         let search_parameters = proposed.and_then(|SimplerParameters(json)| serde_json::from_str(json).ok());
         let search_parameters =
             search_parameters.filter(|it| *it != serde_json::json!(self.config.parameters));

@@ -17,11 +17,17 @@ use crate::objects::epoll::Epoll;
 use crate::objects::socket::Socket;
 use crate::syscalls::table::{self, Kind};
 
-const PORT: &str = "port ";
 const SHOWN_LINES: usize = 8;
 const SHOWN_TARGETS: usize = 4;
 /// The most descriptors that are read from the arguments of `poll` and `select`.
 const MAX_DESCRIPTORS: usize = 1_024;
+
+/// What a call waits on, in words. Ports sort first, since a server has one port and many peers.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Target {
+    Port(String),
+    Other(String),
+}
 
 /// One line for each process of `node`.
 #[doc(hidden)]
@@ -82,18 +88,16 @@ fn of_process(process: &Process) -> Option<String> {
 
 fn of_thread(thread: &Thread) -> String {
     let Some(call) = thread.real.unfinished_call() else { return "runs without a system call".to_owned() };
-    // A server has one port and many peers.
-    let targets =
-        targets(&thread.process, &call).into_iter().map(|target| (!target.starts_with(PORT), target));
-    let targets: OrderedSet<(bool, String)> = targets.collect();
-    match first_of(targets.into_iter().map(|(_, target)| target).collect(), SHOWN_TARGETS).join(", ") {
+    let targets = OrderedSet::from_iter(targets(&thread.process, &call));
+    let names = targets.into_iter().map(|(Target::Port(name) | Target::Other(name))| name);
+    match first_of(names.collect(), SHOWN_TARGETS).join(", ") {
         targets if targets.is_empty() => call.name(),
         targets => format!("{} on {targets}", call.name()),
     }
 }
 
 /// The peers, ports and files that a call is about.
-fn targets(process: &Process, call: &SystemCall) -> Vec<String> {
+fn targets(process: &Process, call: &SystemCall) -> Vec<Target> {
     let (memory, arguments) = (process.memory, call.arguments);
     let kinds = table::row(call.number).map_or(&[][..], |row| row.arguments);
     let place = |kind| kinds.iter().position(|other| *other == kind);
@@ -101,7 +105,7 @@ fn targets(process: &Process, call: &SystemCall) -> Vec<String> {
         "connect" => {
             let address =
                 memory.bytes(arguments[1], (arguments[2] as usize).min(size_of::<libc::sockaddr_storage>()));
-            return address.ok().and_then(|address| peer(&address)).into_iter().collect();
+            return address.ok().and_then(|address| peer(&address)).map(Target::Other).into_iter().collect();
         }
         "poll" | "ppoll" => {
             let all =
@@ -117,9 +121,13 @@ fn targets(process: &Process, call: &SystemCall) -> Vec<String> {
         }
         _ => match (place(Kind::Path), place(Kind::Fd)) {
             (Some(at), _) => {
-                return memory.path(arguments[at]).iter().map(|path| path.display().to_string()).collect();
+                return memory
+                    .path(arguments[at])
+                    .iter()
+                    .map(|path| Target::Other(path.display().to_string()))
+                    .collect();
             }
-            (None, Some(0)) if arguments[0] == 0 => return vec!["standard input".to_owned()],
+            (None, Some(0)) if arguments[0] == 0 => return vec![Target::Other("standard input".to_owned())],
             (None, Some(0)) => vec![arguments[0] as c_int],
             (None, _) => Vec::new(),
         },
@@ -128,24 +136,28 @@ fn targets(process: &Process, call: &SystemCall) -> Vec<String> {
     files.flat_map(|file| targets_of_file(&file)).collect()
 }
 
-fn targets_of_file(file: &OpenFile) -> Vec<String> {
+fn targets_of_file(file: &OpenFile) -> Vec<Target> {
     match file.downcast::<Epoll>() {
         // An event loop watches pipes and counters of its own, which say nothing.
         Some(epoll) => epoll.watched_files().iter().filter_map(|file| file.downcast().map(socket)).collect(),
-        None => vec![file.downcast().map_or_else(|| file.object.name().display().to_string(), socket)],
+        None => vec![
+            file.downcast().map_or_else(|| Target::Other(file.object.name().display().to_string()), socket),
+        ],
     }
 }
 
-fn socket(socket: &Socket) -> String {
+fn socket(socket: &Socket) -> Target {
     let own = socket.local_address();
     let listening = || match internet(&own) {
         Some(address) if address.port() == 0 => None,
-        Some(address) if address.ip().is_loopback() => Some(format!("{PORT}{} of localhost", address.port())),
-        Some(address) => Some(format!("{PORT}{}", address.port())),
-        None => peer(&own),
+        Some(address) if address.ip().is_loopback() => {
+            Some(Target::Port(format!("port {} of localhost", address.port())))
+        }
+        Some(address) => Some(Target::Port(format!("port {}", address.port()))),
+        None => peer(&own).map(Target::Other),
     };
     let connected = socket.peer_address().ok().and_then(|address| peer(&address));
-    connected.or_else(listening).unwrap_or_else(|| "a socket".to_owned())
+    connected.map(Target::Other).or_else(listening).unwrap_or_else(|| Target::Other("a socket".to_owned()))
 }
 
 /// A host with its port, or the path of a Unix socket.

@@ -32,8 +32,7 @@ use sim_io::diagnoser::causes::FailureClass;
 use sim_io::{circumstances, holds};
 use sim_runner::campaign::FailedRun;
 use sim_runner::empty_budget::{self, Need};
-use sim_runner::known::Signature;
-use sim_runner::known::{self, KnownFailures};
+use sim_runner::known::{self, KnownFailures, Signature};
 use sim_runtime::freedom::Occurrence;
 use sim_runtime::tokio_order;
 use sim_runtime::verdict::{Category, FAILED_TEST, Failure, RunReport};
@@ -331,7 +330,7 @@ impl Tally {
         for failure in &report.findings.failures {
             let kind = self.count(failure, example);
             kind.has_tokio |= has_tokio;
-            kind.signatures.extend(failure.details().part().map(|Signature(line)| line.clone()));
+            kind.signatures.extend(failure.details().part::<Signature>().map(|Signature(line)| line.clone()));
             if is_usual && failure.category.is_failure() {
                 kind.can_happen = Some(Occurrence::AsItIs);
             }

@@ -239,10 +239,9 @@ fn learn(cluster: &Arc<Cluster>, purpose: Purpose, plan: &Plan) -> Result<Plan, 
 }
 
 fn narrowed_pairs(RunReport { findings, .. }: &RunReport) -> impl Iterator<Item = Pairs> {
-    let proposed = findings
-        .failures
-        .iter()
-        .filter_map(|it| it.details().part().map(|SimplerParameters(json)| json.clone()));
+    let proposed = findings.failures.iter().filter_map(|it| {
+        it.details().part::<SimplerParameters>().map(|SimplerParameters(json)| json.clone())
+    });
     proposed.map(|json| serde_json::from_str(&json).unwrap())
 }
 

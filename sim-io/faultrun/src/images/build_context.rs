@@ -24,7 +24,8 @@ struct Rule {
 
 impl BuildContext {
     pub(super) fn of(build: &Build) -> Self {
-        let read = |file: &Path| file.is_file().then(|| sim_cli::files::read_text(file).ok()).flatten();
+        let read =
+            |file: &Path| file.is_file().then(|| sim_cli::internal::files::read_text(file).ok()).flatten();
         let dockerfile = build.dockerfile_inline.clone().or_else(|| read(&build.dockerfile));
         let own_rules = read(format!("{}.dockerignore", build.dockerfile.display()).as_ref());
         let rules = own_rules.or_else(|| read(&build.context.join(".dockerignore")));

@@ -49,7 +49,7 @@ fn read(folder: &Path, file: &Path) -> Option<ProjectDocument> {
     if file.metadata().ok()?.len() > MAX_BYTES as u64 {
         return None;
     }
-    let text = sim_cli::files::read_text(file).ok().filter(|text| resembles_document(text))?;
+    let text = sim_cli::internal::files::read_text(file).ok().filter(|text| resembles_document(text))?;
 
     Some(ProjectDocument { name: file.strip_prefix(folder).ok()?.to_str()?.to_owned(), text })
 }

@@ -21,12 +21,12 @@ use crate::files::files_read::{Tracer, Watch};
 use crate::files::input::read_text;
 use crate::files::inputs::{Digests, Inputs};
 use crate::files::processor::Processor;
+use crate::files::stored;
 use crate::files::timeline::{CoreFile, Origin, arguments_of};
 use crate::forecast::Forecast;
 use crate::out::{escaped, print_error};
 use crate::seed_or_file::SeedOrFile;
 use crate::status::{Error, Unreadable};
-use crate::stored;
 
 /// A [`Program`](crate::Program) of any type.
 pub trait AnyProgram {

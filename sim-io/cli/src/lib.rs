@@ -51,7 +51,6 @@
 //! | `signals`, `background` | ending a command early |
 //! | `reading` | whether a timeline is only read, or also run |
 //! | `watch` | the state of the nodes of a slow or interrupted run |
-//! | `stored` | the flags that only stored files still have |
 //! | `files` | writing results; the formats of timelines, corpora and results |
 //! | `shortcut` | how a program shrinks some failures without a search |
 //! | `conventions` | how a program marks failures, and changes the flags of a timeline |
@@ -79,7 +78,6 @@ mod signals;
 mod background;
 mod reading;
 mod watch;
-mod stored;
 mod files;
 mod shortcut;
 mod conventions;

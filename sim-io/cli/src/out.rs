@@ -47,12 +47,12 @@ impl Out {
     }
 
     /// The width of the terminal; `None` for files and pipes.
-    pub fn columns(&self) -> Option<usize> {
+    pub(crate) fn columns(&self) -> Option<usize> {
         self.columns
     }
 
     /// How a story is drawn here: in colour on a terminal, unless `NO_COLOR` is set (<https://no-color.org>).
-    pub fn style(&self) -> Style {
+    pub(crate) fn style(&self) -> Style {
         let wanted = std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty());
         Style { colour: self.columns.is_some() && wanted, width: self.columns.unwrap_or(WIDTH) }
     }

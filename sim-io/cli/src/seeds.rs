@@ -37,7 +37,7 @@ impl Seeds {
     }
 
     /// `seed 1`, or `seeds 1 to 2000`.
-    pub fn in_words(&self) -> String {
+    pub(crate) fn in_words(&self) -> String {
         let (first, last) = (self.0.start, self.0.end - 1);
         if first == last { format!("seed {first}") } else { format!("seeds {first} to {last}") }
     }

@@ -31,7 +31,7 @@ pub struct CheckHistoryArgs {
     /// strong-session-snapshot-isolation, strong-snapshot-isolation, strong-session-serializable or strict-serializable
     /// [default: strict-serializable]
     #[arg(long, value_name = "LEVEL", aliases = ["consistency-models", "level", "isolation"], help_heading = MODEL)]
-    pub consistency_model: Option<Level>,
+    pub(crate) consistency_model: Option<Level>,
     /// File format: jsonl (or json), edn or log [default: derived from the first line]
     #[arg(long, value_parser = format, help_heading = INPUT)]
     pub format: Option<Format>,
@@ -41,35 +41,35 @@ pub struct CheckHistoryArgs {
     /// Meaning of a failed compare-and-swap: did-not-happen (as in Jepsen), or found-another if it has seen a different value
     /// (as in Porcupine's etcd model) [default: found-another for logs, else did-not-happen]
     #[arg(long, value_parser = failed_cas, help_heading = MODEL)]
-    pub failed_cas: Option<FailedCas>,
+    pub(crate) failed_cas: Option<FailedCas>,
     /// Initial value of a register, a counter or each account: a number or `nothing` [default: nothing; for EDN, 0 is tried,
     /// too, as in Knossos; for rw-register, a value that no transaction wrote]
     #[arg(long, allow_hyphen_values = true, value_parser = initial, help_heading = MODEL)]
-    pub initial: Option<Initial>,
+    pub(crate) initial: Option<Initial>,
     /// For set-full and counter: require one order of all operations that respects real time.
     #[arg(long, help_heading = MODEL)]
-    pub linearizable: bool,
+    pub(crate) linearizable: bool,
     /// For total-queue and jobs: report values that are delivered twice, and jobs that run twice.
     #[arg(long, help_heading = MODEL)]
-    pub exactly_once: bool,
+    pub(crate) exactly_once: bool,
     /// For bank: the number of accounts, which are numbered from 0 [default: any accounts]
     #[arg(long, value_name = "COUNT", help_heading = MODEL)]
-    pub accounts: Option<u64>,
+    pub(crate) accounts: Option<u64>,
     /// For bank: the sum of all balances [default: the sum that most reads have]
     #[arg(long, value_name = "SUM", allow_negative_numbers = true, help_heading = MODEL)]
-    pub total_amount: Option<i64>,
+    pub(crate) total_amount: Option<i64>,
     /// For bank: do not report negative balances.
     #[arg(long, help_heading = MODEL)]
-    pub allow_negative_balances: bool,
+    pub(crate) allow_negative_balances: bool,
     /// Check every key for linearizability, also after a violation has been found.
     #[arg(long)]
-    pub all_keys: bool,
+    pub(crate) all_keys: bool,
     /// Maximum number of search steps for each file, or for each 10,000 transactions; what needs more is undecided.
     #[arg(long, value_name = "NODES", default_value_t = BUDGET)]
     pub budget: u64,
     /// Maximum size of a history in MiB, also after decompression.
     #[arg(long, value_name = "MIB", default_value_t = MAX_SIZE_MIB, value_parser = clap::value_parser!(u32).range(1..), help_heading = INPUT)]
-    pub max_size: u32,
+    pub(crate) max_size: u32,
     /// Draw the history as an HTML page; of several files, the first one that is not linearizable. `-` is standard output.
     #[arg(long, value_name = "FILE", help_heading = heading::OUTPUT)]
     pub html: Option<PathBuf>,

@@ -18,17 +18,17 @@ const CONDITIONS: usize = 5;
 
 pub struct Judgement {
     pub model: Model,
-    pub level: Option<Level>,
+    pub(crate) level: Option<Level>,
     pub status: Status,
     pub operations: usize,
     /// The verdict on each key, for linearizability.
     pub keys: Vec<(String, &'static str)>,
     /// The names of the anomalies.
-    pub anomalies: Vec<String>,
+    pub(crate) anomalies: Vec<String>,
     pub explanations: Vec<String>,
     /// Assumptions, and what was left out.
     pub notes: Vec<String>,
-    pub drawing: Option<Drawing>,
+    pub(crate) drawing: Option<Drawing>,
 }
 
 /// A history of a model of linearizability, with the verdicts on its keys.
@@ -84,7 +84,7 @@ impl Judgement {
         Ok(judgement)
     }
 
-    pub fn noting(mut self, note: &str) -> Self {
+    pub(crate) fn noting(mut self, note: &str) -> Self {
         self.notes.insert(0, note.to_owned());
         self
     }

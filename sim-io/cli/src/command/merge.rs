@@ -37,7 +37,7 @@ pub struct MergeArgs {
     is_idle_given: IsIdleGiven,
     /// Accepted share of runs in which no message reaches a server, such as 5%, or a number per million; with more, the exit status is 3.
     #[arg(long, value_name = "SHARE", value_parser = per_million, default_value_t = IDLE_ALLOWED)]
-    pub idle_allowed: u32,
+    pub(crate) idle_allowed: u32,
     /// Add the timelines in the given folders to this one, without duplicates; it is created if it does not exist.
     #[arg(long, value_name = "FOLDER", help_heading = heading::OUTPUT)]
     corpus: Option<PathBuf>,

@@ -6,10 +6,10 @@ use super::input::read_text;
 use super::kind::{CAMPAIGN, other_kind};
 use super::outcome::{Outcome, digest};
 use super::parts::{Builds, Part};
+use super::stored;
 use crate::numbers::{counted, grouped};
 use crate::shard::{Scheduler, Shard};
 use crate::status::Error;
-use crate::stored;
 
 /// Makes a result of `raft-sim engine` one of `faultrun engine`.
 fn migrate_flags(outcome: &mut Outcome) {

@@ -56,11 +56,11 @@ pub struct CorpusOutcome {
     /// Files whose run was not a pass, by name.
     pub failures: Vec<FailedFile>,
     /// Files whose failure a search with the same simulator no longer finds, by name.
-    pub fixed: Vec<PathBuf>,
+    pub(crate) fixed: Vec<PathBuf>,
     /// Files that failed with another version of the simulator and do not fail now, by name.
-    pub not_reproduced: Vec<PathBuf>,
+    pub(crate) not_reproduced: Vec<PathBuf>,
     /// Files that could not be run, by name.
-    pub unreadable: Vec<UnreadableFile>,
+    pub(crate) unreadable: Vec<UnreadableFile>,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks for it")]

@@ -97,7 +97,7 @@ impl Found {
         let failed =
             &campaign.failures[campaign.failures.binary_search_by_key(&seed, |run| run.seed).ok()?];
         let fingerprint = u64::from_str_radix(&failed.fingerprint, 16).ok()?;
-        let is_ours = crate::stored::flags_of_result(&campaign.simulation, arguments).join(" ")
+        let is_ours = super::stored::flags_of_result(&campaign.simulation, arguments).join(" ")
             == campaign.flags
             && file_name(fingerprint, arguments, seed) == format!("{kind}-{seed}.json")
             && rest.iter().all(|part| *part == "shrunk" || part.parse::<u64>().is_ok());

@@ -39,7 +39,7 @@ pub struct Failed {
     pub(crate) note_starts: NoteStarts,
     /// The other failures of the run, a line each.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub also: Vec<String>,
+    pub(crate) also: Vec<String>,
     /// The command that reproduces it.
     pub reproduce: String,
     /// The pattern that marks the failure as known.

@@ -66,7 +66,7 @@ impl Milestones {
 
     /// Where this run and `other` part ways: after the first time in milliseconds, and not after the second where that is
     /// known. `None` when no milestone differs.
-    pub fn first_difference(&self, other: &Self) -> Option<(u64, u64)> {
+    pub(crate) fn first_difference(&self, other: &Self) -> Option<(u64, u64)> {
         let (mut ours, mut theirs) = (self.clone(), other.clone());
         while ours.slot_ms < theirs.slot_ms {
             ours.coarsen();

@@ -65,7 +65,7 @@ pub enum Stopped {
 #[serde(deny_unknown_fields)]
 pub struct Distribution {
     /// The minimum.
-    pub fewest: u64,
+    pub(crate) fewest: u64,
     /// The median; the upper of two middle values.
     pub median: u64,
     /// Runs by value.
@@ -138,20 +138,20 @@ pub struct Outcome {
     /// Real time.
     pub wall_ms: u64,
     /// Runs per second of real time.
-    pub seeds_per_second: u64,
+    pub(crate) seeds_per_second: u64,
     /// The digest of each run, in campaigns of moderate size.
-    pub run_digests: BTreeMap<u64, String>,
+    pub(crate) run_digests: BTreeMap<u64, String>,
     /// Why the campaign ended early.
     pub stopped: Option<Stopped>,
     /// Whether a signal ended it.
     pub interrupted: bool,
     /// Runs by verdict; all verdicts are listed.
-    pub verdicts: BTreeMap<Category, u64>,
+    pub(crate) verdicts: BTreeMap<Category, u64>,
     /// Event counts.
     pub coverage: Coverage,
     /// System calls that failed because they are not simulated: how often, by name.
     #[serde(default)]
-    pub refused_calls: BTreeMap<String, u64>,
+    pub(crate) refused_calls: BTreeMap<String, u64>,
     /// The checks of the runs. Releases up to 29202fd did not write them.
     #[serde(default, skip_serializing_if = "CheckTable::is_empty")]
     pub checks: CheckTable,
@@ -174,29 +174,29 @@ pub struct Outcome {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) not_a_pass: Vec<String>,
     /// Distributions of some counters over the runs.
-    pub distributions: BTreeMap<String, Distribution>,
+    pub(crate) distributions: BTreeMap<String, Distribution>,
     /// Enabled events that never happened.
-    pub unreached: Vec<String>,
+    pub(crate) unreached: Vec<String>,
     /// Assertions that were never reached or never true.
     #[serde(default)]
-    pub assertions_unreached: BTreeSet<String>,
+    pub(crate) assertions_unreached: BTreeSet<String>,
     /// How often each `assert_sometimes!` was true.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) assertions_true: BTreeMap<String, u64>,
     /// Assertions with more values than are counted separately.
     #[serde(default)]
-    pub assertion_limits: BTreeSet<String>,
+    pub(crate) assertion_limits: BTreeSet<String>,
     /// Events and records that an invariant looks for and that never occurred, in words.
     #[serde(default)]
-    pub events_missing: BTreeSet<String>,
+    pub(crate) events_missing: BTreeSet<String>,
     /// Broken premises: in how many runs.
     pub premise: BTreeMap<String, u64>,
     /// Trace records.
-    pub records: u64,
+    pub(crate) records: u64,
     /// Executor steps.
     pub steps: u64,
     /// Virtual time.
-    pub virtual_ns: u64,
+    pub(crate) virtual_ns: u64,
     /// Runs that were not a pass, by seed.
     pub failures: Vec<Failed>,
     /// For a repeated command, whose runs can have several failures.

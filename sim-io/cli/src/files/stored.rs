@@ -2,7 +2,11 @@
 //!
 //! Invariant: the texts here are those of releases, and never change.
 
+mod flags;
+
 use serde::{Deserialize, Serialize};
+
+pub(crate) use flags::{ENGINE, flags_of_result, flags_of_timeline, replay_with_faultrun};
 
 /// The beginning of a file of `--junit`. Other programs write that format, too.
 pub(crate) const JUNIT_HEAD: &str =

@@ -18,12 +18,12 @@ use super::input::read_text;
 use super::inputs::Inputs;
 use super::kind::{SWEEP, kind_of};
 use super::parts::{Builds, Part};
+use super::stored;
 use crate::numbers::{counted, grouped};
 use crate::out::{Out, escaped, escaped_lines};
 use crate::say;
 use crate::shard::{Scheduler, Shard};
 use crate::status::{Error, Status};
-use crate::stored;
 
 /// More strikes than any sweep has, and few enough that their sums cannot overflow.
 const MOST_STRIKES: u64 = u32::MAX as u64;

@@ -131,7 +131,7 @@ pub struct Expected {
     #[serde(with = "hex")]
     pub draws: u64,
     /// Digests of the behaviour up to some moments.
-    pub milestones: Milestones,
+    pub(crate) milestones: Milestones,
 }
 
 impl Expected {
@@ -361,7 +361,7 @@ pub(crate) fn arguments_of(file: &Path) -> Vec<String> {
     }
     let Any { simulation, arguments } =
         serde_json::from_str(&read_text(file).unwrap_or_default()).unwrap_or_default();
-    crate::stored::flags_of_timeline(&simulation, &arguments)
+    super::stored::flags_of_timeline(&simulation, &arguments)
 }
 
 /// Digests as text: JSON numbers of 64 bits do not survive every tool.

@@ -1,6 +1,4 @@
 //! Reads the flags and commands that releases have stored, and that no executable accepts any more.
-//!
-//! Not here: the formats of the files that contain them (`files`).
 
 /// The name of the simulation of a storage engine. Up to release 3337ca0a, `raft-sim` had it too.
 pub(crate) const ENGINE: &str = "engine";

@@ -52,5 +52,5 @@ pub(crate) struct Measurement {
     pub properties: Properties,
     pub budget: u64,
     pub repeat: u64,
-    pub until_expected: bool,
+    pub(crate) until_expected: bool,
 }

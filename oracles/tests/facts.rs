@@ -6,9 +6,9 @@ use oracles::RaftOracles;
 use oracles::facts::{self, Role};
 use sim_io::nemesis::faults::Kill;
 use sim_io::nemesis::{PlannedFault, Target, When};
-use sim_io::runner::conclusion::{Ending, Evidence};
 use sim_io::time::sleep;
 use sim_io::{Category, Node, NodeId, Scenario, Simulation, fs};
+use sim_runner::conclusion::{Ending, Evidence};
 use sim_runtime::Handle;
 use sim_runtime::verdict::RunReport;
 

@@ -15,6 +15,7 @@ use sim_runner::shrink::{Settings, Shrunk, Watch};
 use sim_runtime::Handle;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::RunReport;
+use sim_world::thread_log::Focus;
 
 use crate::plan::Plan;
 use crate::simulation::{Core, CoreConfig, CoreRun, CoreTimeline};
@@ -25,7 +26,6 @@ pub use crate::story::files::FileChange;
 pub use crate::story::gist::{Decoded, Gist, GistPart, PartKind, SEPARATOR, Transaction};
 pub use crate::story::side_by_side::{Row, SideBySide};
 pub use crate::story::traffic::Message;
-use crate::thread_log::Focus;
 
 /// Reads the messages that begin within these bytes of one direction of a connection. `None` if none begins there.
 pub type StreamDecoder = Box<dyn Fn(Range<usize>) -> Option<Decoded>>;

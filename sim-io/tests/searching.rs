@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use sim_io::nemesis::faults::{FaultKind, Kill};
-use sim_io::nemesis::{Entry, Plan, PlanConfig, PlanEdit, PlannedFault, Target, When};
+use sim_io::nemesis::{Entry, Plan, PlanConfig, PlannedFault, Target, When};
 use sim_io::net::{UdpSocket, addr_of};
 use sim_io::simulation::{Node, Simulation};
 use sim_runner::explore::{Exploration, Settings};
@@ -14,6 +14,7 @@ use sim_runner::scenario::Scenario;
 use sim_runtime::rng::Stream;
 use sim_runtime::time::timeout;
 use sim_runtime::{NodeId, assert_always_less_than, assert_reachable};
+use sim_world::nemesis::PlanEdit;
 
 const SERVER: SocketAddr = addr_of(NodeId(1), 7_000);
 

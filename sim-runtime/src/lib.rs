@@ -120,6 +120,7 @@
 // | An invariant looks at records | `World::observe` in `invariant.rs` |
 
 mod options;
+#[doc(hidden)]
 pub mod observer;
 pub mod world;
 mod handle;
@@ -141,6 +142,7 @@ mod reporting_waker;
 mod cancel;
 #[doc(hidden)]
 pub mod decision;
+#[doc(hidden)]
 pub mod timer;
 pub mod time;
 mod blocking;
@@ -150,12 +152,14 @@ mod continuation;
 pub mod node;
 mod lifecycle;
 mod teardown;
+#[doc(hidden)]
 pub mod device;
 pub mod ambient;
 pub mod sync;
 mod record;
 pub mod trace;
 pub mod event;
+#[doc(hidden)]
 pub mod export;
 #[doc(hidden)]
 pub mod query;
@@ -171,6 +175,7 @@ mod activity;
 pub mod assert;
 mod hooks;
 pub mod invariant;
+#[doc(hidden)]
 pub mod subscriptions;
 pub mod verdict;
 #[doc(hidden)]
@@ -192,6 +197,7 @@ mod unwinding;
 mod wait_reasons;
 #[doc(hidden)]
 pub mod waits;
+#[doc(hidden)]
 pub mod monitor;
 #[doc(hidden)]
 pub mod status;
@@ -205,7 +211,9 @@ pub mod shell;
 #[doc(hidden)]
 pub mod cargo;
 mod process_exit;
+#[doc(hidden)]
 pub mod frames;
+#[doc(hidden)]
 pub mod words;
 #[doc(hidden)]
 pub mod marks;

@@ -7,7 +7,6 @@
 //! Not here: what a watchdog does then (campaigns and isolated runs, in crate `sim-runner`).
 
 use std::backtrace::Backtrace;
-use std::cell::Cell;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
@@ -127,28 +126,13 @@ impl Core {
     }
 }
 
-/// Says what the calling thread waits for, if it waits.
-pub type DescribeWait = fn() -> Option<String>;
-
-thread_local! {
-    static DESCRIBE_WAIT: Cell<Option<DescribeWait>> = const { Cell::new(None) };
-}
-
-/// Has `describe` say what this thread waits for, should its run hang. It is called in a signal handler.
-pub fn describe_wait_with(describe: DescribeWait) {
-    DESCRIBE_WAIT.set(Some(describe));
-}
-
-/// The task that this thread polls, and the frames of its code or what it waits for.
+/// The task that this thread polls, and the frames of its code.
 fn describe_this_thread() -> String {
     let task = context::try_current().and_then(|world| {
         let id = world.core.current.get().task?;
         world.core.executor.try_borrow().is_ok().then(|| describe(&world.core, id))
     });
     let task = task.map(|task| format!(": {task}")).unwrap_or_default();
-    if let Some(wait) = DESCRIBE_WAIT.get().and_then(|describe| describe()) {
-        return format!("{task}\n{wait}");
-    }
 
     let text =
         format!("{task}\n{}", Frames::parse(&Backtrace::force_capture().to_string()).within_tokio_task());

@@ -64,7 +64,7 @@ pub struct Opened {
     /// On which node.
     pub node: NodeId,
     /// When, in global virtual time.
-    pub opened_ns: u64,
+    pub(crate) opened_ns: u64,
     /// How long it is going to be open, where that is known.
     pub expected_ns: Option<u64>,
 }

@@ -17,7 +17,7 @@ use crate::Handle;
 use crate::verdict::RunReport;
 
 /// The property of the failure that ends a run which has found a loop.
-pub const FOUND: &str = "a thread waits in a loop";
+pub(crate) const FOUND: &str = "a thread waits in a loop";
 
 /// A place that each round of a loop passes.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -30,7 +30,7 @@ use sim_runtime::{Handle, NodeId};
 use super::parameters::{Node, Parameters, RaftTimeline};
 use super::pursuit::Pursuit;
 
-/// [`Parameters`] is released and cannot gain a field, so a timeline has this as a fault at its start.
+/// A fault at the start of the run. As a field of [`Parameters`] it would leave no records, which changes the digest of every patient seed.
 const PATIENT_CLIENTS: FaultName = FaultName::new("patient clients");
 
 /// An operation, by session and sequence number.

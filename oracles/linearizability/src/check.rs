@@ -179,7 +179,7 @@ fn named<K: Clone, V>(by_key: OrderedMap<&K, V>) -> Vec<(K, V)> {
 
 /// A legal order of the operations at `key` before event `end`. Operations that had not returned count as unknown. `None` if
 /// there is no order or the budget is too small.
-pub fn order_before<K, S>(
+pub(crate) fn order_before<K, S>(
     spec: &S,
     history: &History<K, S::Input, S::Output>,
     key: &K,

@@ -64,7 +64,7 @@ pub mod check;
 #[doc(hidden)]
 pub mod brute;
 
-pub use check::{Options, check, check_keys, check_until_violation, order_before};
+pub use check::{Options, check, check_keys, check_until_violation};
 pub use explain::{Conditions, conditions};
 pub use history::{History, Moment, OpId, Operation, Outcome};
 pub use spec::Spec;

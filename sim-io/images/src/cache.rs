@@ -193,7 +193,7 @@ impl Cache {
     }
 
     /// Removes a name. Its image stays until the cache is pruned.
-    pub fn untag(&self, name: &ImageName) -> Result<(), Error> {
+    pub(crate) fn untag(&self, name: &ImageName) -> Result<(), Error> {
         let path = self.name_path(name);
         fs::remove_file(&path).map_err(|error| Error::file(&path, error))
     }

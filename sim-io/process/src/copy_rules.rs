@@ -4,8 +4,8 @@ use std::ops::Bound;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use sim_io::fs::inodes::SharedBytes;
 use sim_ordered::OrderedMap;
+use sim_world::fs::inodes::SharedBytes;
 
 /// Turns the real time at which the file at a path was modified into the one that a node sees. Both count from 1970.
 pub type TimeOf = Box<dyn Fn(&Path, Duration) -> Duration + Send + Sync>;

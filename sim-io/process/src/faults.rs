@@ -3,9 +3,9 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use sim_io::holds::{HOLD_THREADS, LONGEST_US};
 use sim_io::{ActiveFault, CustomFault, FaultName};
 use sim_runtime::{Handle, NodeId, Owner};
+use sim_world::holds::{HOLD_THREADS, LONGEST_US};
 
 use crate::abi::{SigInfo, Signal};
 use crate::machine::{Machine, Process};

@@ -155,7 +155,7 @@ pub use other_systems::*;
 /// # use sim_io::nemesis::{Aim, PlanConfig};
 /// let faults = PlanConfig { aims: vec![Aim::Point(sim_process::METADATA_CHANGED)], ..PlanConfig::all() };
 /// ```
-pub const METADATA_CHANGED: Moment = sim_io::nemesis::METADATA_CHANGED;
+pub const METADATA_CHANGED: Moment = sim_world::nemesis::METADATA_CHANGED;
 
 /// The working folder of a process, on the disk of its node.
 pub const HOME: &str = "/home/user";

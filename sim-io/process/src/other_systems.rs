@@ -34,7 +34,7 @@ pub fn kill_process<P>() -> sim_io::CustomFault<P> {
 
 /// On Linux with glibc: a fault that holds threads of a node. Here it finds none.
 pub fn hold_threads<P>() -> sim_io::CustomFault<P> {
-    sim_io::CustomFault::new(sim_io::holds::HOLD_THREADS).only_on(|_, _| false)
+    sim_io::CustomFault::new(sim_world::holds::HOLD_THREADS).only_on(|_, _| false)
 }
 
 /// The main future of a node that is a process of its own, on Linux.
@@ -125,7 +125,7 @@ impl Process {
     /// Has no effect.
     #[doc(hidden)]
     #[must_use]
-    pub fn initial_disk(self, _disk: sim_io::fs::InitialDisk) -> Self {
+    pub fn initial_disk(self, _disk: sim_world::fs::InitialDisk) -> Self {
         self
     }
 
@@ -336,7 +336,7 @@ impl Process {
     /// On Linux with glibc: starts a volume with the files of another run.
     #[doc(hidden)]
     #[must_use]
-    pub fn initial_volume(self, _name: impl Into<String>, _disk: sim_io::fs::InitialDisk) -> Self {
+    pub fn initial_volume(self, _name: impl Into<String>, _disk: sim_world::fs::InitialDisk) -> Self {
         self
     }
 }

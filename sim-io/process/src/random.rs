@@ -1,9 +1,9 @@
 //! The random bytes that programs get from the system, if the timeline chooses them.
 
 use rand_core::Rng;
-use sim_io::circumstances::Current;
 use sim_runtime::Handle;
 use sim_runtime::rng::{Stream, hash_name, mix};
+use sim_world::circumstances::Current;
 
 /// Fills `bytes` for a request to `source`. Without that part in the timeline, `of_seed` does.
 ///

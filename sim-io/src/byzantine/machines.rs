@@ -6,10 +6,10 @@ use std::cell::RefCell;
 
 use sim_ordered::OrderedMap;
 use sim_runtime::{Handle, NodeId};
-
 use sim_world::byzantine::{Action, Adversary, Behaviour, Group, nodes};
+use sim_world::fs::Backup;
 
-use crate::fs::{Backup, Disks};
+use crate::fs::Disks;
 use crate::nemesis::ActiveFault;
 use crate::net::Net;
 use crate::simulation::{CoreRun, add_twin};

@@ -26,10 +26,8 @@
 //! ```
 
 /// Models, options and file formats for [`history()`].
-pub use histories;
-/// Specifications of objects for [`Linearizable`], such as a key-value store.
-pub use linearizability;
-
+pub mod histories;
+pub mod linearizability;
 mod events;
 mod history;
 mod latency;

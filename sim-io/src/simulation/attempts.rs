@@ -20,10 +20,10 @@ use sim_runner::scenario::Scenario;
 use sim_runtime::Handle;
 use sim_runtime::check::State;
 use sim_runtime::verdict::{Failure, RunReport};
+use sim_world::holds;
 
 use super::struck::{Struck, must_strike};
 use super::{Core, CoreTimeline, Parameters, Run, Simulation};
-use crate::holds;
 use crate::parts::SimplerParameters;
 
 /// What a program knows of its attempts. Parameters are given as JSON.

@@ -5,11 +5,11 @@ use sim_runtime::condition::{ALL_CONDITIONS, Condition, Override};
 use sim_runtime::decision::DecisionKind;
 use sim_runtime::schedule::Schedule;
 use sim_runtime::{NodeId, WAKE_HOLD};
+use sim_world::{fs, net};
 
 use super::{AnyParameters, CoreTimeline, LastingFault, MS, SimulationConfig, SimulationTimeline};
 use crate::config::with_config;
-use crate::fs::{self, DiskConfig};
-use crate::net;
+use crate::fs::DiskConfig;
 use crate::plan::{Entry, Plan, Table};
 
 /// The longest run, and the longest delay in it.

@@ -22,6 +22,7 @@ use sim_runner::known::KnownFailures;
 use sim_runtime::verdict::Failure;
 use sim_runtime::waiting_loops::FoundLoops;
 use sim_runtime::{NodeId, World};
+use sim_world::nemesis::Pacing;
 
 use super::attempts::Attempts;
 use super::custom_fault::Definitions;
@@ -33,7 +34,6 @@ use super::{
 };
 use crate::diagnoser::{Diagnoser, ThreadCheck};
 use crate::draw::Choices;
-use crate::nemesis::Pacing;
 use crate::story::{Framing, Reads, Story, Tape};
 
 /// A finished run of a [`Core`].

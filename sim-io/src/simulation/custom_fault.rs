@@ -11,10 +11,11 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::future::LocalBoxFuture;
 use sim_runtime::{Handle, JoinHandle, NodeId, Owner};
+use sim_world::nemesis::{Actions, CustomFaults};
 
 use super::{AnyParameters, CoreRun, Draws, LONGEST, Parameters, Run};
 use crate::draw::Candidates;
-use crate::nemesis::{Actions, ActiveFault, CustomFaults};
+use crate::nemesis::ActiveFault;
 use crate::plan::{Aim, CustomKind, FaultName, Table};
 
 type Filter<P> = Box<dyn Fn(&Run<P>, NodeId) -> bool + Send + Sync>;
@@ -248,7 +249,7 @@ impl Definitions {
     }
 
     /// Sets whether the faults that are defined so far are drawn.
-    pub fn set_enabled(&mut self, is_enabled: bool) {
+    pub(crate) fn set_enabled(&mut self, is_enabled: bool) {
         for (kind, fault) in self.table.custom.iter_mut().zip(&self.faults) {
             kind.weight = if is_enabled { fault.kind.weight } else { 0 };
         }

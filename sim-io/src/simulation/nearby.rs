@@ -7,12 +7,12 @@ use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::decision::DecisionKind;
 use sim_runtime::rng::{Stream, mix};
 use sim_runtime::schedule::Schedule;
+use sim_world::circumstances::Circumstances;
+use sim_world::holds;
 
 use super::{
     Core, CoreTimeline, MS, Parameters, Simulation, SimulationTimeline, erase_timeline, typed_timeline,
 };
-use crate::circumstances::Circumstances;
-use crate::holds;
 use crate::plan::{Action, Entry};
 
 /// The greatest shift of a fault, by turns. A failure may need a fault within microseconds of its place, and another build of the

@@ -13,10 +13,10 @@ use std::time::Duration;
 use sim_ordered::OrderedMap;
 use sim_runtime::time::sleep;
 use sim_runtime::{Handle, NodeId, Owner};
+use sim_world::nemesis::scripted::Script;
 
 use super::CoreRun;
 use crate::fs::Disks;
-use crate::nemesis::scripted::Script;
 
 const STOPPED: &str = "processes stopped by a failing disk";
 const STARTED_AGAIN: &str = "processes started again by an operator";

@@ -18,6 +18,10 @@ use sim_runtime::sync::Notify;
 use sim_runtime::time::{Instant, sleep};
 use sim_runtime::verdict::{Category, RunReport};
 use sim_runtime::{Handle, NodeId, Options, World, waiting_loops};
+use sim_world::circumstances::{Circumstances, Current};
+use sim_world::holds::{FunctionSite, Holds, Shift};
+use sim_world::nemesis::scripted::Script;
+use sim_world::nemesis::{self, Begun, Deploy, OutageWatch};
 
 use super::core::Pacer;
 use super::operator::Operator;
@@ -25,15 +29,10 @@ use super::scripts::HostScript;
 use super::throughput::Comparison;
 use super::{
     Core, CoreRecorded, CoreRun, CoreTimeline, Distance, MS, Node, Parameters, Phase, PhaseHook, Quorum,
-    Readiness, Run, Simulation, SimulationTimeline, erase_timeline, lasting, typed_timeline,
+    Readiness, Run, Simulation, SimulationTimeline, check, erase_timeline, idle, lasting, typed_timeline,
 };
-use super::{check, idle};
-use crate::circumstances::{Circumstances, Current};
 use crate::config::configure_devices;
 use crate::diagnoser::ThreadsOfRun;
-use crate::holds::{FunctionSite, Holds, Shift};
-use crate::nemesis::scripted::Script;
-use crate::nemesis::{self, Begun, Deploy, OutageWatch};
 use crate::net::Net;
 use crate::plan::{Plan, Table};
 use crate::run::{Prober, WorkloadWatch};

@@ -16,19 +16,19 @@ use sim_runtime::World;
 use sim_runtime::observer::RunContext;
 use sim_runtime::rng::Stream;
 use sim_runtime::verdict::{Category, RunReport};
+use sim_world::fs::WorstCase;
+use sim_world::holds::{
+    FunctionSite, HIT, HeldLine, Holds, LONGEST_US, PATTERN, SHIFT, Shift, hold_faults, is_hold,
+};
+use sim_world::test_results::TestLog;
 
 use super::broken_check::{BrokenCheck, LaterRun};
 use super::struck::{Struck, must_strike};
 use super::sweep::pilot::{Pilot, PilotMoment};
 use super::{Core, CoreTimeline, MS};
 use crate::draw::probe_from;
-use crate::fs::WorstCase;
-use crate::holds::{
-    FunctionSite, HIT, HeldLine, Holds, LONGEST_US, PATTERN, SHIFT, Shift, hold_faults, is_hold,
-};
 use crate::plan::ids::FIRST_OF_SWEEPS;
 use crate::plan::{Action, Entry, FaultKind, PlanConfig, Trigger};
-use crate::test_results::TestLog;
 
 /// Each swept fault costs a pilot run.
 const MOST_SWEPT_FAULTS: usize = 2;
@@ -184,7 +184,7 @@ impl Search {
     pub fn lacks_place(&self) -> bool {
         let faults = &self.stored.plan.faults;
         // A whole seed also has holds in code that every run passes, such as that of the start.
-        let is_whole_seed = !self.stored.overrides.iter().any(crate::holds::is_selection);
+        let is_whole_seed = !self.stored.overrides.iter().any(sim_world::holds::is_selection);
         let has_useful_lines = self.lines.as_ref().is_some_and(|lines| lines.is_empty() || !is_whole_seed);
 
         !has_useful_lines && faults.iter().any(is_hold) && !faults.iter().any(must_strike)

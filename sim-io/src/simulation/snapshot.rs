@@ -15,9 +15,10 @@ use sim_runner::isolation::{as_repeat, isolated};
 use sim_runtime::observer::{RunObserver, StepView};
 use sim_runtime::verdict::RunReport;
 use sim_runtime::{NodeId, Occasion, World};
+use sim_world::fs::DiskSnapshot;
 
 use super::{Core, CoreTimeline, Parameters, Simulation, SimulationTimeline, erase_timeline};
-use crate::fs::{DiskSnapshot, Side};
+use crate::fs::Side;
 
 /// The disks at one moment.
 #[derive(Debug, Default)]

@@ -33,7 +33,7 @@ use crate::diagnoser::Diagnoser;
 use crate::plan::{self, FaultKind};
 use crate::story::code::Code;
 use crate::story::diagnosis::{Case, Reruns, Subject, note_answers};
-use crate::story::necessity::explain_with;
+use crate::story::necessity::explain;
 use crate::story::stall;
 use crate::story::traffic::decode_sessions;
 use crate::story::{
@@ -399,7 +399,7 @@ impl Told {
             let case = Case::new(&story.entries, &story.proof, &tape, failure, subject);
             let failing = (!case.is_opaque()).then_some((&story.entries, &story.proof));
             let mut reruns = Reruns::default();
-            let needs = explain_with(failing, &report, removable, &mut reruns, run);
+            let needs = explain(failing, &report, removable, &mut reruns, run);
             story.diagnosis = case.diagnose(&report.findings, &reruns, !needs.is_empty());
             // A test that was shrunk to an order of its tasks has no race of threads.
             let has_pins =

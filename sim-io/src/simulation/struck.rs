@@ -4,12 +4,12 @@ use sim_runner::isolation::isolated;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::RunReport;
 use sim_runtime::{NodeId, World};
+use sim_world::holds::{HeldLine, Holds, is_hold};
+use sim_world::test_results::{TestLog, TestResults};
 
 use super::attempts::AttemptCount;
 use super::{Core, CoreRecorded, CoreTimeline};
-use crate::holds::{HeldLine, Holds, is_hold};
 use crate::plan::{self, Entry};
-use crate::test_results::{TestLog, TestResults};
 
 /// A lookup reads a stack, which takes up to a millisecond.
 const MOST_LOOKUPS: u32 = 500;

@@ -5,9 +5,9 @@
 use std::cell::OnceCell;
 
 use sim_runtime::{Handle, NodeId};
+use sim_world::nemesis::CustomFaults;
 
 use super::{Core, CoreRun, Node, Program};
-use crate::nemesis::CustomFaults;
 
 impl Core {
     /// Lets the custom faults of a run add twins.

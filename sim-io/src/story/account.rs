@@ -10,7 +10,7 @@ use sim_runner::certainty::Certainty;
 
 use super::causal_slice::{Limit, select_with};
 use super::certainty;
-use super::columns::{Style, draw_with, wrap};
+use super::columns::{Style, draw, wrap};
 use super::description::Program;
 use super::diagnosis::Diagnosis;
 use super::entries::TimelineEntries;
@@ -74,7 +74,7 @@ impl Story {
             lines.extend(sentences.iter().flat_map(|sentence| wrap(sentence, style.width)));
             lines.push(String::new());
         }
-        lines.extend(draw_with(&self.entries, &self.proof, &self.diagnosis, &*self.program, limit, style));
+        lines.extend(draw(&self.entries, &self.proof, &self.diagnosis, &*self.program, limit, style));
         lines
     }
 

@@ -55,18 +55,7 @@ const RED: &str = "\x1b[31m";
 const PLAIN: &str = "\x1b[0m";
 
 /// The account of a run, a string a line: legend, columns, and the proof, in as many as `reach` allows.
-pub fn draw(
-    entries: &TimelineEntries,
-    proof: &Proof,
-    program: &dyn Program,
-    limit: Limit,
-    style: Style,
-) -> Vec<String> {
-    draw_with(entries, proof, &Diagnosis::default(), program, limit, style)
-}
-
-/// The same with a diagnosis.
-pub(super) fn draw_with(
+pub(super) fn draw(
     entries: &TimelineEntries,
     proof: &Proof,
     diagnosis: &Diagnosis,

@@ -7,10 +7,11 @@ use std::net::IpAddr;
 use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 use sim_runtime::trace::Record;
+use sim_world::net::Contents;
+use sim_world::records as io;
 
 use super::description::{Description, Weight};
-use crate::net::Contents;
-use crate::records::{self as io, Ended};
+use crate::records::Ended;
 
 pub(super) const CLIENT: usize = 0;
 pub(super) const SERVER: usize = 1;

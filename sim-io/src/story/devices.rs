@@ -10,6 +10,7 @@ use sim_runtime::probe::Moment;
 use sim_runtime::trace::{
     Down, FutureCancelled, NodeDown, NodePaused, NodeUp, Record, TaskPanicked, WindowHit,
 };
+use sim_world::records as io;
 
 use super::cited::Cited;
 use super::connections::Connections;
@@ -18,7 +19,6 @@ use super::files::Files;
 use super::labels::Track;
 use super::tape::Tape;
 use crate::nemesis::FaultKind;
-use crate::records as io;
 
 /// What has to be remembered to say what follows from what.
 #[derive(Debug)]

@@ -12,6 +12,8 @@ use std::ops::{Index, Range};
 use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 use sim_runtime::trace::Record;
+use sim_world::net::Contents;
+use sim_world::records as io;
 
 use super::cited::Cited;
 use super::connections::Connections;
@@ -22,8 +24,6 @@ use super::frames::Frame;
 use super::gist::Decoded;
 use super::labels::Label;
 use super::tape::Tape;
-use crate::net::Contents;
-use crate::records as io;
 
 /// The way of a message.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

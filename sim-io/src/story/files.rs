@@ -12,13 +12,14 @@ use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
 use sim_runtime::trace::Record;
 use sim_runtime::words::counted;
+use sim_world::fs::{ChangedFile, DiskDetails, Name, PowerLossDetails, keeper};
+use sim_world::records as io;
 
 use super::cited::{Cited, cited};
 use super::description::{Description, Span, Weight};
 use super::labels::Track;
 use super::tape::Tape;
-use crate::fs::{ChangedFile, DiskDetails, FileId, Name, PowerLossDetails, keeper};
-use crate::records as io;
+use crate::fs::FileId;
 
 /// A change that a program makes to a disk.
 #[derive(Clone, PartialEq, Eq, Debug)]

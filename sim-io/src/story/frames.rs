@@ -30,7 +30,7 @@ impl Frame {
 }
 
 /// The messages of a stream, or `None` where no format fits.
-pub fn detect(stream: &[u8]) -> Option<Vec<Frame>> {
+pub(crate) fn detect(stream: &[u8]) -> Option<Vec<Frame>> {
     http(stream).or_else(|| resp::values(stream)).or_else(|| lines(stream)).or_else(|| {
         let prefixes = [(8, true), (8, false), (4, true), (4, false), (2, true), (2, false)];
         prefixes.into_iter().find_map(|(width, is_big_endian)| prefixed(stream, width, is_big_endian))

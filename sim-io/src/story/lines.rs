@@ -58,7 +58,7 @@ fn stack(Stack { records, callers }: &Stack) -> Value {
 }
 
 /// Every record in a line: its ordinal, its time, who, and what.
-pub fn as_plain_lines(entries: &TimelineEntries) -> Vec<String> {
+pub(crate) fn as_plain_lines(entries: &TimelineEntries) -> Vec<String> {
     let of = |(ordinal, entry): (u64, &TimelineEntry)| {
         let us = entry.time_ns / 1_000;
         format!("{ordinal:>7} {:>6}.{:03} ms  {}", us / 1_000, us % 1_000, entries.sentence(ordinal))

@@ -40,8 +40,8 @@
 //! what is sent ([`crate::net::Net::keep_contents`]).
 //! Not here: the protocols of databases, overlapping requests and races of threads (the crate `sim-diagnosis`).
 
-pub mod tape;
-pub mod description;
+pub(crate) mod tape;
+pub(crate) mod description;
 mod labels;
 mod cited;
 pub mod frames;
@@ -54,50 +54,52 @@ pub(crate) mod operations;
 pub(crate) mod devices;
 pub(crate) mod files;
 mod connections;
-pub mod entries;
+pub(crate) mod entries;
 mod search;
 pub(crate) mod traffic;
 mod evidence;
-pub mod proof;
+pub(crate) mod proof;
 pub(crate) mod stall;
 pub(crate) mod code;
-pub mod causal_slice;
-pub mod removable;
+pub(crate) mod causal_slice;
+pub(crate) mod removable;
 mod difference;
-pub mod necessity;
+pub(crate) mod necessity;
 pub(crate) mod diagnosis;
 mod certainty;
 mod certainty_plot;
 mod rows;
-pub mod columns;
+pub(crate) mod columns;
 pub(crate) mod side_by_side;
-pub mod lines;
-pub mod spans;
+pub(crate) mod lines;
+pub(crate) mod spans;
 mod page;
-pub mod perfetto;
+pub(crate) mod perfetto;
 mod log;
 mod log_filter;
 mod account;
 mod outline;
 
 pub use account::Story;
-pub use causal_slice::{Limit, select};
-pub use columns::{Style, draw};
+pub use causal_slice::Limit;
+pub use columns::Style;
 pub use description::{Description, Origin, Program, Seen, Span, Weight};
 pub use entries::{Passage, TimelineEntries, TimelineEntry};
 pub use frames::Frame;
-pub use lines::{as_json_lines, as_plain_lines};
-#[doc(hidden)]
-pub use log::{LineKind, Log, LogLine};
-#[doc(hidden)]
-pub use log_filter::{LogBound, LogFilter};
-pub use necessity::{Need, Rerun, explain};
-pub use operations::{FAILED_MARK, UNKNOWN_MARK};
-#[doc(hidden)]
-pub use outline::{Outline, OutlineEvent};
-pub use perfetto::as_trace_events;
+pub use operations::UNKNOWN_MARK;
 pub use plain::{Framing, Plain, Reads};
 pub use proof::Proof;
-pub use removable::Removable;
-pub use spans::{TimelineSpan, spans};
-pub use tape::{Recording, Tape};
+pub use tape::Tape;
+
+// For the command line.
+#[doc(hidden)]
+pub use self::{
+    causal_slice::select,
+    lines::as_json_lines,
+    log::{LineKind, Log, LogLine},
+    log_filter::{LogBound, LogFilter},
+    outline::{Outline, OutlineEvent},
+    perfetto::as_trace_events,
+};
+
+pub(crate) use self::{necessity::Rerun, removable::Removable, tape::Recording};

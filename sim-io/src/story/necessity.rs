@@ -21,7 +21,7 @@ pub struct Need {
     /// The fault, with the time when it struck.
     pub fault: String,
     /// Whether it is a condition of the whole run.
-    pub is_condition: bool,
+    pub(crate) is_condition: bool,
     /// How a run without it ends, and the first difference.
     pub without: String,
 }
@@ -50,18 +50,8 @@ impl Rerun {
 }
 
 /// Runs the timeline once more without each of the faults and conditions, and says what is different.
-pub fn explain<T>(
-    entries: &TimelineEntries,
-    proof: &Proof,
-    report: &RunReport,
-    removable: Vec<Removable<T>>,
-    run: impl FnMut(&T) -> Rerun,
-) -> Vec<Need> {
-    explain_with(Some((entries, proof)), report, removable, &mut Reruns::default(), run)
-}
-
-/// The same, which collects what the other runs show. Without the `failing` run it looks for no difference.
-pub(crate) fn explain_with<T>(
+/// `seen` collects what the other runs show. Without the `failing` run it looks for no difference.
+pub(crate) fn explain<T>(
     failing: Option<(&TimelineEntries, &Proof)>,
     report: &RunReport,
     removable: Vec<Removable<T>>,

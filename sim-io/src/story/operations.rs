@@ -19,7 +19,7 @@ use super::spans::{TimelineSpan, spans};
 use crate::checks::{OPERATION_BEGINS, OPERATION_ENDS};
 
 /// The [mark](Description::mark) of the entry that ends an operation which certainly had no effect.
-pub const FAILED_MARK: char = '✗';
+pub(crate) const FAILED_MARK: char = '✗';
 /// The [mark](Description::mark) of the entry that ends an operation whose outcome is unknown.
 pub const UNKNOWN_MARK: char = '?';
 

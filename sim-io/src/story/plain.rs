@@ -12,13 +12,13 @@ use sim_runtime::NodeId;
 use sim_runtime::event::{Event, FACT};
 use sim_runtime::trace::{NodeUp, TaskPanicked};
 use sim_runtime::words::without_numbers;
+use sim_world::records as io;
 
 use super::description::{Description, Program, Seen, Span, Weight, describe, span, without_middle};
 use super::frames::{self, Frame};
 use super::labels::Label;
 use super::operations::OperationEvents;
 use super::output;
-use crate::records as io;
 
 /// What a message says in words, where it is understood.
 pub type Reads = fn(&[u8]) -> Option<String>;

@@ -14,15 +14,17 @@ use sim_runtime::NodeId;
 use sim_runtime::condition::{Override, Set};
 use sim_runtime::decision::DecisionKind;
 use sim_runtime::verdict::RunReport;
+use sim_world::fs::{FATE, NAME_FATE, PowerLossDetails};
+use sim_world::net::{DUPLICATION, LOSS, REORDERING, SLOWNESS};
+use sim_world::records::SectorRotted;
 
 use super::causal_slice::FEW_FAULTS;
 use super::devices::millis;
 use super::tape::Tape;
-use crate::fs::{FATE, NAME_FATE, PowerLossDetails};
-use crate::net::{DUPLICATION, LOSS, NetConfig, REORDERING, SLOWNESS};
+use crate::net::NetConfig;
 use crate::plan::faults::{Kill, PowerOff};
 use crate::plan::{self, Action, Fault, Plan, ids};
-use crate::records::{ConnectionEnded, Ended, FaultBegan, FsyncFailed, SectorRotted};
+use crate::records::{ConnectionEnded, Ended, FaultBegan, FsyncFailed};
 
 /// A fault or condition, and timelines without it.
 #[derive(Clone, PartialEq, Debug)]
@@ -30,7 +32,7 @@ pub struct Removable<T> {
     /// What it does, with the time when it struck.
     pub fault: String,
     /// Whether it is a condition of the whole run.
-    pub is_condition: bool,
+    pub(crate) is_condition: bool,
     /// How it is left out, in words, and the timeline; the one that differs least first.
     pub without: Vec<(&'static str, T)>,
 }
@@ -42,19 +44,7 @@ const KILL_CLOSES: &str = "with a kill instead of the power loss (a kill closes 
 
 /// Everything that can be left out of a timeline whose run was recorded: faults, conditions of the links, and `others`.
 /// Nothing where there are too many faults to try each.
-pub fn all<C: Clone>(
-    timeline: &Timeline<C, Plan>,
-    network: &NetConfig,
-    others: Vec<Removable<Timeline<C, Plan>>>,
-    report: &RunReport,
-    tape: &Tape,
-    name: impl Fn(NodeId) -> String,
-) -> Vec<Removable<Timeline<C, Plan>>> {
-    let Some(failure) = report.findings.first() else { return Vec::new() };
-    all_before(timeline, network, others, failure.record, tape, &name)
-}
-
-/// The same with the faults before the record `end`.
+/// Only the faults before the record `end` count.
 pub(crate) fn all_before<C: Clone>(
     timeline: &Timeline<C, Plan>,
     network: &NetConfig,

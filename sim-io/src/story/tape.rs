@@ -10,12 +10,15 @@ use sim_runtime::invariant::{Cursor, Invariant, View};
 use sim_runtime::trace::{Kind, Record};
 use sim_runtime::verdict::Findings;
 use sim_runtime::{NodeId, World};
+use sim_world::nemesis::CustomFaults;
+use sim_world::net::Contents;
+use sim_world::records::FaultDetails;
 
 use crate::fs::Disks;
-use crate::nemesis::{CustomFaults, Entry};
-use crate::net::{Contents, Net};
+use crate::nemesis::Entry;
+use crate::net::Net;
 use crate::plan;
-use crate::records::{FaultBegan, FaultDetails, FaultEnded};
+use crate::records::{FaultBegan, FaultEnded};
 
 /// What a run left.
 #[derive(Clone, Debug, Default)]
@@ -27,7 +30,7 @@ pub struct Tape {
     /// All that was sent.
     pub contents: Contents,
     /// The last parts of paths, by the hash of the path.
-    pub file_names: BTreeMap<u64, String>,
+    pub(crate) file_names: BTreeMap<u64, String>,
     /// The faults as they struck: when, and which nodes.
     pub faults: Vec<Entry>,
 }
@@ -87,8 +90,8 @@ impl Recording {
         recording
     }
 
-    /// The tape, once the run is over; with the faults as they struck, which [`crate::nemesis::run`] returns.
-    pub fn into_tape(self, faults: Vec<Entry>) -> Tape {
+    /// The tape, once the run is over; with the faults as they struck, which [`sim_world::nemesis::run`] returns.
+    pub(crate) fn into_tape(self, faults: Vec<Entry>) -> Tape {
         Tape { faults, ..self.0.take() }
     }
 }

@@ -12,6 +12,7 @@ use std::ops::Range;
 use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 use sim_runtime::words::without_numbers;
+use sim_world::records as io;
 
 use super::connections::{CLIENT, SERVER};
 use super::description::{Origin, Weight};
@@ -21,7 +22,6 @@ use super::labels::Label;
 use super::search;
 use super::tape::Tape;
 use crate::diagnoser::Diagnoser;
-use crate::records as io;
 
 /// Writes to a stream within this time are one message.
 const AT_ONCE_NS: u64 = 50_000;

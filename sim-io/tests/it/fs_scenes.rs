@@ -11,12 +11,12 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use futures::io::AsyncWriteExt;
-use sim_io::fs::inodes::{Inode, Medium, SyncScope};
 use sim_io::fs::{self, DiskConfig, Disks, FSYNC_IN_FLIGHT, File};
 use sim_runtime::condition::{Override, Set};
 use sim_runtime::rng::rng_named;
 use sim_runtime::verdict::RunReport;
 use sim_runtime::{Handle, NodeId, Options, Owner, World, probe, time};
+use sim_world::fs::inodes::{Inode, Medium, SyncScope};
 
 use crate::errors::errno;
 

@@ -9,11 +9,13 @@ use std::time::Duration;
 
 use sim_io::fs::{DiskConfig, Disks, File};
 use sim_io::nemesis::faults::*;
-use sim_io::nemesis::{self, Links, Plan, PlanConfig, PlannedFault, Target, When};
-use sim_io::net::{LinkFault, Net, NetConfig, UdpSocket, addr_of};
+use sim_io::nemesis::{Links, Plan, PlanConfig, PlannedFault, Target, When};
+use sim_io::net::{Net, NetConfig, UdpSocket, addr_of};
 use sim_runtime::time::{self, Instant, sleep};
 use sim_runtime::verdict::RunReport;
 use sim_runtime::{Handle, NodeId, Options, World, node};
+use sim_world::nemesis;
+use sim_world::net::LinkFault;
 
 use crate::errors::errno;
 

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use sim_io::fs::FSYNC_IN_FLIGHT;
 use sim_io::nemesis::faults::*;
-use sim_io::nemesis::{self, Action, Aim, Plan, PlanConfig, PlannedFault, Target, When};
+use sim_io::nemesis::{Action, Aim, Plan, PlanConfig, PlannedFault, Target, When};
 use sim_io::net::{Net, NetConfig, UdpSocket, addr_of};
-use sim_io::records::{DatagramSent, FaultBegan};
+use sim_io::records::FaultBegan;
 use sim_io::{Scenario, Simulation};
 use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::probe::{Moment, Role};
@@ -16,6 +16,8 @@ use sim_runtime::time::sleep;
 use sim_runtime::trace::{NodeDown, NodeUp};
 use sim_runtime::verdict::{Findings, RunReport};
 use sim_runtime::{Handle, NodeId, Options, World, node, probe};
+use sim_world::nemesis;
+use sim_world::records::DatagramSent;
 
 const MS: u64 = 1_000_000;
 const PORT: u16 = 7;

@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
-use sim_io::nemesis::{Entry, PlannedCustomFault, Trigger};
+use sim_io::nemesis::{Entry, PlannedCustomFault};
 use sim_io::net::UdpSocket;
 use sim_io::time::sleep;
 use sim_io::{FaultKind, PlanConfig, Scenario, Simulation, fs};
 use sim_runtime::Handle;
 use sim_runtime::invariant::{Cursor, Invariant, View};
 use sim_runtime::verdict::{Category, Findings};
+use sim_world::nemesis::Trigger;
 
 /// Sends all the time, and rarely replaces a file. A kill between the two calls that do so leaves it empty.
 async fn keeper() -> io::Result<()> {

@@ -18,7 +18,7 @@ use crate::nemesis::FaultQuery;
 use crate::nemesis::scripted::{Order, Script};
 
 /// The least size of the buffer. Question and answer are padded with spaces.
-pub const ANSWER_BYTES: usize = 4_096;
+pub(crate) const ANSWER_BYTES: usize = 4_096;
 
 #[derive(Serialize, Deserialize)]
 pub enum Question<'a> {

@@ -27,7 +27,7 @@
 //! facts that the process already has (thread ids, addresses).
 //!
 //! The functions are compiled with the feature `interpose`, in executables, on Linux with glibc and on macOS. On macOS they
-//! were never run ([`GuardSupport`]). Elsewhere [`IS_ACTIVE`] is false, and [`watched()`] only calls its argument. On Windows, the
+//! were never run ([`GuardSupport`]). Elsewhere `IS_ACTIVE` is false, and [`watched()`] only calls its argument. On Windows, the
 //! feature intercepts hash keys and random bytes all the same.
 //!
 //! `unsafe` is in `watch` (a borrow kept in a thread-local slot for the length of a call), in `interpose` and `real_threads`
@@ -57,9 +57,9 @@ pub use watch::exempt;
 pub use watch::{ReadClock, Watcher, set_process_clock, set_thread_hook, unwatched, watched};
 
 /// Whether host calls are intercepted: with the feature `interpose`, on a supported platform.
-pub const IS_ACTIVE: bool = cfg!(interposed);
+pub(crate) const IS_ACTIVE: bool = cfg!(interposed);
 
-/// Whether hash keys and random bytes are intercepted: where [`IS_ACTIVE`] holds, and on Windows.
+/// Whether hash keys and random bytes are intercepted: where `IS_ACTIVE` holds, and on Windows.
 #[doc(hidden)]
 pub const ANSWERS_ENTROPY: bool = IS_ACTIVE || cfg!(redirected);
 

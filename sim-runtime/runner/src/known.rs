@@ -335,7 +335,7 @@ pub fn cut_short(coverage: &Coverage) -> u64 {
 }
 
 /// The number of runs that have `verdict` only because of checks that the user accepts as undecided.
-pub fn accepted_runs(coverage: &Coverage, verdict: Category) -> u64 {
+pub(crate) fn accepted_runs(coverage: &Coverage, verdict: Category) -> u64 {
     coverage.get(&accepted_counter(verdict))
 }
 

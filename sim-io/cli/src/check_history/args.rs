@@ -5,8 +5,9 @@ use std::str::FromStr;
 
 use clap::Args;
 use clap::builder::BoolishValueParser;
-use sim_io::checks::histories::{Event, Level, Model, Options, UnknownModel, infer};
-use sim_io::checks::linearizability::read::{FailedCas, Format};
+use histories::{UnknownModel, infer};
+use linearizability::read::{FailedCas, Format};
+use sim_io::checks::histories::{Event, Level, Model, Options};
 
 use crate::command::options::{ResultFile, heading};
 

@@ -5,7 +5,8 @@
 
 use std::path::Path;
 
-use sim_io::checks::histories::{Event, Kind, Malformed, Model, Options, infer};
+use histories::{Malformed, infer};
+use sim_io::checks::histories::{Event, Kind, Model, Options};
 
 use super::CheckHistoryArgs;
 use super::input::{Source, name};

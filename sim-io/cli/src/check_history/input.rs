@@ -7,8 +7,9 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use flate2::read::MultiGzDecoder;
-use sim_io::checks::histories::{Event, read};
-use sim_io::checks::linearizability::read::{Format, Malformed, text};
+use histories::read;
+use linearizability::read::{Format, Malformed, text};
+use sim_io::checks::histories::Event;
 
 use super::CheckHistoryArgs;
 use crate::files::input::decode;

@@ -2,11 +2,12 @@
 //!
 //! Linearizability has a verdict for each key. The first violation ends its check, unless all keys are wanted.
 
-use sim_io::checks::histories::{self, Event, Kind, Level, Malformed, Model, Options};
-use sim_io::checks::linearizability::html::page;
+use histories::Malformed;
+use linearizability::html::page;
+use linearizability::read::{File, Names, Recorded};
+use sim_io::checks::histories::{Event, Kind, Level, Model, Options};
 use sim_io::checks::linearizability::models::{CasRegister, Kv, Mutex, Queue, Set};
-use sim_io::checks::linearizability::read::{File, Names, Recorded};
-use sim_io::checks::linearizability::{self, History, Spec, Verdict};
+use sim_io::checks::linearizability::{History, Spec, Verdict};
 use sim_runtime::words::counted;
 
 use super::CheckHistoryArgs;

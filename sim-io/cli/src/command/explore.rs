@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use clap::Args;
 use serde_json::{Value, json};
-use sim_io::nemesis::{Plan, PlanEdit};
+use sim_io::nemesis::Plan;
 use sim_io::simulation::{Core, CoreConfig};
 use sim_runner::conclusion::{Ending, Evidence, HALF_PER_MILLION};
 use sim_runner::explore::{self, Change, Edit, EditScript, Exploration, Explored, Settings};
@@ -20,6 +20,7 @@ use sim_runner::scenario::Scenario;
 use sim_runtime::condition::Set;
 use sim_runtime::verdict::Category;
 use sim_runtime::words::counted;
+use sim_world::nemesis::PlanEdit;
 
 use super::finds::Finds;
 use super::options::{ResultFile, heading};

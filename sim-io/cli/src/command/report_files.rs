@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use clap::{ArgMatches, Args};
-use sim_io::test_results::NamedResult;
+use sim_world::test_results::NamedResult;
 
 use super::options::heading;
 use crate::files::outcome::Outcome;

@@ -13,9 +13,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
-use sim_io::circumstances::Circumstances;
 use sim_io::diagnoser::causes::{Cause, shrink_to_causes};
-use sim_io::holds;
 use sim_io::nemesis::Plan;
 use sim_io::simulation::{Core, CoreConfig, CoreTimeline, ENDLESS_OPERATIONS, SimulationConfig};
 use sim_io::story::{Limit, Story, Style};
@@ -24,6 +22,8 @@ use sim_runner::overrun::{self, Cutoff};
 use sim_runner::shrink::{Settings, Shrunk, Watch};
 use sim_runtime::verdict::{Category, Failure, RunReport};
 use sim_runtime::words::counted;
+use sim_world::circumstances::Circumstances;
+use sim_world::holds;
 
 use super::time_limit;
 use crate::background::Background;

@@ -211,7 +211,7 @@ pub(super) fn by_kind(failures: &[Failed]) -> Vec<Vec<&Failed>> {
     }
 
     kinds.sort_by_key(|runs| {
-        let is_minor = runs[0].property == sim_io::test_results::SERVER_ERROR;
+        let is_minor = runs[0].property == sim_world::test_results::SERVER_ERROR;
         let group = (runs[0].known.is_some(), is_minor, runs[0].is_of_first_start);
         (group, runs[0].verdict.rank(), Reverse(runs.len()), runs[0].seed)
     });

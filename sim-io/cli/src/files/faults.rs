@@ -3,11 +3,11 @@
 //! Probes and idle time are in the plan, and are no faults. A fault at an automatic moment counts as the kind that enables it.
 
 use sim_io::FaultKind;
-use sim_io::holds::{self, HOLD_THREADS};
-use sim_io::nemesis::DEPLOY_STOPS;
 use sim_io::simulation::{IDLE, PROBING};
 use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
+use sim_world::holds::{self, HOLD_THREADS};
+use sim_world::nemesis::DEPLOY_STOPS;
 
 /// Each enabled fault with its count, which may be 0. `enabled` has the names, where the user chooses faults by name.
 pub(crate) fn counts<'a>(coverage: &'a Coverage, enabled: Option<&'a [String]>) -> Vec<(&'a str, u64)> {

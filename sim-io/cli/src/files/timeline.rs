@@ -16,8 +16,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+pub use origin::Origin;
 use serde::{Deserialize, Serialize};
-use sim_io::holds::HeldLine;
 use sim_io::nemesis::{Plan, PlannedCustomFault};
 use sim_io::parts::SimplerParameters;
 use sim_io::simulation::attempts::Lead;
@@ -29,6 +29,8 @@ use sim_runner::scenario::Timeline;
 use sim_runtime::condition::Override;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 use sim_runtime::waiting_loops::WaitingLoop;
+use sim_world::holds::HeldLine;
+pub use traced_run::TracedRun;
 
 use super::files_read::{FilesRead, Watch};
 use super::input::read_text;
@@ -37,9 +39,6 @@ use super::kind::{TIMELINE, other_kind};
 use super::milestones::{Milestones, Survey};
 use super::processor::Processor;
 use crate::status::{TIMELINE_FORMAT, Unreadable};
-
-pub use origin::Origin;
-pub use traced_run::TracedRun;
 
 /// The version of the simulator. Increase the last number with every change that makes a stored timeline run differently.
 const SIMULATOR: &str = concat!(env!("CARGO_PKG_VERSION"), "+14");
@@ -366,7 +365,8 @@ pub(crate) fn arguments_of(file: &Path) -> Vec<String> {
 
 /// Digests as text: JSON numbers of 64 bits do not survive every tool.
 mod hex {
-    use serde::{Deserialize, Deserializer, Serializer, de::Error};
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serializer};
 
     #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks for it")]
     pub(super) fn serialize<S: Serializer>(digest: &u64, to: S) -> Result<S::Ok, S::Error> {

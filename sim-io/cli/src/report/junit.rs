@@ -11,7 +11,7 @@
 //!
 //! Invariant: unless the campaign is a pass, one test case is a `failure` or an `error`.
 
-use sim_io::test_results::NamedResult;
+use sim_world::test_results::NamedResult;
 
 use super::kinds::{self, KindOfFailure, markup};
 use super::{checks, failures, summary};

@@ -273,7 +273,7 @@ fn shortened(evidence: &str) -> String {
 pub(super) fn markup(text: &str) -> String {
     let text =
         sim_runtime::words::printable(text).replace('\u{fffe}', r"\u{fffe}").replace('\u{ffff}', r"\u{ffff}");
-    sim_io::checks::linearizability::html::escaped(&text)
+    linearizability::html::escaped(&text)
 }
 
 #[cfg(test)]

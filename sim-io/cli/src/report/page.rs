@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use sim_io::checks::linearizability::html::STYLE;
+use linearizability::html::STYLE;
 use sim_runtime::check::CheckRow;
 
 use super::checks::Grid;

@@ -83,7 +83,7 @@ pub(crate) fn not_covered(outcome: &Outcome) -> Vec<String> {
         counters.retain(|name| !FaultKind::ALL.iter().any(|kind| kind.counters().contains(name)));
         counters.retain(|name| matches!(Counter::of_stored_name(name), Counter::Other(_) | Counter::Note(_)));
         // The fault `hold_threads` stands for it.
-        counters.retain(|name| *name != sim_io::holds::COUNTER);
+        counters.retain(|name| *name != sim_world::holds::COUNTER);
         let unstruck = outcome.fault_counts().into_iter().filter(|(_, count)| *count == 0);
         let names: Vec<_> = unstruck.map(|(name, _)| name).collect();
         faults =

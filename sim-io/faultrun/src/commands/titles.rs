@@ -18,7 +18,7 @@ const MALFORMED: &str = "malformed";
 
 /// By property.
 const PROPERTIES: [(&str, &str); 11] = [
-    (sim_io::test_results::SERVER_ERROR, "an operation always fails"),
+    (sim_world::test_results::SERVER_ERROR, "an operation always fails"),
     ("start", "the cluster does not start"),
     ("recovery", "the cluster does not recover"),
     ("check", "the final check fails"),

@@ -5,13 +5,13 @@
 use std::future::pending;
 use std::time::Duration;
 
-use sim_io::nemesis::{Pacing, Round};
 use sim_io::probe::{Moment, point};
 use sim_io::select;
 use sim_io::simulation::IDLE;
 use sim_io::time::{sleep, timeout};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
+use sim_world::nemesis::{Pacing, Round};
 
 use super::holds::ID_WITH_PAIRS;
 use crate::load::Context;

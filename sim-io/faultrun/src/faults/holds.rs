@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use sim_io::NodeId;
-use sim_io::holds::{HOLD_THREADS, LONGEST_US};
 use sim_io::nemesis::{PlannedCustomFault, Target, When};
+use sim_world::holds::{HOLD_THREADS, LONGEST_US};
 
 use super::planner::{Plan, Seed};
 use crate::load::CALLED;

@@ -2,8 +2,8 @@
 //! has seen. Such a step lasts microseconds, so a fault at a random time hardly ever meets it.
 
 use sim_io::FaultKind::{self, Kill, PowerOff};
-use sim_io::fs::WorstCase;
-use sim_io::moments::{FileChange, MomentKind};
+use sim_world::fs::WorstCase;
+use sim_world::moments::{FileChange, MomentKind};
 
 use super::planner::{Plan, Planner, Seed, Strike, Timeline};
 use crate::model::pace::{Pace, calm};

@@ -8,13 +8,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use sim_io::moments::{MomentKind, limit_sweep};
 use sim_io::nemesis::{PlannedCustomFault, Target, When};
 use sim_io::probe::{Moment, point};
 use sim_io::{FaultName, Findings};
 use sim_runtime::check::{Need, Why};
 use sim_runtime::export::interned;
 use sim_runtime::{Handle, Owner};
+use sim_world::moments::{MomentKind, limit_sweep};
 
 use crate::model::CustomFault;
 use crate::model::choices::Part;

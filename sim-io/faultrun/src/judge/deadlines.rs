@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use sim_io::nemesis::treat_as_client;
 use sim_io::time::sleep;
 use sim_io::{Category, Phase, select};
 use sim_process::time_shares;
 use sim_runtime::Handle;
 use sim_runtime::task::task;
+use sim_world::nemesis::treat_as_client;
 
 use super::scope;
 use super::services::{overdue, unreachable};

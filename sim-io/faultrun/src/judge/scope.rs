@@ -5,10 +5,10 @@
 use std::collections::BTreeSet;
 
 use faultrun_http::checks::scope as http_scope;
-use sim_io::test_results::TestLog;
 use sim_io::{Category, NodeId};
 use sim_runtime::Handle;
 use sim_runtime::check::{CheckHandle, Why};
+use sim_world::test_results::TestLog;
 
 use crate::load::{Context, Stage, leave_out, program, templates, tests, workload};
 use crate::model::cluster::{Cluster, Host, Load};

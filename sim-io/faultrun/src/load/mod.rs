@@ -14,12 +14,12 @@ pub(crate) mod status;
 use std::time::Duration;
 
 pub(crate) use faultrun_http::context::world::{ACKNOWLEDGED, CALLED, leave_out, note};
-use sim_io::nemesis::treat_as_client;
 use sim_io::time::sleep;
 use sim_runtime::Handle;
+use sim_world::nemesis::treat_as_client;
+pub(crate) use state::{Context, Mode, Stage};
 
 use crate::model::Node;
-pub(crate) use state::{Context, Mode, Stage};
 
 /// The part of one client node in a run. A fault can restart the node, so its progress is in the [`Context`].
 pub(crate) trait Steps {

@@ -13,7 +13,6 @@
 
 use std::time::Duration;
 
-use sim_io::test_results::TestLog;
 use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{Category, NodeId, Phase};
 use sim_runtime::assert::{self, Duty, Shape, Site};
@@ -22,6 +21,7 @@ use sim_runtime::counter::Counter;
 use sim_runtime::details::Details;
 use sim_runtime::rng::Stream;
 use sim_runtime::{Handle, JoinHandle, Owner};
+use sim_world::test_results::TestLog;
 
 use super::{Context, NoLoad, Steps};
 use crate::model::template::{Selection, Template, TestCommand, Timing};

@@ -8,18 +8,18 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(crate) use faultrun_common::{Environment, Words};
 use faultrun_http::plan::Http;
+pub(crate) use faultrun_http::plan::request::braced_words;
 use sim_images::Image;
-use sim_io::net::posix::Attachment;
 use sim_io::{FaultKind, NodeId};
 use sim_runtime::secrets::Secrets;
+use sim_world::net::posix::Attachment;
 
 use super::faults::{Fault, Faults, ROLLBACK, UPGRADE};
 use super::network::Connections;
 use super::template::Template;
 use super::workload::Workload;
-pub(crate) use faultrun_common::{Environment, Words};
-pub(crate) use faultrun_http::plan::request::braced_words;
 
 /// Where every node finds the folder of the cluster file.
 pub(crate) const CLUSTER_FOLDER: &str = "/cluster";

@@ -58,7 +58,7 @@ impl Fault {
             Self::Kind(kind) => kind.name(),
             Self::RollingDeploy => "rolling_deploy",
             Self::KillProcess => "kill_process",
-            Self::HoldThreads => sim_io::holds::HOLD_THREADS.as_str(),
+            Self::HoldThreads => sim_world::holds::HOLD_THREADS.as_str(),
             Self::PauseClient => "pause_client",
             Self::LongOutage => "long_outage",
             Self::LostDisk => "lost_disk",

@@ -5,7 +5,7 @@
 use std::net::Ipv4Addr;
 
 use sim_io::NodeId;
-use sim_io::net::posix::Attachment;
+use sim_world::net::posix::Attachment;
 
 use super::cluster::{Host, Service, client_name};
 use super::network::{Network, owner};

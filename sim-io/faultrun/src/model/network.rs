@@ -9,7 +9,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
 use sim_io::NodeId;
-use sim_io::net::posix::Attachment;
+use sim_world::net::posix::Attachment;
 
 use super::cluster::{Cluster, Host, Service, ServiceId};
 

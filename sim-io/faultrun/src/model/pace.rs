@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use sim_io::moments::FileChange;
 use sim_io::simulation::Draws;
+use sim_world::moments::FileChange;
 
 use super::SimulationConfig;
 use super::cluster::Test;

@@ -8,9 +8,9 @@ use std::time::Duration;
 use faultrun_common::test_output::TestTotals;
 use faultrun_http::plan::learned::Plan;
 use serde::{Deserialize, Serialize};
-use sim_io::fs::{DiskSnapshot, InitialDisk};
 use sim_io::{FaultKind, NodeId};
 use sim_process::Process;
+use sim_world::fs::{DiskSnapshot, InitialDisk};
 
 use super::cluster::{Cluster, FirstStarts, Load, Test};
 use super::faults::Fault;

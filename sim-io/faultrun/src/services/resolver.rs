@@ -8,10 +8,10 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use sim_io::NodeId;
-use sim_io::net::posix::Attachment;
 use sim_process::engine::NameServer;
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
+use sim_world::net::posix::Attachment;
 
 use super::dns::{self, Zone};
 use super::engine::Engine;

@@ -13,7 +13,9 @@ mod completion;
 
 use std::sync::{Arc, OnceLock};
 
-use sim_io::runner::isolation::awaiting_other_runs;
+use pilot::Pilot;
+use saved::Steps;
+use sim_runner::isolation::awaiting_other_runs;
 use sim_runtime::status::unwatched;
 
 use crate::faults::Pilots;
@@ -21,8 +23,6 @@ use crate::model::Simulation;
 use crate::model::cluster::Cluster;
 use crate::model::pace::Pace;
 use crate::model::prepared::{Paced, Prepared};
-use pilot::Pilot;
-use saved::Steps;
 
 /// A cluster with its pace, which is measured when a seed first needs it. A timeline file does not.
 pub(crate) struct Subject {

@@ -16,12 +16,12 @@ use serde::Deserialize;
 use serde_json::Value;
 use sim_cli::internal::out::print_error;
 use sim_images::{Cache, Tree};
-use sim_io::moments::{ChangeCounts, FileChange, MomentKind, count_changes};
 use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{NodeId, Scenario};
 use sim_process::time_shares::cpu_seconds;
 use sim_runtime::Handle;
 use sim_runtime::task::task;
+use sim_world::moments::{ChangeCounts, FileChange, MomentKind, count_changes};
 
 use super::restart::Restart;
 use super::saved::{Outcome, Runs};

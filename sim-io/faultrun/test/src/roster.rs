@@ -5,18 +5,18 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use faultrun_common::test_output::runners::named_results;
 use sim_cli::internal::out::print_error;
-use sim_io::test_results::NamedResult;
 use sim_runtime::device::Coverage;
 use sim_runtime::secrets::Secrets;
 use sim_runtime::tokio_order;
 use sim_runtime::words::{counted, escaped, listed};
+use sim_world::test_results::NamedResult;
 
 use super::order::TestOrder;
 use super::seeds::UNDISTURBED;
 use super::suite::Suite;
 use super::tokio_tasks::TokioUse;
-use faultrun_common::test_output::runners::named_results;
 
 /// What the runs of a search have printed about their tests.
 pub(crate) struct Roster {

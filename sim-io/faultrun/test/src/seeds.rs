@@ -11,10 +11,10 @@
 use std::time::Duration;
 
 use sim_io::NodeId;
-use sim_io::circumstances::{Circumstances, LONGEST_DELAY, Selection};
-use sim_io::holds::{HOLD_THREADS, LONGEST_US};
 use sim_io::nemesis::{PlannedCustomFault, Target, When};
 use sim_io::simulation::SimulationTimeline;
+use sim_world::circumstances::{Circumstances, LONGEST_DELAY, Selection};
+use sim_world::holds::{HOLD_THREADS, LONGEST_US};
 
 use super::suite::Suite;
 

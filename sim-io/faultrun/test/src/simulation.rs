@@ -8,7 +8,10 @@ use std::rc::Rc;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use sim_io::circumstances::{Current, Selection};
+use faultrun_common::devices::{usual_disk, usual_network};
+use faultrun_common::test_output::pipelines::Pipelines;
+use faultrun_common::test_output::runners::{failed_tests, has_failed_summary, have_all_failed};
+use faultrun_common::test_output::{CHECK, Success, TestTotals, results};
 use sim_io::fs::DiskConfig;
 use sim_io::time::sleep;
 use sim_io::{Category, Findings, Invariant, Node, Simulation, View};
@@ -24,6 +27,7 @@ use sim_runtime::invariant::AtLimit;
 use sim_runtime::rng::hash_name;
 use sim_runtime::secrets::Secrets;
 use sim_runtime::work::{WORK_LIMIT, WorkLimit};
+use sim_world::circumstances::{Current, Selection};
 
 use super::builds::{Executable, Step};
 use super::harness::{self, Harness};
@@ -37,11 +41,6 @@ use super::verdict::{ENDLESS_TEST, TEST, Verdict, of_error, of_test, of_unread_f
 use super::waiting::{LONGEST_RUN, NODE, Output, Unfinished, Watched, wait_for};
 use super::{busy, captured, helpers, known, roster, rust_tests, unjudged, view};
 use crate::names;
-use faultrun_common::devices::{usual_disk, usual_network};
-use faultrun_common::test_output::TestTotals;
-use faultrun_common::test_output::pipelines::Pipelines;
-use faultrun_common::test_output::runners::{failed_tests, has_failed_summary, have_all_failed};
-use faultrun_common::test_output::{CHECK, Success, results};
 
 /// A command with its surroundings.
 pub(super) struct TestCommand {

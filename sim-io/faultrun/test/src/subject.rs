@@ -4,18 +4,21 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{ArgMatches, Args, Command, FromArgMatches};
+use faultrun_common::{
+    Words, assignment, change_values, combine_flags, opened_by, resolve_set, without_secret_values,
+};
 use sim_cli::Program;
 use sim_cli::internal::ProgramExt;
 use sim_cli::internal::app::{Conventions, Selector, Subject};
 use sim_cli::internal::files::Tracer;
 use sim_cli::internal::out::{escaped, print_error};
 use sim_io::Simulation;
-use sim_io::circumstances::LONGEST_DELAY;
-use sim_io::holds::HOLD_THREADS;
 use sim_runtime::device::Coverage;
 use sim_runtime::rng::hash_name;
 use sim_runtime::tokio_order::NAME_OF_CODE;
 use sim_runtime::verdict::Failure;
+use sim_world::circumstances::LONGEST_DELAY;
+use sim_world::holds::HOLD_THREADS;
 
 use super::builds::Step;
 use super::file_times::FileTimes;
@@ -24,9 +27,6 @@ use super::roster::Roster;
 use super::tokio_tasks::TaskOrder;
 use super::verdict::{ENDLESS_TEST, TEST};
 use super::{checkout, command, harness, placeholders, roster, variables};
-use faultrun_common::Words;
-use faultrun_common::opened_by;
-use faultrun_common::{assignment, change_values, combine_flags, resolve_set, without_secret_values};
 
 const ABOUT: &str = "Repeat a test command with other orders of tasks, timing, times of day and random bytes, and save a timeline of each test that fails";
 

@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use sim_io::circumstances::Selection;
 use sim_process::tokio_tasks::Test;
 use sim_runtime::rng::hash_name;
+use sim_world::circumstances::Selection;
 
 use super::builds::{Executable, Step};
 use super::busy::BusyTests;

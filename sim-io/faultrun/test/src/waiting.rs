@@ -3,9 +3,8 @@
 use std::cell::Cell;
 use std::time::Duration;
 
+use faultrun_common::status;
 use sim_io::Category;
-use sim_io::circumstances::Current;
-use sim_io::holds::Holds;
 use sim_io::time::timeout;
 use sim_process::tokio_tasks::{Test, TokioWatch};
 use sim_process::{Process, ProcessError, SpinWatch, without_colours};
@@ -13,11 +12,12 @@ use sim_runtime::details::Details;
 use sim_runtime::rng::hash_name;
 use sim_runtime::verdict::ENDLESS_COMMAND;
 use sim_runtime::{Handle, NodeId};
+use sim_world::circumstances::Current;
+use sim_world::holds::Holds;
 
 use super::suite::Suite;
 use super::unjudged::SharedTranscript;
 use super::verdict::Verdict;
-use faultrun_common::status;
 
 pub(super) const NODE: NodeId = NodeId(1);
 

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 use sim_io::checks::histories::{Model, Options};
 use sim_io::checks::{self, Invocation};
-use sim_io::runner::conclusion::{Ending, Evidence};
 use sim_io::{Scenario, Simulation};
+use sim_runner::conclusion::{Ending, Evidence};
 use sim_runtime::Handle;
 use sim_runtime::check::{CheckTable, Reason};
 use test_needs::needs;

@@ -1,7 +1,7 @@
 //! Tells the frames of a program's own code and its dependencies from those of its language.
 
-use sim_io::circumstances::PauseInDependency;
 use sim_runtime::{Handle, external};
+use sim_world::circumstances::PauseInDependency;
 
 use super::{Caller, Location, ProcessView, ThreadView, crash};
 use crate::machine::Thread;

@@ -6,8 +6,8 @@ use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 
-use sim_io::holds::{Decision, FunctionSite};
 use sim_ordered::{OrderedMap, OrderedSet};
+use sim_world::holds::{Decision, FunctionSite};
 
 use super::process::AddressSpace;
 use super::{Process, Thread};

@@ -11,9 +11,9 @@ use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 
-use sim_io::circumstances::{Current, Style};
 use sim_io::simulation::{CurrentPhase, Phase};
 use sim_runtime::Handle;
+use sim_world::circumstances::{Current, Style};
 
 use super::pace::FREE_READINGS;
 use super::process::AddressSpace;

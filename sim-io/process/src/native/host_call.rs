@@ -19,7 +19,7 @@ pub(crate) enum HostCall {
     Busy,
     /// The stack of the thread that was asked for it.
     Stack,
-    /// A question, which the answer replaces: see `sim_io::questions`.
+    /// A question, which the answer replaces: see `sim_world::questions`.
     Question,
     /// The program is about to read a watched clock.
     Reading,

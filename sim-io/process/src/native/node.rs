@@ -10,10 +10,10 @@ use std::process;
 use std::ptr::{null, null_mut};
 use std::sync::atomic::{AtomicI32, Ordering};
 
-use sim_io::questions::{Manner, ask_with};
 use sim_io::simulation::read_phase_with;
 use sim_runtime::event::export_events;
 use sim_runtime::export::{Exported, export_with};
+use sim_world::questions::{Manner, ask_with};
 
 use super::host_call::HostCall;
 use super::seccomp::{self, Unsupervised};

@@ -1,8 +1,8 @@
 //! Shared by pipes, sockets and `epoll`: blocking calls from non-blocking attempts, and the memory of their buffers.
 
 use sim_io::net::Net;
-use sim_io::net::posix::BufferMemory;
 use sim_runtime::Handle;
+use sim_world::net::posix::BufferMemory;
 
 use super::WaitQueue;
 use crate::abi::{Errno, Result};

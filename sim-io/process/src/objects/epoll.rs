@@ -14,8 +14,8 @@ use std::ffi::c_int;
 use std::path::PathBuf;
 use std::rc::{Rc, Weak};
 
-use sim_io::net::posix::Charge;
 use sim_ordered::OrderedMap;
+use sim_world::net::posix::Charge;
 
 use super::blocking::buffer_memory;
 use super::{Events, Object, OpenFile, WaitQueue, Watcher, refuse_with};

@@ -9,8 +9,8 @@ use std::path::PathBuf;
 use std::rc::{Rc, Weak};
 
 use futures::future::LocalBoxFuture;
-use sim_io::net::posix::{BufferMemory, Charge};
 use sim_ordered::OrderedMap;
+use sim_world::net::posix::{BufferMemory, Charge};
 
 use super::blocking::{buffer_memory, retry};
 use super::{Events, Object, Transfer, WaitQueue, anonymous_status};

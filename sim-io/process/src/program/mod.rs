@@ -12,9 +12,6 @@ mod user;
 
 use std::cell::RefCell;
 use std::ffi::OsString;
-use std::fmt;
-use std::io;
-use std::mem;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::pin::Pin;
@@ -22,11 +19,15 @@ use std::process::Command;
 use std::rc::Rc;
 use std::task::{Context, Poll};
 use std::time::Duration;
+use std::{fmt, io, mem};
 
-use sim_io::fs::InitialDisk;
+pub use activity::Activity;
+pub use container::Container;
+pub use guest::{forget_surroundings, guest};
 use sim_io::simulation::Outcome;
 use sim_runtime::external::end_run_undecided;
 use sim_runtime::verdict::UNFIT_MACHINE;
+use sim_world::fs::InitialDisk;
 
 use self::user::UserSettings;
 use crate::abi::Signal;
@@ -36,8 +37,7 @@ use crate::effect::Effect;
 use crate::engine::KeptNamespaces;
 use crate::explanation::Explanation;
 use crate::input::Input;
-use crate::machine::timing::Switches;
-use crate::machine::timing::{MAX_PROCESSORS, TimingOptions};
+use crate::machine::timing::{MAX_PROCESSORS, Switches, TimingOptions};
 use crate::machine::{CrashListener, Launch, Machine, Role, facts};
 use crate::native::grants::Program;
 use crate::native::requirements::{check_machine, note_nested_node};
@@ -52,9 +52,6 @@ use crate::tap::Tap;
 use crate::test_environment::TestEnvironment;
 use crate::tokio_tasks::TokioWatch;
 use crate::vfs::{self, FileSettings, Source};
-pub use activity::Activity;
-pub use container::Container;
-pub use guest::{forget_surroundings, guest};
 
 /// Runs `main` as the program of a node, in a process of its own.
 ///

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use sim_io::fs::InitialDisk;
+use sim_world::fs::InitialDisk;
 
 use super::Process;
 use crate::copy_rules::CopyRules;

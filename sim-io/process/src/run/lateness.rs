@@ -1,15 +1,15 @@
 //! Delays a thread at the end of a wait or before it reads a clock, as a busy machine does. It needs no second thread.
 //!
 //! Invariants: a moment without a delay has no effect on the program. Delays share the time that holds may take.
-//! Not here: which style a seed has (`sim_io::circumstances`).
+//! Not here: which style a seed has (`sim_world::circumstances`).
 
 use std::time::Duration;
 
-use sim_io::circumstances::{COUNTER, Current, Delay, LONGEST_DELAY, Style};
-use sim_io::holds::file_name;
 use sim_runtime::Handle;
 use sim_runtime::rng::{hash_name, mix};
 use sim_runtime::time::sleep;
+use sim_world::circumstances::{COUNTER, Current, Delay, LONGEST_DELAY, Style};
+use sim_world::holds::file_name;
 
 use super::holds::pick;
 use super::witness;

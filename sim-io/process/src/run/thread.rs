@@ -130,7 +130,7 @@ async fn handle(ctx: &Context, is_logging: bool) -> Result<Answer> {
         ctx.thread.waker.wake_by_ref();
         suspend().await;
     }
-    sim_io::moments::system_call_turn().await;
+    sim_world::moments::system_call_turn().await;
     match (message, row.and_then(|row| row.handler)) {
         (Some(message), _) => {
             let result = host::receive(ctx, message);

@@ -12,8 +12,8 @@ use std::time::Duration;
 
 use futures::future::LocalBoxFuture;
 use rand_core::Rng;
-use sim_io::fs::inodes::{Medium, SyncScope};
 use sim_runtime::time::sleep;
+use sim_world::fs::inodes::{Medium, SyncScope};
 
 use super::Context;
 use super::io::{as_open_flags, read_into, write_from};

@@ -2,10 +2,10 @@
 
 use std::rc::Rc;
 
-use sim_io::questions;
 use sim_runtime::Handle;
 use sim_runtime::export::Exported;
 use sim_runtime::query::{StackFrame, StackReader};
+use sim_world::questions;
 
 use super::Context;
 use crate::abi::{Errno, Result};

@@ -192,7 +192,7 @@ impl TaskThread {
         }
 
         if node.turns.is_due() {
-            self.wait(Wait::Call, sim_io::moments::system_call_turn())?;
+            self.wait(Wait::Call, sim_world::moments::system_call_turn())?;
         }
         let context = || Context { call, ..node.context.clone() };
         let result = if node.traces_calls {

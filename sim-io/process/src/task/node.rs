@@ -9,11 +9,11 @@ use std::task::Waker;
 
 use sim_diagnosis::pools::StartedThreads;
 use sim_diagnosis::pools::real_threads::Contact;
-use sim_io::moments::NodeTurns;
 use sim_runner::printed::Printer;
 use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::guest::WorldAccess;
 use sim_runtime::{Handle, JoinHandle};
+use sim_world::moments::NodeTurns;
 
 use super::futex::Waiters;
 use super::thread::TaskThread;

@@ -15,8 +15,8 @@ use std::path::{Path, PathBuf};
 
 use sim_guard::unwatched;
 use sim_images::{Image, Kind};
-use sim_io::fs::inodes::FileOwner;
 use sim_ordered::CompactSort;
+use sim_world::fs::inodes::FileOwner;
 
 use super::initial::{FOLDER, FileSettings, Source};
 use super::{LastLink, Place, Vfs};

@@ -12,9 +12,9 @@ use std::{fs, io};
 
 use sim_guard::unwatched;
 use sim_images::Image;
-use sim_io::fs::InitialDisk;
-use sim_io::fs::inodes::{DEFAULT_LIMIT_BYTES, Inode, SharedBytes};
 use sim_ordered::CompactSort;
+use sim_world::fs::InitialDisk;
+use sim_world::fs::inodes::{DEFAULT_LIMIT_BYTES, Inode, SharedBytes};
 
 use super::{LastLink, Mountable, Vfs};
 use crate::HOME;

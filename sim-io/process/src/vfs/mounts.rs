@@ -13,8 +13,8 @@ use std::path::{Component, Path, PathBuf};
 
 use sim_guard::unwatched;
 use sim_images::Kind;
-use sim_io::fs::inodes::{DEFAULT_LIMIT_BYTES, FileOwner, Inode, InodeExtras};
 use sim_ordered::CompactSort;
+use sim_world::fs::inodes::{DEFAULT_LIMIT_BYTES, FileOwner, Inode, InodeExtras};
 
 use super::initial::{FOLDER, FileSettings, Source};
 use super::{LastLink, Place, Vfs};

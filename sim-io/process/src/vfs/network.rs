@@ -3,7 +3,7 @@
 use std::ffi::c_int;
 use std::net::Ipv4Addr;
 
-use sim_io::net::tcp::TcpState;
+use sim_world::net::tcp::TcpState;
 
 use crate::machine::Machine;
 use crate::objects::socket::{Summary, cards};

@@ -8,7 +8,7 @@ use std::rc::{Rc, Weak};
 use std::{env, fs};
 
 use sim_guard::unwatched;
-use sim_io::fs::inodes::FileOwner;
+use sim_world::fs::inodes::FileOwner;
 
 use super::{CGROUP, Vfs};
 use crate::abi::{Capability, Errno, Fd, Ids, Pid, ROOT, SigSet, Signal, Tid, require};

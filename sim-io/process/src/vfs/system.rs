@@ -9,13 +9,13 @@ use std::time::Duration;
 
 use libc::{AF_INET, AF_INET6, SOCK_DGRAM, SOCK_RAW, SOCK_STREAM};
 use sim_io::fs::FileId;
-use sim_io::fs::inodes::{Inode, LARGEST_FILE_BYTES, Medium};
 use sim_io::net::Net;
 use sim_ordered::OrderedMap;
 use sim_runtime::ambient::HostCall;
 use sim_runtime::rng::hash_bytes;
 use sim_runtime::time::wall_now;
 use sim_runtime::{Handle, NodeId};
+use sim_world::fs::inodes::{Inode, LARGEST_FILE_BYTES, Medium};
 
 use self::Content::{Computed, Dev, Fixed, Folder, Link};
 use super::{Vfs, network};

@@ -12,11 +12,11 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use sim_guard::unwatched;
-use sim_io::circumstances::Current;
-use sim_io::fs::inodes::Inode;
 use sim_ordered::{CompactSort, OrderedSet};
 use sim_runtime::Handle;
 use sim_runtime::rng::{hash_bytes, mix};
+use sim_world::circumstances::Current;
+use sim_world::fs::inodes::Inode;
 
 use super::Vfs;
 use super::initial::USUAL_ENTRIES;

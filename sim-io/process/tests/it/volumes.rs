@@ -12,10 +12,11 @@ use std::thread;
 use std::time::Duration;
 
 use memmap2::MmapMut;
-use sim_io::fs::{DiskFault, Disks};
+use sim_io::fs::Disks;
 use sim_io::simulation::Outcome;
 use sim_process::{Process, Tmpfs, Volume, process};
 use sim_runtime::{Handle, NodeId, Options, Owner, World, time};
+use sim_world::fs::DiskFault;
 
 const A: NodeId = NodeId(1);
 const B: NodeId = NodeId(2);

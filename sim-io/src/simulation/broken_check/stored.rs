@@ -3,9 +3,9 @@
 //! The properties and sentences here are those that the releases of faultrun wrote.
 
 use sim_runtime::verdict::Category;
+use sim_world::test_results::BrokenTest;
 
 use crate::simulation::broken_check::BrokenCheck;
-use crate::test_results::BrokenTest;
 
 /// The evidence of a run that had a secret.
 const WITHHELD: &str = "not recorded, since it may quote a secret";

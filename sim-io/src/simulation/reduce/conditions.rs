@@ -3,9 +3,9 @@
 use sim_runner::shrink::disable_in_part;
 use sim_runtime::condition::Condition;
 use sim_runtime::{NodeId, WAKE_HOLD};
+use sim_world::fs::FSYNC;
+use sim_world::net::{DUPLICATION, LATENCY, LOSS, REORDERING, SLOWNESS, link_key};
 
-use crate::fs::FSYNC;
-use crate::net::{DUPLICATION, LATENCY, LOSS, REORDERING, SLOWNESS, link_key};
 use crate::simulation::{CoreTimeline, SimulationConfig};
 
 /// With more nodes than this, conditions are not disabled for single links or nodes.

@@ -9,10 +9,10 @@ use std::str::FromStr;
 use serde::Serialize;
 use sim_ordered::OrderedSet;
 use sim_runtime::NodeId;
+use sim_world::moments::MomentKind;
 
 use super::pilot::PilotMoment;
 use crate::draw::{Added, Enabled, Search};
-use crate::moments::MomentKind;
 use crate::plan::{FaultKind, MOST_CALLERS, MomentFault, PlanConfig, Reach};
 use crate::simulation::{Core, CoreConfig, CoreTimeline};
 

@@ -15,7 +15,7 @@
 //!
 //! Invariants: the strikes and their order depend on the timeline and on the chosen faults, and not on workers or shards; a
 //! strike counts as tried only if its fault began at its moment.
-//! Not here: how a fault strikes at a moment (`crate::moments`), workers (`sim_runner::campaign`).
+//! Not here: how a fault strikes at a moment (`sim_world::moments`), workers (`sim_runner::campaign`).
 
 pub(super) mod pilot;
 mod random_names;
@@ -31,6 +31,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+pub use fault::SweepFault;
+use pilot::Pilot;
+pub use report::{ClassRow, StrikeCounts, SweepFinding, SweepReport};
 use sim_ordered::OrderedSet;
 use sim_runner::campaign::{self, Event, Found, MOST_JOBS, Observed, Settings};
 use sim_runner::known;
@@ -40,19 +43,15 @@ use sim_runtime::decision::DecisionKind;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 use sim_runtime::{Handle, World};
-
+use sim_world::moments::Moments;
 #[doc(inline)]
-pub use crate::moments::{MomentClass, MomentKind};
-pub use fault::SweepFault;
-pub use report::{ClassRow, StrikeCounts, SweepFinding, SweepReport};
+pub use sim_world::moments::{MomentClass, MomentKind};
+use strikes::Strikes;
 
 use super::{
     AnyParameters, Core, CoreTimeline, LONGEST, Parameters, Simulation, SimulationTimeline, erase_timeline,
 };
-use crate::moments::Moments;
 use crate::plan::PlanConfig;
-use pilot::Pilot;
-use strikes::Strikes;
 
 impl<P: Parameters> Simulation<P> {
     /// Prepares a sweep of the run of `seed`.
@@ -225,7 +224,7 @@ impl<P: Parameters> Sweep<P> {
     }
 
     /// [`Sweep::run`], with a call after each run.
-    pub fn run_with_progress(self, mut on_run: impl FnMut(SweepProgress)) -> SweepReport<P> {
+    pub(crate) fn run_with_progress(self, mut on_run: impl FnMut(SweepProgress)) -> SweepReport<P> {
         self.core.run(&|run| run(), &mut on_run, &mut |_, _| {}).typed()
     }
 

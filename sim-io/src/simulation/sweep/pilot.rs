@@ -11,9 +11,9 @@ use sim_runtime::decision::{Decision, DecisionLog, Decisions, MarkedWait};
 use sim_runtime::export::interned;
 use sim_runtime::verdict::RunReport;
 use sim_runtime::{Handle, NodeId};
+use sim_world::moments::{Classifier, MomentAim, MomentClass, MomentKind, Moments, Passed};
 
 use super::random_names::folded;
-use crate::moments::{Classifier, MomentAim, MomentClass, MomentKind, Moments, Passed};
 use crate::simulation::{Core, CoreTimeline};
 
 /// One moment of the pilot run.

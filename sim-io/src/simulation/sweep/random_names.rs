@@ -1,6 +1,6 @@
 //! Random names of files in the classes of a sweep. Each would be a class of its own, and as the rarest take the whole budget.
 //!
-//! Not here: the patterns that timelines store (`crate::moments::path_pattern`), which this is applied to.
+//! Not here: the patterns that timelines store (`sim_world::moments::path_pattern`), which this is applied to.
 
 /// With fewer small letters after `tmp`, a name may be a word.
 const RANDOM_LETTERS: usize = 6;
@@ -43,8 +43,9 @@ fn without_random_suffix(name: &str) -> String {
 mod tests {
     use std::path::Path;
 
+    use sim_world::moments::path_pattern;
+
     use super::folded;
-    use crate::moments::path_pattern;
 
     #[test]
     fn only_random_names_are_folded() {

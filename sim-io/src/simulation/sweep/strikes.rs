@@ -8,11 +8,11 @@ use std::time::Duration;
 use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::decision::DecisionKind;
 use sim_runtime::rng::mix;
+use sim_world::fs::WorstCase;
 
 use super::fault::{Choice, SweepFault};
 use super::pilot::{Pilot, PilotMoment};
 use crate::draw::probe_from;
-use crate::fs::WorstCase;
 use crate::plan::faults::{Isolate, Kill, Pause, PowerOff};
 use crate::plan::ids::FIRST_OF_SWEEPS;
 use crate::plan::{Action, Entry, MomentFault, Target, Trigger};

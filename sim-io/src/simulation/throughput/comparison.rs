@@ -18,12 +18,12 @@ use sim_runtime::time::sleep;
 use sim_runtime::verdict::Category;
 use sim_runtime::words::{counted, grouped};
 use sim_runtime::{Handle, NodeId, World};
+use sim_world::nemesis::{self, Begun, Pacing};
 
 use super::THROUGHPUT;
 use super::fault::{MOST_WINDOWS, MinorityFault};
 use super::watch::{PremiseWatch, Seen};
 use crate::checks::{OPERATIONS_FAILED, OPERATIONS_OK};
-use crate::nemesis::{self, Begun, Pacing};
 use crate::plan::ids::FIRST_OF_MINORITY;
 use crate::plan::{Action, Entry, Plan, Table, Trigger};
 use crate::simulation::{CoreRun, MS, Quorum, lasting};

@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use sim_runtime::NodeId;
 use sim_runtime::rng::Stream;
+use sim_world::nemesis::Custom;
 
 use crate::nemesis::faults::{
     CutOneWay, DiskStall, Isolate, Kill, Pause, PowerOff, ResetConnections, SlowDisk, SlowLinks,
 };
 use crate::nemesis::{
-    Action, Custom, Fault, FaultKind, FaultName, Links, PlanConfig, PlannedCustomFault, Target, When,
+    Action, Fault, FaultKind, FaultName, Links, PlanConfig, PlannedCustomFault, Target, When,
 };
 use crate::simulation::{AnyParameters, CoreConfig, CoreTimeline, CustomFault, Draws};
 

@@ -8,10 +8,11 @@ use sim_runtime::NodeId;
 use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::trace::{Kind, NodeDown, Payload};
 use sim_runtime::verdict::Findings;
+use sim_world::records::{DatagramDelivered, FlightDelivered};
 
 use super::THROUGHPUT;
 use crate::plan::ids::{FIRST_OF_MINORITY, FIRST_SCRIPTED};
-use crate::records::{DatagramDelivered, FaultBegan, FlightDelivered};
+use crate::records::FaultBegan;
 
 /// What has happened since [`Seen::forget`].
 #[derive(Default)]

@@ -8,9 +8,9 @@
 use sim_runtime::NodeId;
 use sim_runtime::verdict::Findings;
 use sim_runtime::words::counted;
+use sim_world::records::DatagramDelivered;
 
 use super::{Case, Diagnosis, HELPFUL, NEEDED, TELLING};
-use crate::records::DatagramDelivered;
 use crate::story::cited::cited;
 use crate::story::entries::Passage;
 use crate::story::labels::Label;

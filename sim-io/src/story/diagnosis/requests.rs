@@ -6,9 +6,9 @@ use serde_json::Value;
 use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 use sim_runtime::trace::{NodePaused, Record};
+use sim_world::records as io;
 
 use super::{Case, Diagnosis, HELPFUL, IF_ROOM, Subject};
-use crate::records as io;
 use crate::story::cited::{Cited, cited};
 use crate::story::description::{Origin, Weight};
 use crate::story::devices::millis;
@@ -16,8 +16,7 @@ use crate::story::entries::{Passage, TimelineEntries};
 use crate::story::labels::{Label, Track};
 use crate::story::operations::{Completion, completion, operation_spans};
 use crate::story::proof::Proof;
-use crate::story::spans::TimelineSpan;
-use crate::story::spans::spans;
+use crate::story::spans::{TimelineSpan, spans};
 use crate::story::tape::Tape;
 
 /// What led to a root of the proof on its node. Numbers are records.

@@ -7,15 +7,15 @@
 
 use sim_runtime::NodeId;
 use sim_runtime::verdict::Category;
+use sim_world::holds::HOLD_THREADS;
+use sim_world::thread_log::Focus;
 
 use super::{Case, Diagnosis, Label, Passage, TELLING};
 use crate::fs::FileId;
-use crate::holds::HOLD_THREADS;
 use crate::parts::Overlap;
 use crate::story::cited::{Cited, cited};
 use crate::story::entries::TimelineEntry;
 use crate::story::files::{ChangeKind, FileChange};
-use crate::thread_log::Focus;
 
 const LAST_HOLDS: usize = 24;
 /// The stack of a call takes about a millisecond.

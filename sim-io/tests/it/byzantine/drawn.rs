@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use sim_io::byzantine::{Behaviour, Leaders, Traitors, tolerated};
 use sim_io::nemesis::{PlannedCustomFault, Target};
-use sim_io::runner::exercised::unreached;
 use sim_io::{NodeId, Scenario, Simulation};
+use sim_runner::exercised::unreached;
 
 fn idle(traitors: Traitors) -> Simulation<Leaders> {
     Simulation::with_parameters("idle", Leaders::default())

@@ -4,11 +4,11 @@ use std::path::PathBuf;
 use std::time::SystemTime;
 
 use sim_io::Simulation;
-use sim_io::circumstances::calendar;
 use sim_io::runtime::guest::NO_WORLD;
 use sim_io::runtime::verdict::{Failure, RunReport};
 use sim_runner::refused::print_uncaptured;
 use sim_runner::testing::Test;
+use sim_world::circumstances::calendar;
 
 const SHOWN_FILES: usize = 3;
 

@@ -36,7 +36,7 @@ impl<'a> DrawnKind<'a> {
     }
 
     /// The ids of its own sequence; `None` if it has none.
-    pub fn own_ids(self) -> Option<Range<u32>> {
+    pub(crate) fn own_ids(self) -> Option<Range<u32>> {
         match self {
             Self::BuiltIn(kind) => kind.has_own_sequence().then(|| ids::of_kind(kind)),
             Self::Custom(nth, _) => Some(ids::of_custom_kind(nth)),
@@ -67,7 +67,13 @@ impl<'a> DrawnKind<'a> {
     }
 
     /// A fault that waits for `trigger`, and mostly strikes the node on which that occurs.
-    pub fn fault_at(self, draws: &mut FaultDraws<'_>, id: u32, from_ns: u64, trigger: Trigger) -> Entry {
+    pub(crate) fn fault_at(
+        self,
+        draws: &mut FaultDraws<'_>,
+        id: u32,
+        from_ns: u64,
+        trigger: Trigger,
+    ) -> Entry {
         draws.hit_is_known = true;
         let lasts_us = self.lasts_us(draws);
         Entry { id, from_ns, trigger, action: self.action(draws), lasts_us }

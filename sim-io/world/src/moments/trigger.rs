@@ -47,7 +47,12 @@ impl Triggers {
     }
 
     /// Returns the faults whose moment this is.
-    pub fn take_due(&mut self, world: &Handle, moment: &Passed<'_>, striker: &dyn Striker) -> Vec<u32> {
+    pub(crate) fn take_due(
+        &mut self,
+        world: &Handle,
+        moment: &Passed<'_>,
+        striker: &dyn Striker,
+    ) -> Vec<u32> {
         let (call, node, now_ns) = (moment.call, moment.call.owner.node, world.now_ns());
         if !self.is_armed(now_ns) {
             return Vec::new();

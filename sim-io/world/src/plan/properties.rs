@@ -17,7 +17,7 @@ pub struct Properties {
     /// Names under which devices count what such a fault did. One that begins while nobody sends or syncs does nothing.
     pub effects: &'static [&'static str],
     /// What it does to a node.
-    pub impact: Impact,
+    pub(crate) impact: Impact,
     /// Whether it goes on beside others, in a sequence of its own; the rest share one.
     pub has_own_sequence: bool,
     /// Its weight in [`PlanConfig::all`](super::PlanConfig::all), or in

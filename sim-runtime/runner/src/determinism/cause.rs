@@ -271,7 +271,7 @@ impl Cause {
     }
 
     /// To accept it in the function that it was found in.
-    pub fn as_known(&self) -> KnownCause {
+    pub(crate) fn as_known(&self) -> KnownCause {
         let frames = Frames::parse(&self.backtrace);
         let text = match frames.program_function().unwrap_or_default() {
             // With line tables alone, an inlined async function has no name. Its file stands for it.

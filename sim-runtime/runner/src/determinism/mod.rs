@@ -142,7 +142,7 @@ impl Checked {
     }
 
     /// How many seeds diverge.
-    pub fn diverging_seeds(&self) -> usize {
+    pub(crate) fn diverging_seeds(&self) -> usize {
         self.divergences.iter().map(|divergence| divergence.seed).collect::<OrderedSet<_>>().len()
     }
 

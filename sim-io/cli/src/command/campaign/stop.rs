@@ -5,9 +5,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use sim_io::parts::FirstStart;
-use sim_io::test_results::SERVER_ERROR;
 use sim_runner::campaign::Settings;
 use sim_runtime::verdict::{Findings, RunReport};
+use sim_world::test_results::SERVER_ERROR;
 
 use super::options::CampaignOptions;
 use crate::command::time_limit;

@@ -7,7 +7,7 @@
 //! ```
 //!
 //! Invariants: nothing is replaced, and nothing is written outside the folder, whatever the nodes are called.
-//! Not here: the files of a disk ([`DiskSnapshot`](sim_io::fs::DiskSnapshot)), the history (`export_history`).
+//! Not here: the files of a disk ([`DiskSnapshot`](sim_world::fs::DiskSnapshot)), the history (`export_history`).
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,8 +16,8 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use histories::export::Promise;
 use serde_json::{Value, json};
-use sim_io::checks::histories::export::Promise;
 use sim_io::fs::Side;
 use sim_io::simulation::{Core, CoreTimeline};
 use sim_io::story::{LineKind, Log, Tape};

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
+use histories::export::Promise;
 use sim_io::NodeId;
-use sim_io::checks::histories::export::Promise;
 use sim_io::checks::histories::write;
 use sim_io::checks::recorded_history_of_clients;
 use sim_io::story::Tape;

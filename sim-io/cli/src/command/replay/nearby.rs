@@ -7,10 +7,10 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::{Value, json};
-use sim_io::test_results::SERVER_ERROR;
 use sim_runner::campaign::Settings;
 use sim_runner::conclusion::Ending;
 use sim_runtime::verdict::Category;
+use sim_world::test_results::SERVER_ERROR;
 
 use crate::command::attempt_search::AttemptSearch;
 use crate::command::options::Workers;

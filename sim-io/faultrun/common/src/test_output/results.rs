@@ -4,8 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use sim_io::test_results::{NamedResult, TestCounts, TestLog, TestResults};
 use sim_runtime::{Handle, secrets};
+use sim_world::test_results::{NamedResult, TestCounts, TestLog, TestResults};
 
 use super::{naming, runners, totals};
 use crate::command::Words;

@@ -5,11 +5,11 @@
 
 use std::time::Duration;
 
-use sim_io::test_results::{SERVER_ERROR, TestLog};
 use sim_io::{Category, Findings};
 use sim_runtime::Handle;
 use sim_runtime::check::{Reason, acceptance};
 use sim_runtime::details::Details;
+use sim_world::test_results::{SERVER_ERROR, TestLog};
 
 use super::scope;
 use crate::client::call::Call;

@@ -6,8 +6,9 @@
 
 use std::collections::BTreeSet;
 
-use sim_io::fs::{Disks, UndoneChange, UndoneKind};
+use sim_io::fs::Disks;
 use sim_runtime::Handle;
+use sim_world::fs::{UndoneChange, UndoneKind};
 
 use crate::items::item::{Anomaly, State, Suspect, Write};
 use crate::items::store::Store;

@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 
 use sim_io::checks::histories::{Model, Options};
 use sim_io::checks::{self, Invocation};
-use sim_io::fs::UndoneChange;
 use sim_io::{Category, Findings, Invariant, View};
 use sim_runtime::check::{Reason, Why};
 use sim_runtime::details::Details;
 use sim_runtime::{Handle, World};
+use sim_world::fs::UndoneChange;
 
 use super::causes::{self, Causes, Found};
 use crate::checks::scope;

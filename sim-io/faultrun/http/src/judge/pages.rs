@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use sim_io::test_results::TestLog;
 use sim_io::time::{Instant, sleep};
 use sim_runtime::Handle;
 use sim_runtime::check::{Need, Reason};
 use sim_runtime::details::Details;
 use sim_runtime::rng::Stream;
+use sim_world::test_results::TestLog;
 
 use crate::checks::awaiting::{await_as, end_as_awaited};
 use crate::checks::scope;

@@ -3,9 +3,9 @@
 //! A race is a difference from the outcomes in series. An edit that makes those wrong too, such as the removal of a guard, removes the
 //! difference and leaves the harm. So a timeline stores these rules. It stores no states, since a fix may add or rename members.
 
-use sim_io::test_results::TestLog;
 use sim_runtime::Handle;
 use sim_runtime::check::{Reason, Why};
+use sim_world::test_results::TestLog;
 
 use super::moves::{Move, Role, TEXTS};
 use super::reports::{check, name_of_part};

@@ -4,11 +4,11 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use sim_io::parts::{Overlap, SimplerParameters};
-use sim_io::test_results::TestLog;
 use sim_io::{Category, Findings};
 use sim_runtime::Handle;
 use sim_runtime::check::CheckHandle;
 use sim_runtime::verdict::Failure;
+use sim_world::test_results::TestLog;
 
 use super::proof;
 use super::race::Race;

@@ -178,7 +178,7 @@ impl Reader<'_> {
 const MAX_NETWORKS: usize = 64;
 
 fn is_assignable(address: Ipv4Addr) -> bool {
-    matches!(address.octets()[0], 1..=126 | 128..=223) && address != sim_io::net::posix::BROADCAST
+    matches!(address.octets()[0], 1..=126 | 128..=223) && address != sim_world::net::posix::BROADCAST
 }
 
 /// An item of `ipam.config`. `None` unless it is a range of IPv4.

@@ -16,7 +16,7 @@ use faultrun_http::judge::history;
 use faultrun_http::plan::learned::COLLECTIONS_PER_RUN;
 use faultrun_http::{Client, pairs};
 use futures::future::join_all;
-use sim_io::checks::histories::export::Promise;
+use histories::export::Promise;
 use sim_io::checks::histories::{Model, Options};
 use sim_io::{Findings, Phase};
 use sim_runtime::{Handle, World};

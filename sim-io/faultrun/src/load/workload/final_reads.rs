@@ -9,9 +9,9 @@
 
 use std::time::Duration;
 
+use histories::Anomaly;
 use serde_json::Value;
 use sim_io::Category;
-use sim_io::checks::histories::Anomaly;
 use sim_io::time::{Instant, sleep};
 use sim_runtime::Handle;
 use sim_runtime::details::Details;

@@ -3,8 +3,8 @@
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
-use sim_io::checks::histories::Anomaly;
-use sim_io::checks::histories::export::Promise;
+use histories::Anomaly;
+use histories::export::Promise;
 use sim_io::{Findings, Invariant, NodeId, View, checks};
 use sim_runtime::World;
 

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use histories::{Anomaly, Verdict};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use sim_io::checks::histories::{self, Anomaly, Event, Kind, Level, Verdict};
+use sim_io::checks::histories::{Event, Kind, Level};
 
 use super::{Operation, Workload};
 

@@ -9,9 +9,9 @@ use std::io::Read;
 use serde_json::{Value, json};
 use sim_images::{Cache, Digest, Metadata, Tree, TreeBuilder};
 use sim_io::NodeId;
-use sim_io::fs::inodes::SharedBytes;
-use sim_io::fs::{EncodedDisk, InitialDisk};
 use sim_process::{image_entry_of, origin_of};
+use sim_world::fs::inodes::SharedBytes;
+use sim_world::fs::{EncodedDisk, InitialDisk};
 
 use super::Outcome;
 use crate::model::cluster::Cluster;

@@ -6,12 +6,11 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use sim_io::fs::DiskSnapshot;
-use sim_io::fs::inodes::SharedBytes;
+use faultrun_common::Environment;
 use sim_process::copy_rules::AddedFile;
 use sim_runtime::cargo;
-
-use faultrun_common::Environment;
+use sim_world::fs::DiskSnapshot;
+use sim_world::fs::inodes::SharedBytes;
 
 /// By their paths.
 pub(crate) type Files = Vec<(PathBuf, AddedFile)>;

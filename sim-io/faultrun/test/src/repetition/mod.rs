@@ -29,7 +29,6 @@ use sim_cli::internal::report::{self, counted, rounded, seed_list};
 use sim_cli::internal::{Error, Status, command_line, name_as_started, reproduce_file, say, signals, watch};
 use sim_diagnosis::causes::{TestRun, need_of_empty_budget};
 use sim_io::diagnoser::causes::FailureClass;
-use sim_io::{circumstances, holds};
 use sim_runner::campaign::FailedRun;
 use sim_runner::empty_budget::{self, Need};
 use sim_runner::known::{self, KnownFailures, Signature};
@@ -37,6 +36,7 @@ use sim_runtime::freedom::Occurrence;
 use sim_runtime::tokio_order;
 use sim_runtime::verdict::{Category, FAILED_TEST, Failure, RunReport};
 use sim_runtime::words::grouped;
+use sim_world::{circumstances, holds};
 
 use self::saving::{Saver, Source};
 use self::urgency::Urgency;

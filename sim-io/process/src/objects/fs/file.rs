@@ -9,7 +9,7 @@ use std::rc::Rc;
 
 use futures::future::LocalBoxFuture;
 use rand_core::Rng;
-use sim_io::fs::inodes::{Inode, LARGEST_FILE_BYTES, Medium, SyncScope};
+use sim_world::fs::inodes::{Inode, LARGEST_FILE_BYTES, Medium, SyncScope};
 
 use super::Files;
 use super::locks::LockOwner;

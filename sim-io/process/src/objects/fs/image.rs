@@ -1,7 +1,7 @@
 //! The files of an image: the origin of a disk, and the real files in the cache that programs execute and map.
 //!
 //! Invariant: a run does not depend on the place of the cache, or on the real owners, modes and times of its files.
-//! Not here: how entries reach the disk (`sim_io::fs::inodes::Origin`), and mounts (`vfs::image`).
+//! Not here: how entries reach the disk (`sim_world::fs::inodes::Origin`), and mounts (`vfs::image`).
 
 use std::any::Any;
 use std::cell::{Cell, RefCell};
@@ -16,8 +16,8 @@ use rustix::fs::{StatVfsMountFlags, fstatvfs};
 use sim_guard::unwatched;
 use sim_images::{Entry, Kind, Tree};
 use sim_io::fs::Attributes;
-use sim_io::fs::inodes::{FileOwner, Inode, InodeExtras, Origin, SharedBytes};
 use sim_ordered::{OrderedMap, OrderedSet};
+use sim_world::fs::inodes::{FileOwner, Inode, InodeExtras, Origin, SharedBytes};
 
 use super::{Files, Key, Location, copied_from};
 use crate::consulted::{self, Aspect};

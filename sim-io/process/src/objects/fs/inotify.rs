@@ -8,8 +8,8 @@ use std::path::PathBuf;
 use std::rc::{Rc, Weak};
 
 use futures::future::LocalBoxFuture;
-use sim_io::fs::inodes::Inode;
 use sim_ordered::OrderedMap;
+use sim_world::fs::inodes::Inode;
 
 use super::node::{FileSystem, Key};
 use crate::abi::{Errno, Result, require};

@@ -35,12 +35,6 @@ use std::cell::{Cell, RefCell};
 use std::path::PathBuf;
 use std::rc::Rc;
 
-use sim_io::fs::inodes::{Inode, Medium};
-use sim_ordered::OrderedSet;
-use sim_runtime::{Handle, NodeId};
-
-use crate::engine::BuiltIn;
-use crate::output::Sink;
 pub(crate) use file::{Entry, File};
 pub use image::{image_entry_of, origin_of};
 pub(crate) use inotify::Inotify;
@@ -50,9 +44,15 @@ pub(crate) use node::{BLOCK_BYTES, Device, FileSystem, Generated, Key, Location,
 pub(crate) use page_cache::{Mapping, Mirror, copy_to, mappings_of};
 pub(crate) use permission::{may_set_group_id, mode_grants, owner_for};
 pub(crate) use real::is_for_debuggers;
+use sim_ordered::OrderedSet;
+use sim_runtime::{Handle, NodeId};
+use sim_world::fs::inodes::{Inode, Medium};
 pub(crate) use stored::{initialise, mark_changed, mark_modified, seals};
 pub(crate) use uncopied::Uncopied;
 pub(crate) use working_copy::{copied_from, real_origin};
+
+use crate::engine::BuiltIn;
+use crate::output::Sink;
 
 /// The state that the processes of a machine share.
 pub(crate) struct Files {

@@ -6,7 +6,7 @@ use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use sim_io::fs::inodes::{Inode, Store};
+use sim_world::fs::inodes::{Inode, Store};
 
 use super::inotify::Watches;
 use super::locks::Locks;

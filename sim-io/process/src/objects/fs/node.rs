@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
-use sim_io::fs::inodes::{Inode, Medium, Store};
 use sim_runtime::rng::hash_bytes;
+use sim_world::fs::inodes::{Inode, Medium, Store};
 
 use super::real::RealFile;
 use crate::abi::{NO_ID, Result};

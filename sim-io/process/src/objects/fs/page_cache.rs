@@ -24,8 +24,8 @@ use std::{fmt, io};
 use rustix::fs::{FallocateFlags, SeekFrom, fallocate, seek};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use sim_guard::unwatched;
-use sim_io::fs::inodes::{Cache, Inode, Medium};
 use sim_ordered::{OrderedMap, OrderedSet};
+use sim_world::fs::inodes::{Cache, Inode, Medium};
 
 use super::node::{BLOCK_BYTES, Key};
 use super::stored::mark_modified;

@@ -6,7 +6,7 @@
 use std::ffi::c_int;
 use std::os::unix::ffi::OsStrExt;
 
-use sim_io::fs::inodes::FileOwner;
+use sim_world::fs::inodes::FileOwner;
 
 use super::node::{Generated, Location, Node};
 use crate::abi::{Capability, Credentials, Errno, ROOT, Result, SetIds, require};

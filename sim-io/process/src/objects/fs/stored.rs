@@ -6,9 +6,9 @@ use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::time::Duration;
 
-use sim_io::fs::inodes::{Inode, Medium, SyncScope};
 use sim_runtime::probe::point;
 use sim_runtime::time::wall_now;
+use sim_world::fs::inodes::{Inode, Medium, SyncScope};
 
 use super::Files;
 use crate::METADATA_CHANGED;

@@ -14,9 +14,9 @@ use std::{fmt, fs};
 use rustix::fs::{Access, access};
 use sim_guard::unwatched;
 use sim_io::fs::Attributes;
-use sim_io::fs::inodes::{Inode, InodeExtras, Origin, SharedBytes};
 use sim_ordered::CompactSort;
 use sim_runtime::rng::hash_bytes;
+use sim_world::fs::inodes::{Inode, InodeExtras, Origin, SharedBytes};
 
 use super::Files;
 use super::node::INSTALLED;

@@ -4,8 +4,8 @@ use std::ffi::c_int;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use sim_io::net::Net;
-use sim_io::net::posix::{BROADCAST, Interface};
 use sim_runtime::Handle;
+use sim_world::net::posix::{BROADCAST, Interface};
 
 use super::address::{encode, int_at, ints, with_family};
 use crate::abi::{Errno, Ptr, Result};

@@ -9,8 +9,8 @@ use std::io::{self, ErrorKind};
 use std::net::{Shutdown, SocketAddr};
 use std::rc::{Rc, Weak};
 
-use sim_io::net::posix::NAME_SERVER;
-use sim_io::net::tcp::TcpSocket;
+use sim_world::net::posix::NAME_SERVER;
+use sim_world::net::tcp::TcpSocket;
 
 use super::options::Options;
 use crate::engine::{NameServer, Transport};

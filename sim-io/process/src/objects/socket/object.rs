@@ -186,7 +186,7 @@ impl Socket {
         }
     }
 
-    pub(crate) fn plain_stream(&self) -> Option<std::cell::Ref<'_, sim_io::net::tcp::TcpSocket>> {
+    pub(crate) fn plain_stream(&self) -> Option<std::cell::Ref<'_, sim_world::net::tcp::TcpSocket>> {
         self.protocol.plain_stream()
     }
 

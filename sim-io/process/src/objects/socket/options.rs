@@ -6,14 +6,14 @@ use std::ffi::c_int;
 use std::rc::Rc;
 use std::time::Duration;
 
+use Kind::{Buffer, Flag, Hops, Linger, LowWater, Number, Privileged, Time};
 use libc::{SOL_IP, SOL_IPV6, SOL_NETLINK, SOL_SOCKET, SOL_TCP, SOL_UDP};
-use sim_io::net::posix::{self, Keepalive};
 use sim_ordered::OrderedMap;
+use sim_world::net::posix::{self, Keepalive};
 
 use super::address::{field, int_at, ints};
 use crate::abi::{Errno, Result, require};
 use crate::objects::refuse_with;
-use Kind::{Buffer, Flag, Hops, Linger, LowWater, Number, Privileged, Time};
 
 /// The level and the number of an option or a control message.
 pub(crate) type Name = (c_int, c_int);

@@ -5,8 +5,8 @@ use std::net::Shutdown;
 use std::rc::Rc;
 use std::time::Duration;
 
-use sim_io::net::posix::{Change, Observer, Ready};
 use sim_runtime::Handle;
+use sim_world::net::posix::{Change, Observer, Ready};
 
 use super::address::Address;
 use super::options::{Name, Options};
@@ -50,7 +50,7 @@ pub(super) trait Protocol {
     fn receive(&self, transfer: &mut Transfer, flags: c_int, message: &mut Incoming) -> Result<()>;
 
     /// The TCP socket behind it, unless the simulator itself serves the other end.
-    fn plain_stream(&self) -> Option<std::cell::Ref<'_, sim_io::net::tcp::TcpSocket>> {
+    fn plain_stream(&self) -> Option<std::cell::Ref<'_, sim_world::net::tcp::TcpSocket>> {
         None
     }
 

@@ -3,7 +3,7 @@
 use std::ffi::c_int;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use sim_io::net::posix::Interface;
+use sim_world::net::posix::Interface;
 
 use super::address::{field, int_at, ints, octets, with_family};
 use super::interfaces::{Card, QUEUE_LENGTH, card, cards, find, towards};

@@ -4,7 +4,7 @@ use std::ffi::c_int;
 use std::net::SocketAddr;
 use std::rc::Rc;
 
-use sim_io::net::tcp::TcpState;
+use sim_world::net::tcp::TcpState;
 
 use super::Socket;
 use super::address::octets;

@@ -1,6 +1,6 @@
 //! TCP sockets: flags, partial transfers and C structures.
 //!
-//! Not here: the protocol and its states (`sim_io::net::tcp`).
+//! Not here: the protocol and its states (`sim_world::net::tcp`).
 
 use std::cell::{Cell, RefCell};
 use std::ffi::c_int;
@@ -9,8 +9,8 @@ use std::net::{Shutdown, SocketAddr};
 use std::rc::Rc;
 
 use libc::{SOL_SOCKET, SOL_TCP};
-use sim_io::net::posix::NAME_SERVER;
-use sim_io::net::tcp::{TcpSocket, TcpState};
+use sim_world::net::posix::NAME_SERVER;
+use sim_world::net::tcp::{TcpSocket, TcpState};
 
 use super::address::{Address, encode, ints};
 use super::interfaces;

@@ -1,6 +1,6 @@
 //! UDP sockets: flags, control messages and the options of multicast.
 //!
-//! Not here: ports and delivery (`sim_io::net::endpoint`).
+//! Not here: ports and delivery (`sim_world::net::endpoint`).
 
 use std::cell::{Cell, RefCell};
 use std::ffi::c_int;
@@ -8,9 +8,9 @@ use std::net::{IpAddr, Ipv4Addr, Shutdown, SocketAddr};
 use std::rc::Rc;
 
 use libc::{SOL_IP, SOL_IPV6, SOL_UDP};
-use sim_io::net::endpoint::{DatagramSocket, Envelope, IpHeader};
-use sim_io::net::posix::{self, Interface, NAME_SERVER};
-use sim_io::net::tcp::TcpState;
+use sim_world::net::endpoint::{DatagramSocket, Envelope, IpHeader};
+use sim_world::net::posix::{self, Interface, NAME_SERVER};
+use sim_world::net::tcp::TcpState;
 
 use super::address::{Address, encode, field, int_at, ints, octets};
 use super::interfaces;

@@ -11,9 +11,9 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 use std::rc::{Rc, Weak};
 
-use sim_io::net::posix::{Charge, Ready, Shut};
-use sim_io::net::tcp::TcpState;
 use sim_ordered::OrderedMap;
+use sim_world::net::posix::{Charge, Ready, Shut};
+use sim_world::net::tcp::TcpState;
 
 use super::address::{Address, FileId, ints, with_family};
 use super::in_flight::InFlight;

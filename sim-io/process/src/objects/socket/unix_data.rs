@@ -5,8 +5,8 @@
 use std::ffi::c_int;
 use std::rc::Rc;
 
-use sim_io::net::posix::Charge;
 use sim_runtime::Handle;
+use sim_world::net::posix::Charge;
 
 use super::in_flight::Ticket;
 use super::protocol::{Incoming, Outgoing, Protocol, awaited_bytes};

@@ -4,8 +4,8 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use sim_io::circumstances::Current;
 use sim_runtime::Handle;
+use sim_world::circumstances::Current;
 
 use crate::machine::holds::MachineHolds;
 use crate::native::seccomp::SystemCall;

@@ -5,9 +5,9 @@
 
 use std::time::Duration;
 
-use sim_io::holds::FunctionSite;
 use sim_runtime::Handle;
 use sim_runtime::rng::{hash_name, mix};
+use sim_world::holds::FunctionSite;
 
 use super::focus;
 use super::pattern::{Pattern, pick};

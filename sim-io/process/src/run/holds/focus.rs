@@ -5,9 +5,9 @@
 
 use std::fs::File;
 
-use sim_io::circumstances::Current;
-use sim_io::holds::{FunctionSite, HeldLine, Holds, file_name};
 use sim_runtime::Handle;
+use sim_world::circumstances::Current;
+use sim_world::holds::{FunctionSite, HeldLine, Holds, file_name};
 
 use super::pattern::{Pattern, pick};
 use crate::inspect::{Caller, Location, Mapping, ProcessView};

@@ -10,11 +10,11 @@ use std::task::Poll;
 use std::time::Duration;
 
 use futures::FutureExt;
-use sim_io::circumstances::Current;
-use sim_io::holds::{HIT, Hold, PLACE};
 use sim_runtime::Handle;
 use sim_runtime::rng::mix;
 use sim_runtime::time::sleep;
+use sim_world::circumstances::Current;
+use sim_world::holds::{HIT, Hold, PLACE};
 
 use super::budget::SHORTEST;
 use super::pattern::{ALWAYS, happens, pick};

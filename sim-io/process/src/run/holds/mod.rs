@@ -27,12 +27,14 @@ pub(super) mod spins;
 
 use std::time::Duration;
 
-use sim_io::holds::{COUNTER, Decision, FunctionSite, HIT, Hold, Holds, PATTERN, PLACE};
+pub(super) use pattern::pick;
+use pattern::{Pattern, happens, hits_per_turn};
 use sim_runtime::Handle;
 use sim_runtime::condition::Condition;
 use sim_runtime::device::DeviceApi;
 use sim_runtime::rng::mix;
 use sim_runtime::time::sleep;
+use sim_world::holds::{COUNTER, Decision, FunctionSite, HIT, Hold, Holds, PATTERN, PLACE};
 
 use super::{lateness, witness};
 use crate::abi::SigInfo;
@@ -41,8 +43,6 @@ use crate::machine::timing::Switches;
 use crate::machine::{Machine, Thread};
 use crate::native::code::{IS_DECODED, Trap};
 use crate::native::seccomp::SystemCall;
-pub(super) use pattern::pick;
-use pattern::{Pattern, happens, hits_per_turn};
 
 /// The counter of a program with `switches_at_atomics`.
 const SWITCHES: &str = "threads switched at an atomic instruction";

@@ -1,8 +1,8 @@
 //! Chooses the sites of a process that get a breakpoint.
 
-use sim_io::holds::FunctionSite;
 use sim_ordered::OrderedMap;
 use sim_runtime::rng::{hash_name, mix};
+use sim_world::holds::FunctionSite;
 
 use super::focus;
 use super::pattern::{ALWAYS, Pattern, happens};

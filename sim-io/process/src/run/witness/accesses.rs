@@ -3,8 +3,8 @@
 use std::fs::File;
 use std::rc::Rc;
 
-use sim_io::thread_log::{StepKind, ThreadLog};
 use sim_runtime::Handle;
+use sim_world::thread_log::{StepKind, ThreadLog};
 
 use super::note;
 use crate::inspect::{Location, ProcessView, Watchpoint};

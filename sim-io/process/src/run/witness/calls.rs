@@ -6,8 +6,8 @@ use std::ops::Range;
 use std::pin::pin;
 
 use sim_io::story::output::{Severity, severity};
-use sim_io::thread_log::{Resource, StepKind, ThreadLog};
 use sim_runtime::Handle;
+use sim_world::thread_log::{Resource, StepKind, ThreadLog};
 
 use super::{end_absence, is_displaced, note, resume};
 use crate::abi::{Errno, Fd, Result};

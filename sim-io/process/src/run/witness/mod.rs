@@ -12,10 +12,10 @@ pub(super) mod calls;
 
 use std::time::Duration;
 
-use sim_io::holds::JOB;
-use sim_io::thread_log::{Step, StepKind, ThreadLog};
 use sim_runtime::Handle;
 use sim_runtime::remark::Topic;
+use sim_world::holds::JOB;
+use sim_world::thread_log::{Step, StepKind, ThreadLog};
 use syscalls::Sysno;
 
 use crate::inspect::{Location, ProcessView};
@@ -46,7 +46,7 @@ fn step(thread: &Thread, kind: StepKind, text: String, frames: Vec<String>) -> S
 fn command_of(thread: &Thread) -> String {
     let mut words = ProcessView(thread.process.clone()).command_line();
     if let Some(program) = words.first_mut() {
-        *program = sim_io::holds::file_name(program).to_owned();
+        *program = sim_world::holds::file_name(program).to_owned();
     }
     sim_runtime::secrets::current().masked(&words.join(" ")).into_owned()
 }

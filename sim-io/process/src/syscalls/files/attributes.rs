@@ -4,8 +4,8 @@ use std::ffi::c_int;
 use std::time::Duration;
 
 use sim_io::fs::Attributes;
-use sim_io::fs::inodes::{FileOwner, InodeExtras};
 use sim_runtime::time::wall_now;
+use sim_world::fs::inodes::{FileOwner, InodeExtras};
 
 use super::paths::{HERE, LOOKUP_FLAGS, find, opened, vfs};
 use crate::abi::{Capability, Errno, Fd, NO_ID, Ptr, Result, require};

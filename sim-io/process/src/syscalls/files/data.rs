@@ -2,7 +2,7 @@
 
 use std::ffi::c_int;
 
-use sim_io::fs::inodes::{Inode, LARGEST_FILE_BYTES, Medium, SyncScope};
+use sim_world::fs::inodes::{Inode, LARGEST_FILE_BYTES, Medium, SyncScope};
 
 use super::paths::{HERE, find, opened, vfs};
 use crate::abi::{Errno, Fd, Ptr, Result, require};

@@ -4,7 +4,7 @@ use std::ffi::c_int;
 use std::ops::Range;
 use std::rc::Rc;
 
-use sim_io::fs::inodes::{Inode, Medium};
+use sim_world::fs::inodes::{Inode, Medium};
 
 use super::paths::opened;
 use crate::abi::{Errno, Fd, Ptr, Result, require};

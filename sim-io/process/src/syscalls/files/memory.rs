@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd};
 use std::rc::Rc;
 
-use sim_io::fs::inodes::{Inode, SyncScope};
+use sim_world::fs::inodes::{Inode, SyncScope};
 
 use crate::abi::{Errno, Fd, Ptr, Result, require};
 use crate::native::memory::{MAX_COPY_BYTES, page_bytes};

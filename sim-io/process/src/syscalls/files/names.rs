@@ -4,7 +4,7 @@ use std::ffi::c_int;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
-use sim_io::fs::inodes::Inode;
+use sim_world::fs::inodes::Inode;
 
 use super::paths::{HERE, find, find_path, place, vfs};
 use crate::abi::{Capability, Errno, Fd, Ptr, Result, require};

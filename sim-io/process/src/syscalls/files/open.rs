@@ -6,7 +6,7 @@ use std::os::unix::ffi::OsStringExt;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use sim_io::fs::inodes::Inode;
+use sim_world::fs::inodes::Inode;
 
 use super::names::create;
 use super::paths::{find_path, folder_of, note_failure, start_of, vfs};

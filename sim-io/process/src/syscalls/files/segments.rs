@@ -5,8 +5,8 @@
 use std::ffi::{OsString, c_int};
 
 use sim_io::fs::FileId;
-use sim_io::fs::inodes::{FileOwner, Inode, LARGEST_FILE_BYTES};
 use sim_runtime::time::wall_now;
+use sim_world::fs::inodes::{FileOwner, Inode, LARGEST_FILE_BYTES};
 
 use super::memory::mirror_of;
 use super::open::create_unnamed;

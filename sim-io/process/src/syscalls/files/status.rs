@@ -5,7 +5,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use sim_io::fs::inodes::{Inode, Space};
+use sim_world::fs::inodes::{Inode, Space};
 
 use super::paths::{LOOKUP_FLAGS, find, find_path, vfs};
 use crate::abi::{Fd, NO_ID, Ptr, Result, require};

@@ -2,8 +2,8 @@
 
 use std::ffi::c_int;
 
-use sim_io::fs::inodes::Inode;
 use sim_ordered::OrderedMap;
+use sim_world::fs::inodes::Inode;
 
 use super::paths::vfs;
 use crate::abi::{Errno, Ptr, Result, require};

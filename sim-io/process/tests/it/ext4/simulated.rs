@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::io;
 
-use sim_io::fs::inodes::{Inode, Medium, SyncScope};
 use sim_io::fs::{DiskConfig, Disks};
 use sim_runtime::{NodeId, Options, Owner, World, time};
+use sim_world::fs::inodes::{Inode, Medium, SyncScope};
 
 use super::calls::Call::{self, *};
 use super::calls::{Name, PAGE};

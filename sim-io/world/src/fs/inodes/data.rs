@@ -59,7 +59,7 @@ impl Inode {
     }
 
     /// The shared bytes that it was installed with, while it is unchanged.
-    pub fn shared_bytes(&self) -> Option<SharedBytes> {
+    pub(crate) fn shared_bytes(&self) -> Option<SharedBytes> {
         self.content(|content| content.visible().unchanged().cloned())
     }
 

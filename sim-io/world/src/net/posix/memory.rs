@@ -9,9 +9,9 @@ pub struct BufferMemory(Rc<Cell<usize>>);
 
 impl BufferMemory {
     /// Above this, buffers shrink and datagrams are dropped, as above `tcp_mem` and `udp_mem` of Linux.
-    pub const LIMIT_BYTES: usize = 128 << 20;
+    pub(crate) const LIMIT_BYTES: usize = 128 << 20;
     /// The size of a buffer while the memory is exhausted.
-    pub const SMALLEST_BUFFER_BYTES: usize = 4_096;
+    pub(crate) const SMALLEST_BUFFER_BYTES: usize = 4_096;
 
     /// Whether the node is above its limit.
     pub fn is_exhausted(&self) -> bool {

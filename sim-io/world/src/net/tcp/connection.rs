@@ -32,14 +32,14 @@ use crate::net::socket::Waiting;
 use crate::records::{ConnectionEnded, Ended, Lost};
 
 /// Whether a reset destroys what is unread, by [`stream_key`].
-pub const RESET_DESTROYS: Condition = Condition::new("tcp reset destroys");
+pub(crate) const RESET_DESTROYS: Condition = Condition::new("tcp reset destroys");
 /// Whether a killed process resets a connection that it has read to the end, by [`stream_key`].
-pub const KILL_RESETS: Condition = Condition::new("tcp kill resets");
+pub(crate) const KILL_RESETS: Condition = Condition::new("tcp kill resets");
 
 /// The key of a stream in the fields of TCP. The client's port is no part of it: that would be a count of the
 /// connections before.
 #[inline]
-pub const fn stream_key(from: NodeId, to: NodeId, server_port: u16) -> u64 {
+pub(crate) const fn stream_key(from: NodeId, to: NodeId, server_port: u16) -> u64 {
     link_key(from, to) << 16 | server_port as u64
 }
 

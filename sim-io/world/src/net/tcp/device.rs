@@ -37,9 +37,9 @@ use crate::net::socket::Woken;
 use crate::records::{ConnectionStarted, Ended};
 
 /// Whether reads return less than there is, by [`super::stream_key`].
-pub const PARTIAL_READ: Condition = Condition::new("tcp partial read");
+pub(crate) const PARTIAL_READ: Condition = Condition::new("tcp partial read");
 /// Whether writes take less than there is room for, by [`super::stream_key`].
-pub const PARTIAL_WRITE: Condition = Condition::new("tcp partial write");
+pub(crate) const PARTIAL_WRITE: Condition = Condition::new("tcp partial write");
 
 /// The streams of a world: `handle.device::<Tcp>()`.
 #[derive(Debug)]

@@ -72,9 +72,10 @@ mod counters;
 mod dump;
 
 pub use config::TcpConfig;
-pub use connection::{KILL_RESETS, RESET_DESTROYS, stream_key};
+pub(crate) use connection::{KILL_RESETS, RESET_DESTROYS, stream_key};
 pub(super) use device::Streams;
-pub use device::{PARTIAL_READ, PARTIAL_WRITE, Tcp};
+pub use device::Tcp;
+pub(crate) use device::{PARTIAL_READ, PARTIAL_WRITE};
 pub use listener::{Incoming, TcpListener};
 pub use split::{OwnedReadHalf, OwnedWriteHalf, ReadHalf, WriteHalf};
 pub use stream::TcpStream;

@@ -1,7 +1,7 @@
 //! The oracles pass each legal design, find each bug, and name each report that is missing or wrong.
 
 use oracles::sim_io::Scenario;
-use oracles::sim_io::runner::conclusion::{Ending, Evidence};
+use sim_runner::conclusion::{Ending, Evidence};
 use test_support::quick_or_full;
 
 use super::Switch::{self, *};

@@ -1,6 +1,6 @@
 //! Reads the tests that a runner names although they have not failed. Each has the name that its failure would have.
 
-use sim_io::test_results::NamedResult;
+use sim_world::test_results::NamedResult;
 
 use super::position::{is_number, starts_with_any};
 use super::{cpp, namesakes, quotes, rust, tap};

@@ -1,9 +1,9 @@
 //! Reports the forms and the pages that get 5xx without a second request.
 
-use sim_io::test_results::TestLog;
 use sim_runtime::Handle;
 use sim_runtime::check::Reason;
 use sim_runtime::details::Details;
+use sim_world::test_results::TestLog;
 
 use crate::client::advice;
 use crate::pairs::race::Race;

@@ -16,11 +16,11 @@ use faultrun_http::plan::pairs::Pairs;
 use sim_io::Category;
 use sim_io::parts::SimplerParameters;
 use sim_io::runner::campaign::Summary;
-use sim_io::runner::conclusion::{Ending, Evidence, lasting_gap};
-use sim_io::test_results::SERVER_ERROR;
+use sim_runner::conclusion::{Ending, Evidence, lasting_gap};
 use sim_runtime::check::{CheckRow, CheckTable};
 use sim_runtime::counter::Counter;
 use sim_runtime::verdict::{Failure, RunReport};
+use sim_world::test_results::SERVER_ERROR;
 
 use super::message::{Request, Response};
 use super::run::run;

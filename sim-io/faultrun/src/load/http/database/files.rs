@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
-use sim_io::fs::inodes::{Inode, Medium};
 use sim_runtime::{Handle, Owner};
+use sim_world::fs::inodes::{Inode, Medium};
 
 use crate::model::cluster::{Host, Storage};
 use crate::services::{Services, launch};

@@ -1,39 +1,20 @@
 //! Where the manual is.
 //!
 //! The manual is a book in the folder `docs` of this crate, `sim-io/docs` in the repository. Begin with its `README.md`, or build it
-//! with `mdbook build sim-io/docs`. Each module here names the pages for one topic.
-
-/// Tests of a tokio service, or of any Linux program: `docs/start/tokio.md`, then `docs/guides/rust_services.md`.
-pub mod your_service {}
-
-/// Tests of a program that is written for `sim-io`: `docs/start/protocol.md`, then `docs/guides/protocols.md`.
-pub mod your_protocol {}
-
-/// Faults that only your program knows: `docs/guides/custom_faults.md`.
-pub mod your_faults {}
-
-/// Tests of a protocol whose nodes may lie: `docs/guides/byzantine_faults.md`.
-pub mod byzantine_faults {}
-
-/// Every single fault at every moment of one run: `docs/guides/sweep.md`.
-///
-/// Rare moments and probes are part of every campaign: `docs/design/seed.md`.
-pub mod sweep {}
-
-/// From a failed test to its cause: `docs/guides/reading_a_failure.md`.
-pub mod reading_a_failure {}
-
-/// Tests on each commit, and longer searches: `docs/guides/ci.md`.
-pub mod in_ci {}
-
-/// What happens in a run: `docs/design/run.md`. What its result means: `docs/reference/verdicts.md`.
-pub mod how_it_works {}
-
-/// The faults, and their effects on messages and files: `docs/reference/faults.md` and `docs/reference/fault_model.md`.
-pub mod fault_model {}
-
-/// A program that is written for `sim-io`, on the real operating system: `docs/guides/production.md`.
-pub mod production {}
+//! with `mdbook build sim-io/docs`.
+//!
+//! | topic | pages in `docs` |
+//! |---|---|
+//! | tests of a tokio service, or of any Linux program | `start/tokio.md`, then `guides/rust_services.md` |
+//! | tests of a program that is written for `sim-io` | `start/protocol.md`, then `guides/protocols.md` |
+//! | faults that only your program knows | `guides/custom_faults.md` |
+//! | nodes that may lie | `guides/byzantine_faults.md` |
+//! | every single fault at every moment of one run | `guides/sweep.md` |
+//! | from a failed test to its cause | `guides/reading_a_failure.md` |
+//! | tests on each commit, and longer searches | `guides/ci.md` |
+//! | what happens in a run, and what its result means | `design/run.md`, `reference/verdicts.md` |
+//! | the faults, and their effects on messages and files | `reference/faults.md`, `reference/fault_model.md` |
+//! | the same program on the real operating system | `guides/production.md` |
 
 /// Pages whose examples are documentation tests. Other pages quote their code from test files.
 #[cfg(doctest)]

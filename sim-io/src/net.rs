@@ -34,4 +34,8 @@ pub use sim_world::net::{
 };
 
 // For tests.
-pub use sim_world::net::{Net, NetConfig, Tcp, TcpConfig};
+pub use sim_world::net::{NetConfig, TcpConfig};
+
+// The devices behind the sockets. `crate::script` is the simpler way to disturb them.
+#[doc(hidden)]
+pub use sim_world::net::{Net, Tcp};

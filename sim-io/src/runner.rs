@@ -1,4 +1,4 @@
-//! Many runs of one simulation: campaigns, shrinking, guided search and checks of determinism.
+//! Many runs of one simulation: campaigns, shrinking and checks of determinism.
 //!
 //! [`#[sim_io::test]`](macro@crate::test) and the command line of `sim-cli` call these for you.
 
@@ -19,14 +19,9 @@ pub mod shrink {
     pub use sim_runner::shrink::{Settings, Shrunk, shrink};
 }
 
-/// A search that varies the runs that have reached something new.
-pub mod explore {
-    pub use sim_runner::explore::{Exploration, Explored, Finding, Settings, Signature, Stable, explore};
-}
-
 /// Runs each seed several times, and reports where the runs differ.
 pub mod determinism {
-    pub use sim_runner::determinism::{Checked, Divergence, KnownCause, Settings, check};
+    pub use sim_runner::determinism::{Checked, KnownCause, Settings, check};
 }
 
 // The test attributes expand to calls of these.

@@ -9,7 +9,6 @@ use crate::handle::Handle;
 use crate::node::NodeId;
 
 /// The role and the open windows of a node, and the task that runs.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Activity {
@@ -21,9 +20,9 @@ pub struct Activity {
     pub task: Option<(&'static str, &'static Location<'static>)>,
 }
 
+#[doc(hidden)]
 impl Handle {
     /// The activity of `node` now.
-    #[doc(hidden)]
     pub fn activity(&self, node: NodeId) -> Activity {
         let executor = self.core.executor.borrow();
         let task = self.core.current.get().task.and_then(|id| executor.tasks.get(id as usize));
@@ -35,7 +34,6 @@ impl Handle {
     }
 
     /// Whether `waker` is that of the task that runs, and not of an executor or combinator inside it.
-    #[doc(hidden)]
     pub fn is_waker_of_current_task(&self, waker: &Waker) -> bool {
         let executor = self.core.executor.borrow();
         let task = self.core.current.get().task.and_then(|id| executor.tasks.get(id as usize));

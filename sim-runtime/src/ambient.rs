@@ -60,6 +60,7 @@ pub enum Policy {
 
 /// A host call of a run.
 #[derive(Clone, Debug)]
+#[doc(hidden)]
 pub struct HostCallUse {
     /// Which.
     pub host_call: HostCall,
@@ -79,6 +80,7 @@ pub struct HostCallUse {
 
 /// Differences of the host between runs of one timeline that are compared. Numbers are seeds; with 0 nothing differs.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[doc(hidden)]
 pub struct HostVariation {
     /// The keys of std's hash maps.
     pub hash_keys: u64,
@@ -315,6 +317,7 @@ impl Watcher for Core {
     }
 }
 
+#[doc(hidden)]
 impl Handle {
     /// Fills `buffer` as the system would with random bytes, for the code that runs now. `host_call` is [`HostCall::HashKeys`] or
     /// [`HostCall::Entropy`]. The bytes depend on the seed alone: checks of determinism do not vary them.

@@ -37,9 +37,9 @@ impl Core {
     }
 }
 
+#[doc(hidden)]
 impl Handle {
     /// Whether the run has left its timeline for a continuation.
-    #[doc(hidden)]
     pub fn is_in_continuation(&self) -> bool {
         self.core.draws.continuation().is_some()
     }

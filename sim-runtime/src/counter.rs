@@ -226,7 +226,6 @@ impl<'a> Counter<'a> {
 
 impl Coverage {
     /// All counters with their counts, in the order of their stored names.
-    #[doc(hidden)]
     pub fn counters(&self) -> impl Iterator<Item = (Counter<'_>, u64)> {
         self.iter().map(|(name, count)| (Counter::of_stored_name(name), count))
     }

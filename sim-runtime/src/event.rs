@@ -410,9 +410,9 @@ fn read(event: &tracing_core::Event<'_>) -> (String, Fields<'static>) {
     (collect.message.unwrap_or_else(|| event.metadata().name().to_owned()), collect.fields)
 }
 
+#[doc(hidden)]
 impl Handle {
     /// Whether a node has reported a fact.
-    #[doc(hidden)]
     pub fn has_facts(&self) -> bool {
         self.core.events.borrow().has_facts
     }
@@ -472,7 +472,6 @@ impl Handle {
 }
 
 /// The target of the events of `sim_hooks::facts`.
-#[doc(hidden)]
 pub const FACT: &str = "fact";
 
 /// Leaves an event of the program for a check. No subscriber of the program can take it away. Outside a simulation, nothing happens.

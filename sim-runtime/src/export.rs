@@ -54,6 +54,7 @@ pub(crate) fn export(exported: impl FnOnce() -> Exported) {
     }
 }
 
+#[doc(hidden)]
 impl Handle {
     /// Takes what another process has exported as if the code that runs now had said it.
     pub fn import(&self, exported: Exported) {
@@ -66,7 +67,6 @@ impl Handle {
 }
 
 /// The same text for the rest of the process. There are as many as a program has names in its events.
-#[doc(hidden)]
 pub fn interned(text: &str) -> &'static str {
     static KNOWN: Mutex<OrderedSet<&'static str>> = Mutex::new(OrderedSet::new());
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);

@@ -64,7 +64,6 @@ impl ExternalProgram {
     }
 
     /// Ends the run, so that it starts again with `found`. To a caller that does not do so, its verdict is `hung`.
-    #[doc(hidden)]
     pub fn end_run_at_loop(&self, found: WaitingLoop) {
         let evidence = format!("{} waits at {:#x} without a system call", self.owner.node, found.address);
         self.world.note_waiting_loop(found);
@@ -86,7 +85,6 @@ impl Drop for ExternalProgram {
 const NODE_PROCESS: &str = "node process";
 
 /// Ends the run with the verdict `undecided`, because of the real machine. The rest would not follow from the seed.
-#[doc(hidden)]
 pub fn end_run_undecided(property: &str, evidence: String) {
     let world = Handle::current();
     world.fail(Category::Undecided, property, NODE_PROCESS, evidence);
@@ -94,7 +92,6 @@ pub fn end_run_undecided(property: &str, evidence: String) {
 }
 
 /// The name of the task for a thread that a task node has started. The simulator spawns it, so reports leave out that place.
-#[doc(hidden)]
 pub const THREAD_OF_NODE: &str = "a thread";
 
 /// Ends the run as `undecided`, because the current node is a task node and does `what`.
@@ -103,13 +100,11 @@ pub fn needs_process(what: &str) {
 }
 
 /// The same for a node that tries to end its process.
-#[doc(hidden)]
 pub fn needs_process_to_end(what: &str) {
     end_task_node(ENDS_ITS_PROCESS, what, USE_PROCESS);
 }
 
 /// The same for a node that shares a thread with another. A process has no `me.shared()`, through which it may do so.
-#[doc(hidden)]
 pub fn needs_own_threads(what: &str) {
     const HELP: &str = "give each start of a node its own threads and pools, and let only tasks wake other nodes. \
         For a pool in a static, you can also use `on_tokio` in place of `on_tokio_task`";
@@ -117,13 +112,11 @@ pub fn needs_own_threads(what: &str) {
 }
 
 /// The same for a node that depends on a thread which no node has started.
-#[doc(hidden)]
 pub fn needs_no_real_thread(what: &str) {
     end_task_node(NODE_PROCESS, what, START_THREADS_INSIDE);
 }
 
 /// The help for that.
-#[doc(hidden)]
 pub const START_THREADS_INSIDE: &str = "a thread that the test or the closure of a node has started is real, and no seed repeats it. \
     Start it within the node's future, as in `on_tokio_task(async { let pool = Pool::new(); .. })`";
 
@@ -152,9 +145,9 @@ pub fn without_watchdog<T>(work: impl FnOnce() -> T) -> T {
     result
 }
 
+#[doc(hidden)]
 impl Handle {
     /// Whether the node is up and runs an [`ExternalProgram`].
-    #[doc(hidden)]
     pub fn runs_external_program(&self, id: NodeId) -> bool {
         let node = &self.core.executor.borrow().nodes[id.index()];
         node.up && node.shutdown.external_programs > 0

@@ -55,7 +55,6 @@ enum ForkedState {
 }
 
 /// What an observer or an examination finds would stay behind in a fork.
-#[doc(hidden)]
 impl RunContext {
     /// Whether it has an observer.
     pub fn is_observed(&self) -> bool {

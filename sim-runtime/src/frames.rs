@@ -15,7 +15,6 @@ use std::fmt;
 use std::panic::Location;
 use std::path::{Path, PathBuf};
 
-#[doc(hidden)]
 pub use self::names::{DROP, plain_name};
 use crate::query::StackFrame;
 
@@ -36,7 +35,6 @@ struct Place {
 }
 
 /// Whose code a frame is.
-#[doc(hidden)]
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Owner {
     Std,
@@ -46,7 +44,6 @@ pub enum Owner {
 }
 
 /// A frame, for readers in other crates.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Call {
     pub function: String,
@@ -152,13 +149,11 @@ fn is_simulator_source(path: &str) -> bool {
 }
 
 /// Whether the compiler has noted this line in a source of the simulator.
-#[doc(hidden)]
 pub fn is_of_simulator(place: &Location<'_>) -> bool {
     is_simulator_source(&place.file().replace('\\', "/"))
 }
 
 /// The path of a source file as a compiler on Unix notes it. Such paths enter digests and the kinds of failures.
-#[doc(hidden)]
 #[inline]
 pub fn with_slashes(path: &str) -> Cow<'_, str> {
     if cfg!(windows) { path.replace('\\', "/").into() } else { path.into() }
@@ -223,7 +218,6 @@ impl Frames {
     }
 
     /// The frames that the innermost function `caller` calls, or all if it is not there. The innermost comes first.
-    #[doc(hidden)]
     pub fn calls_above(&self, caller: &str) -> Vec<Call> {
         let is_caller = |frame: &Frame| frame.function.rsplit("::").next() == Some(caller);
         let called = &self.0[..self.0.iter().position(is_caller).unwrap_or(self.0.len())];
@@ -263,21 +257,18 @@ impl Frames {
     }
 
     /// The innermost line of the program in a `backtrace` that passes through libc, or else that of a dependency.
-    #[doc(hidden)]
     pub fn line_of_caller(backtrace: &str) -> Option<String> {
         let frames = Self::parse_without_libc(backtrace);
         frames.program_line().or_else(|| frames.dependency_line())
     }
 
     /// Lines of libc would be taken for the program's.
-    #[doc(hidden)]
     pub fn parse_without_libc(backtrace: &str) -> Self {
         let is_of_c = |line: &str| line.trim_start().starts_with("at ") && !line.contains(".rs:");
         Self::parse(&String::from_iter(backtrace.split_inclusive('\n').filter(|it| !is_of_c(it))))
     }
 
     /// Whether a function that is neither of std nor of the simulator has no line.
-    #[doc(hidden)]
     pub fn lacks_lines(&self) -> bool {
         self.0
             .iter()

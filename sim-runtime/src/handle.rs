@@ -53,16 +53,6 @@ impl Handle {
         self.core.seed
     }
 
-    /// How many timers are pending.
-    pub fn pending_timers(&self) -> usize {
-        self.core.executor.borrow().timers.len()
-    }
-
-    /// How many tasks are alive.
-    pub fn living_tasks(&self) -> usize {
-        self.core.executor.borrow().tasks.len()
-    }
-
     /// The incarnation whose code runs now; the host between tasks.
     #[inline]
     pub fn owner(&self) -> Owner {
@@ -79,13 +69,6 @@ impl Handle {
         let result = f();
         self.core.current.set(before);
         result
-    }
-
-    /// Appends a record on behalf of the code that runs now.
-    #[inline]
-    pub fn emit<P: Payload>(&self, payload: P) {
-        let current = self.core.current.get();
-        self.push_record(current.owner, current.task, payload);
     }
 
     #[inline]
@@ -105,20 +88,9 @@ impl Handle {
         });
     }
 
-    /// How many records the run has so far: the ordinal of the next one.
-    pub fn record_count(&self) -> u64 {
-        self.core.trace.borrow().len()
-    }
-
     /// Counts something for the coverage table. Not for every message: devices keep their own counters.
     pub fn count(&self, name: &'static str, n: u64) {
         self.core.counters.borrow_mut().add(name, n);
-    }
-
-    /// The sum of all calls of [`Handle::count`] with this name so far.
-    #[doc(hidden)]
-    pub fn counted(&self, name: &str) -> u64 {
-        self.core.counters.borrow().get(name)
     }
 
     /// Notes a result of the run beside records and verdict: a history, a returned value. The text is made only when
@@ -133,22 +105,50 @@ impl Handle {
     }
 
     /// The same for a failure in parts.
-    #[doc(hidden)]
     pub fn fail_with(&self, category: Category, property: &str, shape: &str, details: Details) {
         let records = self.core.trace.borrow().len();
         let failure = Failure::new(category, property, shape, details).at(self.now_ns(), records);
         self.core.findings.borrow_mut().failures.push(failure);
     }
 
-    /// Whether a failure is on record.
-    #[doc(hidden)]
-    pub fn has_failures(&self) -> bool {
-        !self.core.findings.borrow().failures.is_empty()
-    }
-
     /// Ends the run after the current step, as when its main task returns. For a run in which nothing more can be learned.
     pub fn end_run(&self) {
         self.assert_simulated("`Handle::end_run`");
         self.core.end();
+    }
+}
+
+#[doc(hidden)]
+impl Handle {
+    /// How many timers are pending.
+    pub fn pending_timers(&self) -> usize {
+        self.core.executor.borrow().timers.len()
+    }
+
+    /// How many tasks are alive.
+    pub fn living_tasks(&self) -> usize {
+        self.core.executor.borrow().tasks.len()
+    }
+
+    /// Appends a record on behalf of the code that runs now.
+    #[inline]
+    pub fn emit<P: Payload>(&self, payload: P) {
+        let current = self.core.current.get();
+        self.push_record(current.owner, current.task, payload);
+    }
+
+    /// How many records the run has so far: the ordinal of the next one.
+    pub fn record_count(&self) -> u64 {
+        self.core.trace.borrow().len()
+    }
+
+    /// The sum of all calls of [`Handle::count`] with this name so far.
+    pub fn counted(&self, name: &str) -> u64 {
+        self.core.counters.borrow().get(name)
+    }
+
+    /// Whether a failure is on record.
+    pub fn has_failures(&self) -> bool {
+        !self.core.findings.borrow().failures.is_empty()
     }
 }

@@ -27,9 +27,9 @@ pub(crate) struct Interim {
     reported_failures: Cell<usize>,
 }
 
+#[doc(hidden)]
 impl Handle {
     /// Has `listener` called soon after each failure, unless the run ends first. It must not call the world.
-    #[doc(hidden)]
     pub fn report_interim_to(&self, listener: Box<InterimListener>) {
         self.core.interim.listener.get_or_init(|| listener);
     }

@@ -96,14 +96,7 @@ impl<'a> View<'a> {
         self.viewer.set((place, invariant));
     }
 
-    /// See [`Handle::check`].
-    #[doc(hidden)]
-    pub fn check(&self, name: &str) -> CheckHandle {
-        self.handle.check(name)
-    }
-
     /// The check of the invariant that looks. If the invariant reports nothing there, its evidence is what it was shown.
-    #[doc(hidden)]
     pub fn own_check(&self) -> CheckHandle {
         let (place, name) = self.viewer.get();
         self.handle.check_of_invariant(place).unwrap_or_else(|| self.check(name))
@@ -131,12 +124,6 @@ impl<'a> View<'a> {
     #[inline]
     pub fn fresh(&self) -> &'a [Record] {
         self.trace.fresh().1
-    }
-
-    /// The ordinal of the first of [`View::fresh`].
-    #[inline]
-    pub fn first_fresh(&self) -> u64 {
-        self.trace.fresh().0
     }
 
     /// The records that are still held, with the ordinal of the first: the recent past, or all of them in a
@@ -208,11 +195,6 @@ impl<'a> View<'a> {
         self.handle.local_ns(node)
     }
 
-    /// The digest of all records so far.
-    pub fn behaviour(&self) -> u64 {
-        self.trace.digest()
-    }
-
     /// The world's device of type `D`, to look at.
     pub fn device<D: Device>(&self) -> Rc<D> {
         self.handle.device()
@@ -221,6 +203,35 @@ impl<'a> View<'a> {
     /// Counts something for the coverage table; see [`Handle::count`].
     pub fn count(&self, name: &'static str, n: u64) {
         self.handle.count(name, n);
+    }
+
+    /// Whether the node is up.
+    pub fn is_up(&self, node: NodeId) -> bool {
+        self.handle.is_up(node)
+    }
+
+    /// How many nodes there are, the host included.
+    pub fn node_count(&self) -> u16 {
+        self.handle.node_count()
+    }
+}
+
+#[doc(hidden)]
+impl<'a> View<'a> {
+    /// See [`Handle::check`].
+    pub fn check(&self, name: &str) -> CheckHandle {
+        self.handle.check(name)
+    }
+
+    /// The ordinal of the first of [`View::fresh`].
+    #[inline]
+    pub fn first_fresh(&self) -> u64 {
+        self.trace.fresh().0
+    }
+
+    /// The digest of all records so far.
+    pub fn behaviour(&self) -> u64 {
+        self.trace.digest()
     }
 
     /// Whether all nodes for whose end the run waits have ended: the workloads of a simulation.
@@ -232,16 +243,6 @@ impl<'a> View<'a> {
     /// Whether that incarnation is alive.
     pub fn is_live(&self, owner: Owner) -> bool {
         self.handle.is_live(owner)
-    }
-
-    /// Whether the node is up.
-    pub fn is_up(&self, node: NodeId) -> bool {
-        self.handle.is_up(node)
-    }
-
-    /// How many nodes there are, the host included.
-    pub fn node_count(&self) -> u16 {
-        self.handle.node_count()
     }
 }
 

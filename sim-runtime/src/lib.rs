@@ -122,7 +122,7 @@
 mod options;
 #[doc(hidden)]
 pub mod observer;
-pub mod world;
+mod world;
 mod handle;
 mod context;
 mod executor;
@@ -146,6 +146,7 @@ pub mod decision;
 pub mod timer;
 pub mod time;
 mod blocking;
+#[doc(hidden)]
 pub mod condition;
 pub mod rng;
 mod continuation;
@@ -172,6 +173,7 @@ mod forked;
 pub mod work;
 pub mod probe;
 mod activity;
+#[doc(hidden)]
 pub mod assert;
 mod hooks;
 pub mod invariant;
@@ -180,6 +182,7 @@ pub mod subscriptions;
 pub mod verdict;
 #[doc(hidden)]
 pub mod check;
+#[doc(hidden)]
 pub mod details;
 #[doc(hidden)]
 pub mod notes;

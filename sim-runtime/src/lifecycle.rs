@@ -67,32 +67,6 @@ impl Handle {
         drop(self.acting_for(owner, || self.spawn_task(owner, place, "main", 0, main)));
     }
 
-    /// Starts the program of a node that is up a second time, beside the copy that runs, as an operator does by mistake. Both
-    /// share the machine: disk, clock, ports and fate. The node stays up when the second copy returns. Nothing happens when
-    /// the node is down.
-    pub fn start_copy(&self, id: NodeId) {
-        let (owner, boot, place, copy) = {
-            let mut executor = self.core.executor.borrow_mut();
-            let node = &mut executor.nodes[id.index()];
-            let Some(boot) = node.boot.clone().filter(|_| node.up) else { return };
-            node.copies += 1;
-            (Owner { node: id, incarnation: node.incarnation }, boot, node.place, node.copies)
-        };
-        let main = self.acting_for(owner, || sim_guard::watched(&*self.core, || boot()));
-        drop(self.acting_for(owner, || self.spawn_task(owner, place, "copy", copy.into(), main)));
-    }
-
-    /// How many copies of the program were started beside the first since the node booted; see [`Handle::start_copy`].
-    pub fn copies(&self, id: NodeId) -> u32 {
-        self.core.executor.borrow().nodes[id.index()].copies
-    }
-
-    /// Says that the run ends when this node has, among others. If the run does not end, what these nodes wait for tells
-    /// one kind of failure from another.
-    pub fn expect_end_of(&self, id: NodeId) {
-        self.core.executor.borrow_mut().nodes[id.index()].is_expected_to_end = true;
-    }
-
     /// Kills the process of a node at this instant: its tasks are dropped where they stand, what it had
     /// written stays in the page cache. Nothing happens when it is down. `fault` is the id of the fault that
     /// does it, for the record.
@@ -164,15 +138,6 @@ impl Handle {
         self.set_paused(id, true);
     }
 
-    /// Stops a whole machine, as a hypervisor does: its tasks, and its kernel and devices too, which take nothing
-    /// and finish nothing until [`Handle::resume`]. One that is paused already stays as it is.
-    pub fn freeze(&self, id: NodeId) {
-        if self.set_paused(id, true) {
-            self.core.executor.borrow_mut().nodes[id.index()].frozen = true;
-            self.devices().for_each(|device| device.node_frozen(self, id, true));
-        }
-    }
-
     /// Lets a paused or frozen node go on.
     pub fn resume(&self, id: NodeId) {
         if self.set_paused(id, false) {
@@ -239,21 +204,9 @@ impl Handle {
         Poll::Pending
     }
 
-    /// How an incarnation has ended; `None` if it is alive, or its node has booted since.
-    pub fn end_of(&self, owner: Owner) -> Option<NodeDown> {
-        let node = &self.core.executor.borrow().nodes[owner.node.index()];
-        node.shutdown.end.filter(|_| node.incarnation == owner.incarnation)
-    }
-
     /// Whether the node is up (paused counts as up).
     pub fn is_up(&self, id: NodeId) -> bool {
         self.core.executor.borrow().nodes[id.index()].up
-    }
-
-    /// Whether the whole machine stands still; then [`Handle::is_paused`] too.
-    #[inline]
-    pub fn is_frozen(&self, id: NodeId) -> bool {
-        self.core.executor.borrow().nodes[id.index()].frozen
     }
 
     /// Whether the node is paused.
@@ -264,11 +217,6 @@ impl Handle {
     /// The latest incarnation of a node; 0 before its first boot.
     pub fn incarnation(&self, id: NodeId) -> u32 {
         self.core.executor.borrow().nodes[id.index()].incarnation
-    }
-
-    /// How many nodes there are, the host included.
-    pub fn node_count(&self) -> u16 {
-        self.core.executor.borrow().nodes.len() as u16
     }
 
     /// The name that a node was added under.
@@ -287,6 +235,61 @@ impl Handle {
             (node.role, node.role_since) = (role.name(), since);
         }
     }
+}
+
+#[doc(hidden)]
+impl Handle {
+    /// Starts the program of a node that is up a second time, beside the copy that runs, as an operator does by mistake. Both
+    /// share the machine: disk, clock, ports and fate. The node stays up when the second copy returns. Nothing happens when
+    /// the node is down.
+    pub fn start_copy(&self, id: NodeId) {
+        let (owner, boot, place, copy) = {
+            let mut executor = self.core.executor.borrow_mut();
+            let node = &mut executor.nodes[id.index()];
+            let Some(boot) = node.boot.clone().filter(|_| node.up) else { return };
+            node.copies += 1;
+            (Owner { node: id, incarnation: node.incarnation }, boot, node.place, node.copies)
+        };
+        let main = self.acting_for(owner, || sim_guard::watched(&*self.core, || boot()));
+        drop(self.acting_for(owner, || self.spawn_task(owner, place, "copy", copy.into(), main)));
+    }
+
+    /// How many copies of the program were started beside the first since the node booted; see [`Handle::start_copy`].
+    pub fn copies(&self, id: NodeId) -> u32 {
+        self.core.executor.borrow().nodes[id.index()].copies
+    }
+
+    /// Says that the run ends when this node has, among others. If the run does not end, what these nodes wait for tells
+    /// one kind of failure from another.
+    pub fn expect_end_of(&self, id: NodeId) {
+        self.core.executor.borrow_mut().nodes[id.index()].is_expected_to_end = true;
+    }
+
+    /// Stops a whole machine, as a hypervisor does: its tasks, and its kernel and devices too, which take nothing
+    /// and finish nothing until [`Handle::resume`]. One that is paused already stays as it is.
+    pub fn freeze(&self, id: NodeId) {
+        if self.set_paused(id, true) {
+            self.core.executor.borrow_mut().nodes[id.index()].frozen = true;
+            self.devices().for_each(|device| device.node_frozen(self, id, true));
+        }
+    }
+
+    /// How an incarnation has ended; `None` if it is alive, or its node has booted since.
+    pub fn end_of(&self, owner: Owner) -> Option<NodeDown> {
+        let node = &self.core.executor.borrow().nodes[owner.node.index()];
+        node.shutdown.end.filter(|_| node.incarnation == owner.incarnation)
+    }
+
+    /// Whether the whole machine stands still; then [`Handle::is_paused`] too.
+    #[inline]
+    pub fn is_frozen(&self, id: NodeId) -> bool {
+        self.core.executor.borrow().nodes[id.index()].frozen
+    }
+
+    /// How many nodes there are, the host included.
+    pub fn node_count(&self) -> u16 {
+        self.core.executor.borrow().nodes.len() as u16
+    }
 
     /// The node that took `role` last, among those that are up and still play it.
     pub fn latest_with_role(&self, role: Role) -> Option<NodeId> {
@@ -294,7 +297,6 @@ impl Handle {
     }
 
     /// [`Handle::latest_with_role`], with a number that changes if that node takes the role again.
-    #[doc(hidden)]
     pub fn latest_tenure(&self, role: Role) -> Option<(NodeId, u64)> {
         let executor = self.core.executor.borrow();
         let players =

@@ -155,6 +155,26 @@ impl Handle {
         self.add_node_from(Location::caller(), name, boot)
     }
 
+    pub(crate) fn node_snapshots(&self) -> Vec<NodeSnapshot> {
+        let windows = self.core.windows.borrow();
+        let executor = self.core.executor.borrow();
+        let snapshot = |(at, node): (usize, &Node)| {
+            let id = NodeId(at as u16);
+            NodeSnapshot {
+                node: id,
+                name: node.name.clone(),
+                is_up: node.up,
+                is_paused: node.paused,
+                role: node.role,
+                windows: windows.open_on(id),
+            }
+        };
+        executor.nodes.iter().enumerate().skip(1).map(snapshot).collect()
+    }
+}
+
+#[doc(hidden)]
+impl Handle {
     /// The same for a harness that was given the program at another line than its own.
     pub fn add_node_from<F>(
         &self,
@@ -174,23 +194,6 @@ impl Handle {
         node.clock.start_offset_ns = nodes[NodeId::HOST.index()].clock.start_offset_ns;
         nodes.push(node);
         id
-    }
-
-    pub(crate) fn node_snapshots(&self) -> Vec<NodeSnapshot> {
-        let windows = self.core.windows.borrow();
-        let executor = self.core.executor.borrow();
-        let snapshot = |(at, node): (usize, &Node)| {
-            let id = NodeId(at as u16);
-            NodeSnapshot {
-                node: id,
-                name: node.name.clone(),
-                is_up: node.up,
-                is_paused: node.paused,
-                role: node.role,
-                windows: windows.open_on(id),
-            }
-        };
-        executor.nodes.iter().enumerate().skip(1).map(snapshot).collect()
     }
 }
 

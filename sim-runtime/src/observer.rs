@@ -49,7 +49,6 @@ pub trait RunObserver {
     }
 
     /// The number of the continuation that begins after so many steps, if one does. Only an observer of steps is asked.
-    #[doc(hidden)]
     fn continuation(&self, steps: u64) -> Option<u64> {
         let _ = steps;
         None
@@ -79,7 +78,6 @@ pub trait RunObserver {
     }
 
     /// A future of the task that runs has to wait.
-    #[doc(hidden)]
     fn on_wait(&self, reason: &'static str) {
         let _ = reason;
     }
@@ -135,14 +133,12 @@ pub trait RunObserver {
     }
 
     /// Whether [`RunObserver::on_remark`] is called for this node and topic.
-    #[doc(hidden)]
     fn keeps_remarks(&self, node: NodeId, topic: Topic) -> bool {
         let _ = (node, topic);
         false
     }
 
     /// A fact for the log of the run.
-    #[doc(hidden)]
     fn on_remark(&self, remark: Remark) {
         let _ = remark;
     }
@@ -274,28 +270,24 @@ impl RunContext {
     }
 
     /// Has the decisions of the run noted in `log`.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_decisions(self, log: DecisionLog) -> Self {
         Self { decisions: Some(log), ..self }
     }
 
     /// Has the run [examined](crate::waits).
-    #[doc(hidden)]
     #[must_use]
     pub fn with_examination(self, examination: Examination) -> Self {
         Self { examination: Some(examination), ..self }
     }
 
     /// Asks the scenario to pass [interim reports](Handle::report_interim_to) to `listener`, with their known failures marked.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_interim_listener(self, listener: Rc<InterimListener>) -> Self {
         Self { interim_listener: Some(listener), ..self }
     }
 
     /// The listener of [`RunContext::with_interim_listener`].
-    #[doc(hidden)]
     pub fn interim_listener(&self) -> Option<Rc<InterimListener>> {
         self.interim_listener.clone()
     }

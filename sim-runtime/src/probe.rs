@@ -39,7 +39,6 @@ use crate::trace::WindowHit;
 pub const PREMISE_BROKEN: Moment = Moment::new("premise broken");
 
 /// The point at which a server has answered a write and is still syncing. It need not be wrong, and many servers never reach it.
-#[doc(hidden)]
 pub const ACKNOWLEDGED_DURING_SYNC: Moment = Moment::new("write acknowledged during a sync");
 
 /// Whether faults wait for this moment only in case it comes, so that reports do not list it as missed.

@@ -86,9 +86,9 @@ pub(crate) fn ask_anywhere(topic: Topic<'_>) -> Option<Reply> {
     }
 }
 
+#[doc(hidden)]
 impl Handle {
     /// Answers a process of the current node. `thread` is the one that asks.
-    #[doc(hidden)]
     pub fn answer(&self, Question(topic): Question<'_>, thread: Option<&StackReader>) -> Reply {
         let stack = thread.map(|read| &**read as &dyn Fn() -> Vec<StackFrame>);
         let mut reply = Reply {

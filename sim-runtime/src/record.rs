@@ -64,7 +64,6 @@ impl Record {
     }
 
     /// The same without the syntax of Rust, for reports: `lock granted: token 7, owner n1`.
-    #[doc(hidden)]
     pub fn in_words(&self) -> String {
         struct_in_words(&self.describe())
     }

@@ -33,6 +33,7 @@ impl RefusedCalls {
     }
 }
 
+#[doc(hidden)]
 impl Handle {
     /// Counts a system call, or an option of one, that fails because it is not simulated. Tests and campaigns list these names
     /// in their result, also when they pass.
@@ -45,7 +46,6 @@ impl Handle {
     }
 
     /// The names of the calls that were refused to `node` in this run.
-    #[doc(hidden)]
     pub fn calls_refused_to(&self, node: NodeId) -> Vec<String> {
         self.core.refused.borrow().0.get(&node).into_iter().flat_map(OrderedMap::keys).cloned().collect()
     }

@@ -33,15 +33,14 @@ pub struct Remark {
     pub text: String,
 }
 
+#[doc(hidden)]
 impl Handle {
     /// Whether the observer of the run keeps such remarks of the node whose code runs.
-    #[doc(hidden)]
     pub fn keeps_remarks(&self, topic: Topic) -> bool {
         self.core.observer.as_ref().is_some_and(|observer| observer.keeps_remarks(self.owner().node, topic))
     }
 
     /// Passes a remark to that observer.
-    #[doc(hidden)]
     pub fn remark(&self, topic: Topic, text: &dyn Fn() -> String) {
         if self.keeps_remarks(topic) {
             let (time_ns, record, node) = (self.now_ns(), self.record_count(), self.owner().node);

@@ -23,9 +23,9 @@ pub(crate) struct NotedStack {
     text: String,
 }
 
+#[doc(hidden)]
 impl Handle {
     /// Keeps the stack of a crash for the report. `text` goes on from the words "stack of", and has a line for each frame.
-    #[doc(hidden)]
     pub fn note_stack(&self, text: String) {
         self.core.findings.borrow_mut().stacks.push(NotedStack { time_ns: self.now_ns(), text });
     }

@@ -134,9 +134,9 @@ impl Status {
     }
 }
 
+#[doc(hidden)]
 impl Handle {
     /// Has the command print a line at once, unless a run has used `key` before. `line` must only read.
-    #[doc(hidden)]
     pub fn announce(&self, key: &str, line: &dyn Fn() -> String) {
         if let Some(announcer) = ANNOUNCER.get() {
             unwatched(|| announcer(self.seed(), key, line));
@@ -144,13 +144,11 @@ impl Handle {
     }
 
     /// Has `describe` complete the summary of each node. It must only read.
-    #[doc(hidden)]
     pub fn describe_nodes(&self, describe: impl Fn(NodeId, &mut NodeSummary) + 'static) {
         self.core.status.describers.borrow_mut().push(Box::new(describe));
     }
 
     /// The name and the state of `node`.
-    #[doc(hidden)]
     pub fn node_summary(&self, node: NodeId) -> NodeSummary {
         let mut summary = NodeSummary { name: node.to_string(), state: None };
         self.core.status.describers.borrow().iter().for_each(|describe| describe(node, &mut summary));
@@ -158,7 +156,6 @@ impl Handle {
     }
 
     /// The last few lines that the programs of `node` have printed, shortened.
-    #[doc(hidden)]
     pub fn last_lines(&self, node: NodeId) -> Vec<String> {
         // A line can be older than the knowledge of a secret in it.
         let secrets = self.core.secrets.borrow();

@@ -247,17 +247,26 @@ impl Handle {
         self.core.executor.borrow_mut().nodes[node.index()].clock.set_drift(self.now_ns(), drift_ppm);
     }
 
-    /// How many parts per million faster than global time the node's clocks run.
-    pub fn drift_ppm(&self, node: NodeId) -> i32 {
-        self.core.executor.borrow().nodes[node.index()].clock.drift_ppm
-    }
-
     /// The node's wall clock jumps by `by_ns`, as when it is set by hand or by NTP. Its `Instant` does not move.
     pub fn step_wall(&self, node: NodeId, by_ns: i64) {
         self.assert_simulated("`Handle::step_wall`");
         let clock = &mut self.core.executor.borrow_mut().nodes[node.index()].clock;
         clock.wall_offset_ns = clock.wall_offset_ns.saturating_add(by_ns);
         clock.stepped_ns = clock.stepped_ns.saturating_add(by_ns);
+    }
+
+    /// Sets what the node's wall clock is ahead of global time by. Its `Instant` does not move.
+    pub fn set_wall_offset(&self, node: NodeId, ahead_ns: i64) {
+        self.assert_simulated("`Handle::set_wall_offset`");
+        self.core.executor.borrow_mut().nodes[node.index()].clock.wall_offset_ns = ahead_ns;
+    }
+}
+
+#[doc(hidden)]
+impl Handle {
+    /// How many parts per million faster than global time the node's clocks run.
+    pub fn drift_ppm(&self, node: NodeId) -> i32 {
+        self.core.executor.borrow().nodes[node.index()].clock.drift_ppm
     }
 
     /// Sets the wall time at which the run begins on all nodes, as a duration since the Unix epoch.
@@ -267,12 +276,6 @@ impl Handle {
         for node in &mut self.core.executor.borrow_mut().nodes {
             node.clock.start_offset_ns = offset_ns;
         }
-    }
-
-    /// Sets what the node's wall clock is ahead of global time by. Its `Instant` does not move.
-    pub fn set_wall_offset(&self, node: NodeId, ahead_ns: i64) {
-        self.assert_simulated("`Handle::set_wall_offset`");
-        self.core.executor.borrow_mut().nodes[node.index()].clock.wall_offset_ns = ahead_ns;
     }
 }
 

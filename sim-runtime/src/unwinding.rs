@@ -120,9 +120,9 @@ impl Handle {
     }
 }
 
+#[doc(hidden)]
 impl Findings {
     /// The earlier panic whose unwinding has caused `failure`.
-    #[doc(hidden)]
     pub fn unwinding_from(&self, failure: &Failure) -> Option<&Failure> {
         let is_panic =
             |failure: &Failure, record: Record| failure.property == PANIC && failure.record == record;

@@ -4,6 +4,7 @@
 //! category. Premise findings ("a rule was broken, without harm so far") are counted apart, and fail a run only on request.
 
 mod failure;
+mod properties;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,6 +14,8 @@ use sim_ordered::OrderedMap;
 
 use self::failure::BROKEN_PREMISE;
 pub use self::failure::{Compared, Failure};
+#[doc(hidden)]
+pub use self::properties::*;
 use crate::ambient::HostCallUse;
 use crate::assert::Assertions;
 use crate::check::RunChecks;
@@ -111,52 +114,6 @@ impl fmt::Display for Category {
     }
 }
 
-/// Begins a note in the evidence of a failure. Notes can depend on the machine, so they enter no digest.
-#[doc(hidden)]
-pub const NOTE: &str = "\n  note: ";
-
-/// The property of a run in which a thread outside the simulation woke a task.
-#[doc(hidden)]
-pub const FOREIGN_WAKE: &str = "foreign wake";
-
-/// The property of a run in which something on the real machine killed a node process.
-#[doc(hidden)]
-pub const KILLED_FROM_OUTSIDE: &str = "a node process was killed from outside";
-
-/// The property of a run in which a node used too much real memory.
-#[doc(hidden)]
-pub const MEMORY_LIMIT: &str = "a node exceeds the memory limit";
-
-/// The property of a failed test of a command. Its shape is the name of that test.
-#[doc(hidden)]
-pub const FAILED_TEST: &str = "test";
-/// The same for a test that does not end.
-#[doc(hidden)]
-pub const ENDLESS_TEST: &str = "end of a test";
-/// The property of a command that does not end, if no test is known to be the reason.
-#[doc(hidden)]
-pub const ENDLESS_COMMAND: &str = "end";
-
-/// The property of a run on a machine that lacks or forbids something that node processes need.
-#[doc(hidden)]
-pub const UNFIT_MACHINE: &str = "node processes cannot start";
-
-/// The property of a run in which a task node has tried something that only a process can do.
-#[doc(hidden)]
-pub const NEEDS_PROCESS: &str = "a task node needs a process";
-
-/// Its shape if the node calls `abort` or `_exit`.
-#[doc(hidden)]
-pub const ENDS_ITS_PROCESS: &str = "ends its process";
-
-/// The property of a run in which a node process holds a copy of a shared value.
-#[doc(hidden)]
-pub const COPIED_VALUE: &str = "a node process cannot share a value";
-
-/// The property of a failure that is a panic.
-#[doc(hidden)]
-pub const PANIC: &str = "panic";
-
 /// What the judges of one run found.
 #[derive(Clone, Debug, Default)]
 pub struct Findings {
@@ -231,18 +188,6 @@ impl Findings {
         self
     }
 
-    /// The harm of [`Findings::first`], as [`Findings::with_harm`] defines it; 0 for a pass.
-    pub fn harm(&self) -> u64 {
-        let Some(Compared { records, harm, .. }) = self.first().map(Failure::compared) else { return 0 };
-        harm.unwrap_or(records.len() as u64)
-    }
-
-    /// The failure that has the fingerprint `stored`, or had it in an earlier release.
-    #[doc(hidden)]
-    pub fn of_kind(&self, stored: u64) -> Option<&Failure> {
-        self.failures.iter().find(|failure| failure.is_of_kind(stored))
-    }
-
     /// The failures after the first `known` were found by an invariant that asked for events of these names.
     pub(crate) fn found_by(&mut self, known: usize, names: &[String]) {
         for failure in &mut self.failures[known..] {
@@ -254,24 +199,6 @@ impl Findings {
     /// numbers; `evidence` says it in full.
     pub fn violation(&mut self, property: &'static str, shape: &str, evidence: String) {
         self.failure(Category::Invariant, property, shape, evidence);
-    }
-
-    /// Something of another category is wrong.
-    pub fn failure(&mut self, category: Category, property: &'static str, shape: &str, evidence: String) {
-        self.failure_with(category, property, shape, Details::new(evidence));
-    }
-
-    /// The same for a failure in parts. A run keeps only the first with one category, property and shape.
-    pub fn failure_with(&mut self, category: Category, property: &str, shape: &str, details: Details) {
-        let (records, harm) = (std::mem::take(&mut self.named), self.measured.take());
-        let known = |f: &Failure| f.category == category && f.property == property && f.shape == shape;
-        if self.failures.len() >= KEPT_FAILURES || self.failures.iter().any(known) {
-            return;
-        }
-
-        let mut failure = Failure::new(category, property, shape, details).at(self.now_ns, self.record);
-        *failure.compared = Compared { records, names: Vec::new(), harm };
-        self.failures.push(failure);
     }
 
     /// What a field of an event holds. An event that does not have it, or as something else, is a failure of the run
@@ -314,26 +241,76 @@ impl Findings {
         }
     }
 
+    /// The failure that is the run's verdict: the first of the lowest [`Category::rank`]. One that is marked as known comes after
+    /// all other failures.
+    pub fn first(&self) -> Option<&Failure> {
+        Some(&self.failures[self.place_of_first()?])
+    }
+
+    fn place_of_first(&self) -> Option<usize> {
+        (0..self.failures.len()).min_by_key(|place| {
+            let failure = &self.failures[*place];
+            (!failure.category.is_failure(), self.is_known(failure), failure.category.rank())
+        })
+    }
+
+    fn is_known(&self, failure: &Failure) -> bool {
+        !self.known.is_empty() && self.known.contains(&failure.fingerprint())
+    }
+
+    /// The verdict.
+    pub fn category(&self) -> Category {
+        self.first().map_or(Category::Pass, |failure| failure.category)
+    }
+}
+
+#[doc(hidden)]
+impl Findings {
+    /// The harm of [`Findings::first`], as [`Findings::with_harm`] defines it; 0 for a pass.
+    pub fn harm(&self) -> u64 {
+        let Some(Compared { records, harm, .. }) = self.first().map(Failure::compared) else { return 0 };
+        harm.unwrap_or(records.len() as u64)
+    }
+
+    /// The failure that has the fingerprint `stored`, or had it in an earlier release.
+    pub fn of_kind(&self, stored: u64) -> Option<&Failure> {
+        self.failures.iter().find(|failure| failure.is_of_kind(stored))
+    }
+
+    /// Something of another category is wrong.
+    pub fn failure(&mut self, category: Category, property: &'static str, shape: &str, evidence: String) {
+        self.failure_with(category, property, shape, Details::new(evidence));
+    }
+
+    /// The same for a failure in parts. A run keeps only the first with one category, property and shape.
+    pub fn failure_with(&mut self, category: Category, property: &str, shape: &str, details: Details) {
+        let (records, harm) = (std::mem::take(&mut self.named), self.measured.take());
+        let known = |f: &Failure| f.category == category && f.property == property && f.shape == shape;
+        if self.failures.len() >= KEPT_FAILURES || self.failures.iter().any(known) {
+            return;
+        }
+
+        let mut failure = Failure::new(category, property, shape, details).at(self.now_ns, self.record);
+        *failure.compared = Compared { records, names: Vec::new(), harm };
+        self.failures.push(failure);
+    }
+
     /// `node` has passed a point at which faults can aim.
-    #[doc(hidden)]
     pub fn pass(&mut self, moment: Moment, node: NodeId) {
         self.passed.push((moment, Some(node)));
     }
 
     /// The records that show the first breach of a premise.
-    #[doc(hidden)]
     pub fn premise_records(&self, property: &'static str) -> &[u64] {
         self.premise_records.get(&property).map_or(&[], Vec::as_slice)
     }
 
     /// The broken premises, each with the virtual time at which it was first noticed.
-    #[doc(hidden)]
     pub fn premise_times(&self) -> impl Iterator<Item = (&'static str, u64)> {
         self.premise_noticed.iter().map(|(property, (at_ns, _))| (*property, *at_ns))
     }
 
     /// Adds a violation for each broken premise, after the failures that did harm.
-    #[doc(hidden)]
     pub fn fail_for_premises(&mut self) {
         let mut broken: Vec<_> = self.premise_noticed.iter().map(|(property, at)| (*at, *property)).collect();
         broken.sort_unstable();
@@ -345,28 +322,14 @@ impl Findings {
         }
     }
 
-    /// The failure that is the run's verdict: the first of the lowest [`Category::rank`]. One that is marked as known comes after
-    /// all other failures.
-    pub fn first(&self) -> Option<&Failure> {
-        Some(&self.failures[self.place_of_first()?])
-    }
-
     /// The same failure as [`Findings::first`], to amend it.
     pub fn first_mut(&mut self) -> Option<&mut Failure> {
         let place = self.place_of_first()?;
         Some(&mut self.failures[place])
     }
 
-    fn place_of_first(&self) -> Option<usize> {
-        (0..self.failures.len()).min_by_key(|place| {
-            let failure = &self.failures[*place];
-            (!failure.category.is_failure(), self.is_known(failure), failure.category.rank())
-        })
-    }
-
     /// The first premise that was broken, if that fails the run and came no later than the verdict. The other violations of the run
     /// are taken for its consequences. It may be [`Findings::first`] itself.
-    #[doc(hidden)]
     pub fn origin(&self) -> Option<&Failure> {
         let is_violation = |first: &&Failure| first.category.rank() == Category::Invariant.rank();
         let first = self.first().filter(is_violation)?;
@@ -379,31 +342,19 @@ impl Findings {
     }
 
     /// Marks the failures for which `is_known` holds.
-    #[doc(hidden)]
     pub fn mark_known(&mut self, is_known: &dyn Fn(&Failure) -> bool) {
         self.known =
             self.failures.iter().filter(|failure| is_known(failure)).map(Failure::fingerprint).collect();
     }
 
     /// Whether the run has failed, and all its failures are marked as known.
-    #[doc(hidden)]
     pub fn are_all_known(&self) -> bool {
         self.first().is_some_and(|first| self.is_known(first))
     }
 
     /// Whether the run has a failure that is not marked as known.
-    #[doc(hidden)]
     pub fn has_new_failure(&self) -> bool {
         self.category().is_failure() && !self.are_all_known()
-    }
-
-    fn is_known(&self, failure: &Failure) -> bool {
-        !self.known.is_empty() && self.known.contains(&failure.fingerprint())
-    }
-
-    /// The verdict.
-    pub fn category(&self) -> Category {
-        self.first().map_or(Category::Pass, |failure| failure.category)
     }
 }
 

@@ -71,16 +71,15 @@ pub(crate) struct LoopsOfRun {
     found: FoundLoops,
 }
 
+#[doc(hidden)]
 impl Handle {
     /// Gives this run the loops that `found` has for its seed. Only the first call has an effect.
-    #[doc(hidden)]
     pub fn use_waiting_loops(&self, found: &FoundLoops) {
         let of_run = || LoopsOfRun { used: found.of_seed(self.seed()), found: found.clone() };
         self.core.waiting_loops.get_or_init(of_run);
     }
 
     /// Returns the loops in which this run holds threads. It is `None` if nobody would repeat the run with a new one.
-    #[doc(hidden)]
     pub fn waiting_loops(&self) -> Option<&[WaitingLoop]> {
         self.core.waiting_loops.get().map(|loops| loops.used.as_slice())
     }

@@ -20,31 +20,26 @@ pub fn counted(n: u64, noun: &str) -> String {
 }
 
 /// `n` with a comma after each three digits.
-#[doc(hidden)]
 pub fn grouped(n: u64) -> String {
     if n < 1_000 { n.to_string() } else { format!("{},{:03}", grouped(n / 1_000), n % 1_000) }
 }
 
 /// A time in milliseconds, without the unit: `12.100`.
-#[doc(hidden)]
 pub fn millis(ns: u64) -> String {
     format!("{}.{:03}", ns / 1_000_000, ns / 1_000 % 1_000)
 }
 
 /// A moment of virtual time, as reports and evidence write it: `0.012100 s`.
-#[doc(hidden)]
 pub fn seconds(ns: u64) -> String {
     format!("{}.{:06} s", ns / 1_000_000_000, ns / 1_000 % 1_000_000)
 }
 
 /// The first `chars` characters of `text`, and `...` if it has more.
-#[doc(hidden)]
 pub fn shortened(text: &str, chars: usize) -> String {
     text.char_indices().nth(chars).map_or_else(|| text.to_owned(), |(end, _)| format!("{}...", &text[..end]))
 }
 
 /// The first `shown` items, and the number of the others: `a, b, and 3 more`.
-#[doc(hidden)]
 pub fn listed(mut items: impl Iterator<Item = String>, shown: usize) -> String {
     let first = items.by_ref().take(shown).collect::<Vec<_>>().join(", ");
     match items.count() {
@@ -74,14 +69,12 @@ pub fn without_numbers(message: &str) -> String {
 
 /// Whether a terminal acts on `c` in place of showing it: a control character, a line separator, or a character that sets the
 /// direction of text.
-#[doc(hidden)]
 pub fn is_unprintable(c: char) -> bool {
     c.is_control()
         || matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 /// `text` in one line, with [unprintable](is_unprintable) characters escaped as in a string literal of Rust.
-#[doc(hidden)]
 pub fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for c in text.chars() {
@@ -91,7 +84,6 @@ pub fn escaped(text: &str) -> String {
 }
 
 /// The same, but lines stay lines, and tabs, which indent the lines of stack traces, become spaces.
-#[doc(hidden)]
 pub fn printable(text: &str) -> String {
     text.replace('\t', "    ").split('\n').map(escaped).collect::<Vec<_>>().join("\n")
 }

@@ -153,9 +153,9 @@ pub fn note_last_wait_of(name: &str, stack: &StackReader) {
     context::with(|world| world.keep_last_wait(name, Some(&**stack)));
 }
 
+#[doc(hidden)]
 impl Handle {
     /// Ends this run once it has done so much work. A step of the executor costs `step_cost`.
-    #[doc(hidden)]
     pub fn limit_work(&self, limit: WorkLimit, step_cost: u64) {
         self.core.work.limit.set(Some((limit, step_cost)));
         self.allow_work(limit, 0);

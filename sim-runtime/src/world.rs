@@ -290,7 +290,10 @@ impl World {
         self.handle.core.subscriptions.borrow_mut().add_records(place, invariant.name(), concerns);
         self.attach(invariant);
     }
+}
 
+#[doc(hidden)]
+impl World {
     /// The same for an observer of the harness, which may look for records in vain, and is not listed among the checks.
     pub fn attach(&mut self, observer: impl Invariant + 'static) {
         self.handle.core.trace.borrow_mut().look_at(USUAL, |kind| observer.concerns(kind));
@@ -299,7 +302,6 @@ impl World {
     }
 
     /// [`World::attach`] for one that is called only with records that concern it, and not at the end.
-    #[doc(hidden)]
     pub fn watch_rare(&mut self, observer: impl Invariant + 'static) {
         self.handle.core.trace.borrow_mut().look_at(RARE, |kind| observer.concerns(kind));
         self.invariants.push((observer.name(), Box::new(observer)));

@@ -20,7 +20,6 @@ pub fn check(model: Model, events: &[Event], options: &Options) -> Result<Verdic
 }
 
 /// A verdict with its limits.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Report {
     pub verdict: Verdict,
@@ -29,7 +28,6 @@ pub struct Report {
 }
 
 /// As [`check`], with notes.
-#[doc(hidden)]
 pub fn report(model: Model, events: &[Event], options: &Options) -> Result<Report, Malformed> {
     let operations = prepare(model, events, options)?;
     let mut notes = Notes::default();
@@ -83,7 +81,6 @@ pub fn calls(model: Model, events: &[Event], options: &Options) -> Result<Option
 }
 
 /// Why a history that [`calls`] takes says nothing about its writes, even if it is linearizable.
-#[doc(hidden)]
 pub fn blind_spot(
     model: Model,
     events: &[Event],

@@ -68,13 +68,10 @@ pub struct Event {
     /// On an `add` of `set` or a `submit` of `jobs`, it says that the write began after the faults had ended.
     pub is_final: bool,
     /// The name of the client, where it has one. Explanations use it in place of the process.
-    #[doc(hidden)]
     pub client: Option<String>,
     /// Whether the client chooses a server itself, so that explanations cannot name `node`.
-    #[doc(hidden)]
     pub may_ask_any_node: bool,
     /// Its record in a simulated run. Explanations number operations by it.
-    #[doc(hidden)]
     pub record: Option<u64>,
     /// The line of the file that it was read from.
     pub(crate) line: Option<usize>,
@@ -120,7 +117,6 @@ impl Event {
     }
 
     /// `client-2`, or else `process 2`.
-    #[doc(hidden)]
     pub fn actor(&self) -> String {
         let name = self.client.clone().unwrap_or_else(|| format!("process {}", self.process_name()));
         name.escape_debug().to_string()

@@ -23,6 +23,8 @@
 //! [`Model`] lists the operations of each model. The order of the events decides; times are only for explanations.
 //! A verdict depends on nothing but the events and the options.
 
+#![allow(missing_docs, reason = "most public items are only for our other crates")]
+
 mod event;
 mod model;
 mod options;
@@ -34,18 +36,14 @@ mod verdict;
 mod check;
 pub mod infer;
 pub mod read;
-#[doc(hidden)]
 pub mod export;
 pub mod write;
 
-#[doc(hidden)]
 pub use check::{Report, blind_spot, report};
 pub use check::{calls, check};
 pub use event::{Event, Kind};
 pub use model::{Model, UnknownModel};
-#[doc(hidden)]
 pub use models::linearizable::verdicts_by_key;
-#[doc(hidden)]
 pub use note::{Note, NoteKind};
 pub use options::Options;
 pub use transactions::Level;

@@ -134,7 +134,6 @@ impl Model {
     }
 
     /// Whether it has an isolation level.
-    #[doc(hidden)]
     pub fn has_level(self) -> bool {
         matches!(self, Model::ListAppend | Model::RwRegister)
     }

@@ -1,7 +1,6 @@
 //! Notes: what a history that is not invalid leaves open.
 
 /// A limit of a verdict, or an observation that is no violation.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Note {
     pub kind: NoteKind,
@@ -11,7 +10,6 @@ pub struct Note {
     pub text: String,
 }
 
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NoteKind {
     /// A final read lacked acknowledged writes, and a later one had them.

@@ -37,14 +37,12 @@ pub struct Anomaly {
 
 impl Anomaly {
     /// The name for a read that lacks acknowledged writes at the end.
-    #[doc(hidden)]
     pub const LOST: &'static str = "lost";
 
     /// The same, if the read has none of the writes after the faults.
     pub(crate) const STOPPED: &'static str = "stopped";
 
     /// Whether an anomaly of this name is about missing writes. Only those can be undone by a later read.
-    #[doc(hidden)]
     pub fn is_loss(name: &str) -> bool {
         [Self::LOST, Self::STOPPED].contains(&name)
     }

@@ -40,7 +40,6 @@
 //!
 //! Not here: recording the calls of clients, Raft's safety properties (both in crate `oracles`).
 
-#[doc(hidden)]
 pub mod phrases;
 pub mod history;
 pub mod spec;
@@ -61,7 +60,6 @@ pub mod verdict;
 pub mod read;
 pub mod html;
 pub mod check;
-#[doc(hidden)]
 pub mod brute;
 
 pub use check::{Options, check, check_keys, check_until_violation};

@@ -17,7 +17,6 @@ const MAX_SIZE: usize = 1 << 28;
 const TRANSACTIONS_PER_BUDGET: usize = 10_000;
 
 /// What [`check`] takes for granted.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct Settings {
     /// Applies only to histories of registers.
@@ -57,7 +56,6 @@ pub fn check_with_names(
 }
 
 /// As [`check_with_names`], with other settings.
-#[doc(hidden)]
 pub fn check_with_settings(
     history: &[Transaction],
     level: Level,

@@ -49,7 +49,6 @@ impl MicroOp {
 }
 
 /// The state of the registers before the first transaction.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Initial {
     /// They are empty.

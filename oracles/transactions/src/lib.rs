@@ -80,10 +80,8 @@ mod search;
 mod explain;
 mod check;
 
-#[doc(hidden)]
 pub use check::{Settings, check_with_settings};
 pub use check::{check, check_with_names};
-#[doc(hidden)]
 pub use history::Initial;
 pub use history::{InvalidHistory, Key, MicroOp, Names, Outcome, Transaction, Value};
 pub use level::{Level, Order, UnknownLevel};

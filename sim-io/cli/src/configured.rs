@@ -29,6 +29,7 @@ use crate::seed_or_file::SeedOrFile;
 use crate::status::{Error, Unreadable};
 
 /// A [`Program`](crate::Program) of any type.
+#[doc(hidden)]
 pub trait AnyProgram {
     /// Adds the definitions of its flags.
     fn add_flags(&self, command: clap::Command) -> clap::Command;

@@ -128,6 +128,7 @@ impl<F: ProgramFlags, P: Parameters> Program<F, P> {
 }
 
 /// The settings of a [`Program`] that only `faultrun` and `raft-sim` need.
+#[doc(hidden)]
 pub trait ProgramExt<F, P> {
     /// Names the inputs that may hold secrets: files, or anything else by a name such as `$PASSWORD`. Timeline files then record
     /// neither their checksums nor the evidence of a failure, which can quote them.

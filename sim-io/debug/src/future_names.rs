@@ -23,7 +23,6 @@ use crate::stack::text::shortened;
 /// | limited | "async block in `pool::start`", "`pool::refill`" |
 ///
 /// A future that wraps no async code has the name of its type. `None` for a `dyn Future`, and without debug information.
-#[doc(hidden)]
 pub fn future_polled_by(address: u64) -> Option<String> {
     static EXECUTABLE: LazyLock<Mutex<Option<Executable>>> = LazyLock::new(|| Mutex::new(Executable::own()));
     static WATCHED: Mutex<Option<(PathBuf, Executable)>> = Mutex::new(None);

@@ -18,7 +18,6 @@
 //!
 //! It sees processes only through `sim_process::inspect`, which compiles on every system and finds no process where node
 //! processes cannot run.
-#![doc(hidden)]
 
 mod bytes;
 mod binary;

@@ -12,7 +12,7 @@ use crate::error::{Cause, Error};
 pub struct Digest(pub(crate) [u8; 32]);
 
 impl Digest {
-    #[doc(hidden)]
+    /// The digest of these bytes.
     pub fn of(bytes: &[u8]) -> Self {
         let mut hasher = Hasher::default();
         hasher.update(bytes);
@@ -20,13 +20,12 @@ impl Digest {
     }
 
     /// The digits alone.
-    #[doc(hidden)]
     pub fn hex(&self) -> String {
         let digit = |value: u8| char::from(b"0123456789abcdef"[usize::from(value)]);
         self.0.iter().flat_map(|byte| [digit(byte >> 4), digit(byte & 15)]).collect()
     }
 
-    #[doc(hidden)]
+    /// Reads a digest without the name of its algorithm.
     pub fn from_hex(hex: &str) -> Option<Self> {
         if hex.len() != 64 || !hex.bytes().all(|digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f')) {
             return None;

@@ -35,11 +35,6 @@ impl Image {
         unwatched(|| exempt(|| Self::search(Cache::user_folder().ok().as_deref(), name)))
     }
 
-    /// Like [`find`](Self::find), for the cache in the folder `cache`.
-    pub fn find_in(cache: &Path, name: &str) -> Result<Self, Error> {
-        unwatched(|| exempt(|| Self::search(Some(cache), name)))
-    }
-
     /// A search does not create the cache.
     fn search(cache: Option<&Path>, text: &str) -> Result<Self, Error> {
         let name: ImageName = text.parse()?;
@@ -60,6 +55,14 @@ impl Image {
         let created = fields["created"].as_str().map(Arc::from);
         Ok(Self { digest: Digest::of(json.as_bytes()), config, created, tree })
     }
+}
+
+#[doc(hidden)]
+impl Image {
+    /// Like [`find`](Self::find), for the cache in the folder `cache`.
+    pub fn find_in(cache: &Path, name: &str) -> Result<Self, Error> {
+        unwatched(|| exempt(|| Self::search(Some(cache), name)))
+    }
 
     /// The digest of the image's configuration, which covers its files. It does not depend on the way in which the
     /// image reached the cache.
@@ -73,17 +76,14 @@ impl Image {
     }
 
     /// The date that its builder has recorded, in the form of RFC 3339.
-    #[doc(hidden)]
     pub fn created(&self) -> Option<&str> {
         self.created.as_deref()
     }
 
-    #[doc(hidden)]
     pub fn tree(&self) -> &Tree {
         &self.tree
     }
 
-    #[doc(hidden)]
     pub fn root(&self) -> Entry {
         self.tree.root()
     }

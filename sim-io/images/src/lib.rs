@@ -40,7 +40,6 @@ pub use config::{Config, Healthcheck};
 pub use digest::Digest;
 pub use error::Error;
 pub use image::Image;
-#[doc(hidden)]
 pub use {
     builder::TreeBuilder,
     cache::{Cache, Saved, Tagged, Temporary},

@@ -15,7 +15,6 @@ use crate::cause::{self, Cause, Line};
 use crate::stored;
 
 /// Why a program has failed.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct Explanation {
     /// Its status, signal or error: `exit status 2`.
@@ -40,7 +39,6 @@ pub struct Explanation {
 impl Part for Explanation {}
 
 /// Real files that a node looked for and cannot see.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct HiddenFiles {
     /// The most likely one.

@@ -60,17 +60,12 @@ use sim_runtime::probe::Moment;
 #[cfg(supported)]
 mod program;
 #[cfg(supported)]
-#[doc(hidden)]
 pub mod task;
-#[doc(hidden)]
 pub mod test_environment;
-#[doc(hidden)]
 pub mod fork_hooks;
 #[cfg(supported)]
 mod run;
-#[doc(hidden)]
 pub mod inspect;
-#[doc(hidden)]
 pub mod time_shares;
 #[cfg(supported)]
 mod syscalls;
@@ -81,7 +76,6 @@ mod machine;
 #[cfg(supported)]
 mod objects;
 #[cfg(supported)]
-#[doc(hidden)]
 pub mod tokio_tasks;
 #[cfg(supported)]
 mod native;
@@ -95,9 +89,7 @@ mod input;
 mod output;
 #[cfg(supported)]
 mod random;
-#[doc(hidden)]
 pub mod tap;
-#[doc(hidden)]
 pub mod engine;
 #[cfg(supported)]
 mod faults;
@@ -106,22 +98,16 @@ pub use faults::{hold_threads, kill_process};
 mod tokio_report;
 mod watchpoint;
 mod effect;
-#[doc(hidden)]
 pub use effect::Effect;
-#[doc(hidden)]
 pub mod child_end;
-#[doc(hidden)]
 pub mod program_tree;
 mod signal_names;
 pub use signal_names::{signal_name, signal_number};
-#[doc(hidden)]
 pub mod consulted;
 mod mounts;
 pub use mounts::{Tmpfs, Volume};
-#[doc(hidden)]
 pub mod copy_rules;
 mod cause;
-#[doc(hidden)]
 pub use cause::without_colours;
 mod stored;
 mod explanation;
@@ -132,7 +118,6 @@ pub use objects::stdio::Stdin;
 pub use program::{Container, Process, ProcessError, exec, process};
 pub use sim_images::{Error as ImageError, Image};
 #[cfg(supported)]
-#[doc(hidden)]
 pub use {
     inspect::crash::note_all_stacks,
     machine::attempts::AttemptReader,

@@ -1,5 +1,7 @@
 //! Node processes where they cannot run: everything compiles, and says why.
 
+#![allow(missing_docs, reason = "what only our other crates call is described with its version for Linux")]
+
 use std::fmt;
 use std::path::PathBuf;
 use std::pin::Pin;
@@ -45,7 +47,6 @@ pub fn hold_threads<P>() -> sim_io::CustomFault<P> {
 pub struct Process;
 
 /// Here no program makes any attempt.
-#[doc(hidden)]
 pub struct AttemptReader;
 
 impl AttemptReader {
@@ -59,27 +60,6 @@ impl AttemptReader {
 }
 
 impl Process {
-    /// Has no effect.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn as_test(self, _test: &crate::test_environment::TestEnvironment) -> Self {
-        self
-    }
-
-    /// Has no effect.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_threads_of_tokio(self, _has_threads: bool) -> Self {
-        self
-    }
-
-    /// Has no effect.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn watched_by(self, _watch: tokio_tasks::TokioWatch) -> Self {
-        self
-    }
-
     /// On Linux with glibc: lets the program read real files.
     #[must_use]
     pub fn reads(self, _path: impl Into<PathBuf>) -> Self {
@@ -122,13 +102,6 @@ impl Process {
         self
     }
 
-    /// Has no effect.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn initial_disk(self, _disk: sim_world::fs::InitialDisk) -> Self {
-        self
-    }
-
     /// On Linux with glibc: passes standard output to a function.
     #[must_use]
     pub fn on_stdout(self, _receive: impl Fn(&[u8]) + 'static) -> Self {
@@ -144,69 +117,6 @@ impl Process {
     /// On Linux with glibc: passes the writes to a file to a function.
     #[must_use]
     pub fn on_file_write(self, _path: impl Into<PathBuf>, _receive: impl Fn(&[u8]) + 'static) -> Self {
-        self
-    }
-
-    /// On Linux with glibc: lets a tap listen to reports.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn tap(self, _tap: impl crate::tap::Tap + 'static) -> Self {
-        self
-    }
-
-    /// On Linux with glibc: sets the namespaces that outlast a restart.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn keeps(self, _namespaces: crate::engine::KeptNamespaces) -> Self {
-        self
-    }
-
-    /// On Linux with glibc: answers DNS queries.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn name_server(self, _server: crate::engine::NameServer) -> Self {
-        self
-    }
-
-    /// On Linux with glibc: adds a program that the simulator carries out.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn built_in(self, _path: &'static str, _program: crate::engine::BuiltIn) -> Self {
-        self
-    }
-
-    /// On Linux with glibc: tells a debugger that a crash fails the run.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn crash_is_failure(self) -> Self {
-        self
-    }
-
-    /// On Linux with glibc: passes the crashes of descendants to a function.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn on_child_crash(self, _receive: impl Fn(&str, &str) + 'static) -> Self {
-        self
-    }
-
-    /// On Linux with glibc: passes each printed line to a function.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn on_line(self, _receive: impl Fn(&str) + 'static) -> Self {
-        self
-    }
-
-    /// On Linux with glibc: passes the ends of descendants to a function.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn on_child_end(self, _receive: impl Fn(crate::child_end::ChildEnd) + 'static) -> Self {
-        self
-    }
-
-    /// On Linux with glibc: enters the program and its descendants in a tree.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_program_tree(self, _tree: std::rc::Rc<crate::program_tree::ProgramTree>) -> Self {
         self
     }
 
@@ -301,8 +211,87 @@ impl Process {
 }
 
 impl Process {
+    /// Has no effect.
+    #[must_use]
+    pub fn as_test(self, _test: &crate::test_environment::TestEnvironment) -> Self {
+        self
+    }
+
+    /// Has no effect.
+    #[must_use]
+    pub fn with_threads_of_tokio(self, _has_threads: bool) -> Self {
+        self
+    }
+
+    /// Has no effect.
+    #[must_use]
+    pub fn watched_by(self, _watch: tokio_tasks::TokioWatch) -> Self {
+        self
+    }
+
+    /// Has no effect.
+    #[must_use]
+    pub fn initial_disk(self, _disk: sim_world::fs::InitialDisk) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: lets a tap listen to reports.
+    #[must_use]
+    pub fn tap(self, _tap: impl crate::tap::Tap + 'static) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: sets the namespaces that outlast a restart.
+    #[must_use]
+    pub fn keeps(self, _namespaces: crate::engine::KeptNamespaces) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: answers DNS queries.
+    #[must_use]
+    pub fn name_server(self, _server: crate::engine::NameServer) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: adds a program that the simulator carries out.
+    #[must_use]
+    pub fn built_in(self, _path: &'static str, _program: crate::engine::BuiltIn) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: tells a debugger that a crash fails the run.
+    #[must_use]
+    pub fn crash_is_failure(self) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: passes the crashes of descendants to a function.
+    #[must_use]
+    pub fn on_child_crash(self, _receive: impl Fn(&str, &str) + 'static) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: passes each printed line to a function.
+    #[must_use]
+    pub fn on_line(self, _receive: impl Fn(&str) + 'static) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: passes the ends of descendants to a function.
+    #[must_use]
+    pub fn on_child_end(self, _receive: impl Fn(crate::child_end::ChildEnd) + 'static) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: enters the program and its descendants in a tree.
+    #[must_use]
+    pub fn with_program_tree(self, _tree: std::rc::Rc<crate::program_tree::ProgramTree>) -> Self {
+        self
+    }
+}
+
+impl Process {
     /// On Linux with glibc: hides a folder of an image.
-    #[doc(hidden)]
     #[must_use]
     pub fn initial_empty_folder(self, _path: impl Into<PathBuf>) -> Self {
         self
@@ -321,8 +310,9 @@ impl Process {
     pub fn volume(self, _path: impl Into<PathBuf>, _volume: &crate::Volume) -> Self {
         self
     }
+}
 
-    #[doc(hidden)]
+impl Process {
     #[must_use]
     pub fn working_copy(
         self,
@@ -334,7 +324,6 @@ impl Process {
     }
 
     /// On Linux with glibc: starts a volume with the files of another run.
-    #[doc(hidden)]
     #[must_use]
     pub fn initial_volume(self, _name: impl Into<String>, _disk: sim_world::fs::InitialDisk) -> Self {
         self
@@ -342,19 +331,16 @@ impl Process {
 }
 
 /// On Linux with glibc: what the processes of a node wait for. Here it has none.
-#[doc(hidden)]
 pub fn waits_of(_node: sim_io::NodeId) -> Vec<String> {
     Vec::new()
 }
 
 /// On Linux with glibc: whether all threads of a node wait without a timeout.
-#[doc(hidden)]
 pub fn is_deadlocked(_node: sim_io::NodeId) -> bool {
     false
 }
 
 /// On Linux with glibc: tells when a node has spun for too long.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct SpinWatch(());
 
@@ -375,11 +361,9 @@ impl SpinWatch {
 }
 
 /// On Linux with glibc: adds the stacks of all threads of a node to the failure that follows.
-#[doc(hidden)]
 pub fn note_all_stacks(_node: sim_io::NodeId) {}
 
 /// On Linux with glibc: the work of a node.
-#[doc(hidden)]
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct Activity {
     /// System calls.
@@ -397,7 +381,6 @@ impl Activity {
     }
 
     /// None runs here.
-    #[doc(hidden)]
     pub fn programs_started(_node: sim_io::NodeId) -> Vec<PathBuf> {
         Vec::new()
     }
@@ -414,7 +397,6 @@ impl Activity {
 }
 
 /// Here no program is watched.
-#[doc(hidden)]
 pub mod tokio_tasks {
     use std::path::{Path, PathBuf};
 
@@ -517,7 +499,6 @@ impl Container {
     }
 
     /// On Linux with glibc: the program and its arguments.
-    #[doc(hidden)]
     pub fn words(&self) -> Vec<String> {
         Vec::new()
     }
@@ -552,7 +533,6 @@ impl ProcessError {
     }
 
     /// Its text, in parts.
-    #[doc(hidden)]
     pub fn explanation(&self) -> Explanation {
         Explanation::new(self.to_string())
     }
@@ -581,7 +561,6 @@ impl Future for Process {
 }
 
 /// On Linux with glibc: a debugger's command.
-#[doc(hidden)]
 pub fn guest(
     _node: sim_runtime::NodeId,
     _words: &[String],
@@ -592,5 +571,4 @@ pub fn guest(
 }
 
 /// On Linux with glibc: drops the settings for [`guest`].
-#[doc(hidden)]
 pub fn forget_surroundings() {}

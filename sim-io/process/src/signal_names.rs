@@ -5,14 +5,12 @@ pub(crate) const NAMES: &str = "HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEG
     TTIN TTOU URG XCPU XFSZ VTALRM PROF WINCH IO PWR SYS";
 
 /// `SIGSEGV`, or `signal 40` for one without a name.
-#[doc(hidden)]
 pub fn signal_name(number: i32) -> String {
     let name = NAMES.split(' ').zip(1..).find(|(_, known)| *known == number);
     name.map_or_else(|| format!("signal {number}"), |(name, _)| format!("SIG{name}"))
 }
 
 /// The number of a signal, as Docker reads it: `SIGQUIT`, `quit`, `3` or `SIGRTMIN+3`.
-#[doc(hidden)]
 pub fn signal_number(text: &str) -> Option<i32> {
     const FIRST_REALTIME: i32 = 34;
     const LAST: i32 = 64;

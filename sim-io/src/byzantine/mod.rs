@@ -1,4 +1,4 @@
-//! Byzantine faults: processes that lie. See [the guide](crate::guide::byzantine_faults).
+//! Byzantine faults: processes that lie. See [the guide](crate::guide).
 //!
 //! ```text
 //!   Traitors ──a CustomFault for each Behaviour──► timeline ──► Adversary ──► Socket ──► Forger of the protocol

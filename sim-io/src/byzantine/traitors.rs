@@ -104,7 +104,7 @@ pub(super) fn drawn(draws: &Draws, processes: u16, count: u16) -> Vec<NodeId> {
 
 impl<P: Parameters> Simulation<P> {
     /// Lets some processes lie. Each [`Behaviour`] becomes a [custom fault](Simulation::custom_fault). See
-    /// [the guide](crate::guide::byzantine_faults).
+    /// [the guide](crate::guide).
     ///
     /// # Panics
     /// If the simulation has traitors already, or their durations are invalid.

@@ -57,7 +57,6 @@ pub fn history(model: Model, options: Options) -> impl Invariant {
 
 /// As [`history()`], for nodes that are one client each. Its evidence calls them by these names, and not by their processes.
 /// It names no server for those that are `choosing` one themselves.
-#[doc(hidden)]
 pub fn history_of_clients(
     model: Model,
     options: Options,
@@ -77,7 +76,6 @@ pub fn recorded_history(tape: &Tape) -> Result<Vec<histories::Event>, FieldError
 }
 
 /// As [`recorded_history`], with the name of its node in each event.
-#[doc(hidden)]
 pub fn recorded_history_of_clients(
     tape: &Tape,
     clients: BTreeMap<NodeId, String>,

@@ -45,7 +45,6 @@ pub fn returns_within(limit: Duration, from: &'static str) -> impl Invariant {
 }
 
 /// As [`returns_within`], for nodes that are one client each. Its evidence calls them by these names.
-#[doc(hidden)]
 pub fn clients_return_within(
     limit: Duration,
     from: &'static str,

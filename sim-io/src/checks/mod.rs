@@ -35,8 +35,8 @@ mod operations;
 mod reported_operations;
 
 pub use events::{acknowledged_stays, at_most_once, exclusive, never_decreases, never_twice, unique};
-pub use history::{Invocation, history, history_of_clients, recorded_history, recorded_history_of_clients};
-pub use latency::{clients_return_within, returns_within};
+pub use history::{Invocation, history, recorded_history};
+pub use latency::returns_within;
 pub(crate) use operations::KeptOperations;
 pub use operations::{
     Linearizable, OPERATIONS_FAILED, OPERATIONS_OK, OPERATIONS_UNKNOWN, Operation, Operations,
@@ -44,3 +44,9 @@ pub use operations::{
 pub(crate) use reported_operations::{OPERATION_BEGINS, OPERATION_ENDS};
 pub use reported_operations::{ReportedOperation, linearizable};
 pub use sim_world::broken_connections::broken_connections;
+
+#[doc(hidden)]
+pub use self::{
+    history::{history_of_clients, recorded_history_of_clients},
+    latency::clients_return_within,
+};

@@ -89,9 +89,9 @@ pub fn note_verdict<P>(run: &Run<P>, failure: &Failure) {
     }
 }
 
+#[doc(hidden)]
 impl<P: Parameters> Simulation<P> {
     /// Declares that some runs make attempts.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_attempts(mut self, attempts: impl Attempts + 'static) -> Self {
         self.core.attempts = Some(Arc::new(attempts));

@@ -55,6 +55,7 @@ type ReadStory = Arc<dyn Fn(CoreRecorded) -> (CoreRecorded, Story) + Send + Sync
 
 /// What a [`Simulation`](super::Simulation) consists of. The methods of that type describe the fields.
 #[derive(Clone)]
+#[doc(hidden)]
 pub struct Core {
     pub(super) name: &'static str,
     pub(super) process: Program,

@@ -26,7 +26,7 @@ type Describe<P> = Box<dyn Fn(&Run<P>, &ActiveFault) -> String + Send + Sync>;
 const GREATEST_WEIGHT: u32 = 10_000;
 
 /// A fault that a program defines. It strikes a node for an interval, and is drawn, aimed, stored, shrunk, counted and
-/// explained like the built-in faults. See [the guide](crate::guide::your_faults).
+/// explained like the built-in faults. See [the guide](crate::guide).
 ///
 /// The program asks for it with [`FaultName::active`], or gives it actions. `P` is the type of the simulation's parameters.
 ///

@@ -9,9 +9,9 @@ use sim_runtime::check::{Reason, Why};
 
 use super::{Core, Parameters, Run, Simulation};
 
+#[doc(hidden)]
 impl<P: Parameters> Simulation<P> {
     /// Declares that an observer judges the facts. After the processes have settled, a run goes on until `last_check` returns.
-    #[doc(hidden)]
     #[must_use]
     pub fn judging_facts<F>(mut self, last_check: impl Fn(Run<P>) -> F + Send + Sync + 'static) -> Self
     where

@@ -33,7 +33,10 @@ impl<P: Parameters> Simulation<P> {
         }
         self
     }
+}
 
+#[doc(hidden)]
+impl<P: Parameters> Simulation<P> {
     /// Whether a pattern of [`Simulation::known_failure`] matches `failure`. Reports of runs, summaries of campaigns and the findings
     /// of searches contain known failures, too.
     pub fn is_known_failure(&self, failure: &Failure) -> bool {
@@ -43,7 +46,6 @@ impl<P: Parameters> Simulation<P> {
 
 impl Core {
     /// The same simulation with a further pattern, which is not blank.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_known(mut self, pattern: &str) -> Self {
         self.known.add(pattern).expect("the pattern is not blank");

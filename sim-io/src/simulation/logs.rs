@@ -39,7 +39,6 @@ impl RunObserver for Remarks {
 impl Core {
     /// Runs a timeline, and returns what `read` makes of the run and its log. The log has the system calls of the nodes
     /// `calls_of`, where an empty list stands for all.
-    #[doc(hidden)]
     pub fn record_log<T: Send>(
         &self,
         timeline: &CoreTimeline,
@@ -75,7 +74,6 @@ impl Core {
     }
 
     /// The processes and workloads of a timeline, with their names.
-    #[doc(hidden)]
     pub fn names_of_nodes(&self, timeline: &CoreTimeline) -> BTreeMap<NodeId, String> {
         let config = &timeline.config;
         let numbered = || {
@@ -90,7 +88,6 @@ impl Core {
     ///
     /// # Errors
     /// For an unknown name, with a second line that lists the known ones.
-    #[doc(hidden)]
     pub fn nodes_named(&self, timeline: &CoreTimeline, names: &[String]) -> Result<Vec<NodeId>, String> {
         type Meaning<'a> = &'a dyn Fn(NodeId, &str) -> bool;
         let (known, mut nodes) = (self.names_of_nodes(timeline), Vec::new());

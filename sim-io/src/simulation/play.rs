@@ -96,6 +96,7 @@ impl CoreRecorded {
     }
 }
 
+#[doc(hidden)]
 impl<P: Parameters> Simulation<P> {
     /// Runs a timeline under the eyes of another observer, which must change nothing.
     pub fn run_observed(

@@ -23,7 +23,6 @@ use crate::story::{Limit, Style};
 
 impl Core {
     /// Prepares it for the seeds of a test. With `SIM_DEBUG`, it runs the debugger first.
-    #[doc(hidden)]
     #[must_use]
     pub fn for_test(mut self) -> Self {
         self.is_test = true;

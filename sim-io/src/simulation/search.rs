@@ -22,6 +22,15 @@ impl<P: Parameters> Simulation<P> {
         explore::until_coverage_stable(&Arc::new(self.core), workers, (plateau_seeds, max_seeds), hung_after)
     }
 
+    /// Checks that each of these seeds runs alike every time; see [`sim_runner::determinism`].
+    #[must_use = "a divergence is returned; `expect_deterministic` panics"]
+    pub fn check_determinism(&self, seeds: impl IntoIterator<Item = u64>) -> determinism::Checked {
+        self.check_determinism_as(seeds, &determinism::Settings::default())
+    }
+}
+
+#[doc(hidden)]
+impl<P: Parameters> Simulation<P> {
     /// Searches from states that are worth having. More can be said with [`Simulation::explore_as`].
     pub fn explore(self, exploration: Exploration) -> Explored<SimulationConfig<P>, Plan> {
         self.explore_as(&Settings { exploration, ..Settings::default() })
@@ -39,12 +48,6 @@ impl<P: Parameters> Simulation<P> {
     pub fn replay_timeline(&self, seed: u64, recipe: &EditScript) -> Result<RunReport, Lost> {
         let timeline = recipe.follow(self, &self.timeline(seed))?;
         Ok(self.replay(&timeline))
-    }
-
-    /// Checks that each of these seeds runs alike every time; see [`sim_runner::determinism`].
-    #[must_use = "a divergence is returned; `expect_deterministic` panics"]
-    pub fn check_determinism(&self, seeds: impl IntoIterator<Item = u64>) -> determinism::Checked {
-        self.check_determinism_as(seeds, &determinism::Settings::default())
     }
 
     /// The same as these settings say, which can accept known causes:

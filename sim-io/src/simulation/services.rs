@@ -41,23 +41,6 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
-    /// A rolling deploy restarts these processes, whether or not kills may strike them.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn deploy_only(mut self, nodes: Vec<NodeId>) -> Self {
-        self.core.custom_faults.table.reach.deployed = Some(nodes);
-        self
-    }
-
-    /// Lists the faults that the user has enabled, so that a campaign reports only those as not covered. A name is that of a
-    /// [`FaultKind`] or of a custom fault, `rolling_deploy` or `long_outage`.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn enabled_faults(mut self, names: Vec<String>) -> Self {
-        self.core.enabled_faults = Some(names);
-        self
-    }
-
     /// Declares that these processes do the same job. With two or more services, the built-in faults of every other seed, on
     /// average, strike only some of them. Otherwise the restart of a worker would often cure what an outage of its database has caused.
     #[must_use]
@@ -81,9 +64,26 @@ impl<P: Parameters> Simulation<P> {
         assert!(longest <= LONGEST / 4, "invalid outage of {longest:?}: must be at most six hours");
         self.long_outages_of(Arc::new(move || longest))
     }
+}
+
+#[doc(hidden)]
+impl<P: Parameters> Simulation<P> {
+    /// A rolling deploy restarts these processes, whether or not kills may strike them.
+    #[must_use]
+    pub fn deploy_only(mut self, nodes: Vec<NodeId>) -> Self {
+        self.core.custom_faults.table.reach.deployed = Some(nodes);
+        self
+    }
+
+    /// Lists the faults that the user has enabled, so that a campaign reports only those as not covered. A name is that of a
+    /// [`FaultKind`] or of a custom fault, `rolling_deploy` or `long_outage`.
+    #[must_use]
+    pub fn enabled_faults(mut self, names: Vec<String>) -> Self {
+        self.core.enabled_faults = Some(names);
+        self
+    }
 
     /// [`Simulation::long_outages`] with a limit that is costly to find.
-    #[doc(hidden)]
     #[must_use]
     #[track_caller]
     pub fn long_outages_of(mut self, longest: Arc<dyn Fn() -> Duration + Send + Sync>) -> Self {

@@ -26,9 +26,9 @@ use crate::diagnoser::Diagnoser;
 use crate::parts::SimplerParameters;
 use crate::plan::Plan;
 
+#[doc(hidden)]
 impl<P: Parameters> Simulation<P> {
     /// Declares that a run takes seconds, so that the commands shrink a failure with few of them.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_costly_runs(mut self) -> Self {
         self.core.is_costly = true;

@@ -29,10 +29,10 @@ pub struct Snapshot {
     /// The disk of each node.
     pub disks: Vec<(NodeId, DiskSnapshot)>,
     /// The report of the run up to the moment.
-    #[doc(hidden)]
     pub report: Option<RunReport>,
 }
 
+#[doc(hidden)]
 impl<P: Parameters> Simulation<P> {
     /// Runs a timeline up to and including the virtual time `at_ns`, or to its end if that is earlier or `at_ns` is `None`, and copies
     /// one side of every disk.

@@ -101,25 +101,10 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
-    /// Adds lines to the evidence in the usual story of a failure.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn telling_state(mut self, state: TellState) -> Self {
-        self.core.tell_state = Some(state);
-        self
-    }
-
     /// Runs a timeline and returns its report and its story: events, messages, crashes and faults, and why a failure needs
     /// each fault, where these are few. Needs nothing of the program but its `tracing` events.
     pub fn tell(&self, timeline: &SimulationTimeline<P>) -> (RunReport, Story) {
         self.core.tell(&erase_timeline(timeline))
-    }
-
-    /// [`Simulation::tell`] for a timeline that was shrunk. If shrinking was cut short, some faults may be left that the
-    /// failure does not need. The story is of the timeline without them, which is returned, too.
-    pub fn tell_shrunk(&self, timeline: &SimulationTimeline<P>) -> (SimulationTimeline<P>, RunReport, Story) {
-        let (timeline, report, story) = self.core.tell_shrunk(&erase_timeline(timeline));
-        (typed_timeline(&timeline), report, story)
     }
 
     /// Runs a timeline, keeps everything, and returns what `read` makes of it.
@@ -129,6 +114,23 @@ impl<P: Parameters> Simulation<P> {
         read: impl FnOnce(Recorded<P>) -> T + Send,
     ) -> T {
         self.core.record(&erase_timeline(timeline), |recorded| read(recorded.typed()))
+    }
+}
+
+#[doc(hidden)]
+impl<P: Parameters> Simulation<P> {
+    /// Adds lines to the evidence in the usual story of a failure.
+    #[must_use]
+    pub fn telling_state(mut self, state: TellState) -> Self {
+        self.core.tell_state = Some(state);
+        self
+    }
+
+    /// [`Simulation::tell`] for a timeline that was shrunk. If shrinking was cut short, some faults may be left that the
+    /// failure does not need. The story is of the timeline without them, which is returned, too.
+    pub fn tell_shrunk(&self, timeline: &SimulationTimeline<P>) -> (SimulationTimeline<P>, RunReport, Story) {
+        let (timeline, report, story) = self.core.tell_shrunk(&erase_timeline(timeline));
+        (typed_timeline(&timeline), report, story)
     }
 }
 
@@ -287,7 +289,6 @@ impl Core {
     }
 
     /// The tasks that wait after everything up to `time_ns`. `None` if the run has only programs whose tasks we do not know.
-    #[doc(hidden)]
     pub fn waits_at(&self, timeline: &CoreTimeline, time_ns: u64) -> Option<View> {
         let report = as_repeat(|| self.replay(timeline));
         let names = self.names_of_nodes(timeline);

@@ -26,13 +26,6 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
-    /// Shrinking may try these numbers of processes, too. Those of a [`Simulation::swarm`] it tries in any case.
-    #[must_use]
-    pub fn shrink_to(mut self, processes: &[u16]) -> Self {
-        self.core.choices.fewer_processes = processes.to_vec();
-        self
-    }
-
     /// Draws of the program's own, for a [`Simulation::swarm`]: parameters, and whatever has to fit them. Called for each
     /// seed, when everything else is drawn.
     #[must_use]
@@ -73,25 +66,6 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
-    /// [`Simulation::draw_faults`], for a program that draws faults at random, of which some may never strike.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn draw_any_faults(
-        mut self,
-        draw: impl Fn(&Draws, &mut SimulationTimeline<P>) + Send + Sync + 'static,
-    ) -> Self {
-        self.core.choices.is_own_planner = true;
-        self.draw_faults(draw)
-    }
-
-    /// Lets the program choose what the simulator draws for each seed, in place of the usual shares of seeds.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn choose_stages(mut self, choose: Arc<dyn Fn(u64) -> Stages + Send + Sync>) -> Self {
-        self.core.choices.stages = Some(choose);
-        self
-    }
-
     /// How long the program waits before it takes silence for a failure: an election timeout, a lease. Programs read it from
     /// [`SimulationConfig::timeout_ms`]. A [`Simulation::swarm`] draws it from a third to five times as long, and makes
     /// latencies, syncs and faults longer or shorter in proportion.
@@ -110,14 +84,6 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
-    /// Adds to the aims of [`Simulation::faults`], before or after that call.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn also_aiming_at(mut self, aims: &[Aim]) -> Self {
-        self.core.choices.aims.extend_from_slice(aims);
-        self
-    }
-
     /// So many percent of the seeds have further faults, which begin right after rare calls of a process, such as the truncation
     /// inside `fs::write`, and after broken premises. The default is 25. See `docs/design/seed.md` in the manual.
     ///
@@ -128,15 +94,6 @@ impl<P: Parameters> Simulation<P> {
     pub fn rare_moments(mut self, percent_of_seeds: u32) -> Self {
         assert!(percent_of_seeds <= 100, "invalid share of {percent_of_seeds} %: must be at most 100");
         self.core.choices.rare_moments_percent = percent_of_seeds;
-        self
-    }
-
-    /// Declares that no invariant reports a broken premise, so that no fault waits for one. Released programs report premises
-    /// without a declaration, so this cannot be the default.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn without_premises(mut self) -> Self {
-        self.core.choices.has_premises = false;
         self
     }
 
@@ -160,6 +117,48 @@ impl<P: Parameters> Simulation<P> {
     #[must_use]
     pub fn clock_drift(mut self, percent: u8) -> Self {
         self.core.choices.clock_drift_percent = percent;
+        self
+    }
+}
+
+#[doc(hidden)]
+impl<P: Parameters> Simulation<P> {
+    /// Shrinking may try these numbers of processes, too. Those of a [`Simulation::swarm`] it tries in any case.
+    #[must_use]
+    pub fn shrink_to(mut self, processes: &[u16]) -> Self {
+        self.core.choices.fewer_processes = processes.to_vec();
+        self
+    }
+
+    /// [`Simulation::draw_faults`], for a program that draws faults at random, of which some may never strike.
+    #[must_use]
+    pub fn draw_any_faults(
+        mut self,
+        draw: impl Fn(&Draws, &mut SimulationTimeline<P>) + Send + Sync + 'static,
+    ) -> Self {
+        self.core.choices.is_own_planner = true;
+        self.draw_faults(draw)
+    }
+
+    /// Lets the program choose what the simulator draws for each seed, in place of the usual shares of seeds.
+    #[must_use]
+    pub fn choose_stages(mut self, choose: Arc<dyn Fn(u64) -> Stages + Send + Sync>) -> Self {
+        self.core.choices.stages = Some(choose);
+        self
+    }
+
+    /// Adds to the aims of [`Simulation::faults`], before or after that call.
+    #[must_use]
+    pub fn also_aiming_at(mut self, aims: &[Aim]) -> Self {
+        self.core.choices.aims.extend_from_slice(aims);
+        self
+    }
+
+    /// Declares that no invariant reports a broken premise, so that no fault waits for one. Released programs report premises
+    /// without a declaration, so this cannot be the default.
+    #[must_use]
+    pub fn without_premises(mut self) -> Self {
+        self.core.choices.has_premises = false;
         self
     }
 }

@@ -35,6 +35,27 @@ pub struct Story {
 }
 
 impl Story {
+    /// For a terminal: a column for each node, the events that led to the failure, and the evidence.
+    pub fn lines(&self, limit: Limit, style: Style) -> Vec<String> {
+        let mut lines = Vec::new();
+        if let Some(found) = &self.certainty {
+            let sentences = certainty::sentences(found, &self.entries);
+            lines.extend(sentences.iter().flat_map(|sentence| wrap(sentence, style.width)));
+            lines.push(String::new());
+        }
+        lines.extend(draw(&self.entries, &self.proof, &self.diagnosis, &*self.program, limit, style));
+        lines
+    }
+
+    /// The whole run as an HTML page that needs no other file.
+    pub fn page(&self, title: &str) -> String {
+        let told = select_with(&self.entries, &self.proof, &self.diagnosis, Limit::default(), BTreeSet::len);
+        as_page(self, &told, title)
+    }
+}
+
+#[doc(hidden)]
+impl Story {
     /// Of these entries, in the words of `program`.
     pub fn new(entries: TimelineEntries, proof: Proof, program: impl Program + Send + 'static) -> Self {
         Self {
@@ -48,7 +69,6 @@ impl Story {
     }
 
     /// The story with the result of a search of its run.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_certainty(self, certainty: Option<Certainty>) -> Self {
         Self { certainty, ..self }
@@ -61,21 +81,8 @@ impl Story {
 
     /// For a summary: the records of the violation, each with the innermost functions of the program that have made it. For a
     /// stall or a slowdown, it is the code that waits, repeats or has ceased.
-    #[doc(hidden)]
     pub fn code_lines(&self) -> Vec<String> {
         self.diagnosis.code.summary(&self.entries)
-    }
-
-    /// For a terminal: a column for each node, the events that led to the failure, and the evidence.
-    pub fn lines(&self, limit: Limit, style: Style) -> Vec<String> {
-        let mut lines = Vec::new();
-        if let Some(found) = &self.certainty {
-            let sentences = certainty::sentences(found, &self.entries);
-            lines.extend(sentences.iter().flat_map(|sentence| wrap(sentence, style.width)));
-            lines.push(String::new());
-        }
-        lines.extend(draw(&self.entries, &self.proof, &self.diagnosis, &*self.program, limit, style));
-        lines
     }
 
     /// The same events as JSON, one a line; see [`crate::story::lines`].
@@ -87,12 +94,6 @@ impl Story {
     /// Every record in a line, without columns.
     pub fn plain_lines(&self) -> Vec<String> {
         as_plain_lines(&self.entries)
-    }
-
-    /// The whole run as an HTML page that needs no other file.
-    pub fn page(&self, title: &str) -> String {
-        let told = select_with(&self.entries, &self.proof, &self.diagnosis, Limit::default(), BTreeSet::len);
-        as_page(self, &told, title)
     }
 
     /// The whole run in the trace event format of Chrome and Perfetto.

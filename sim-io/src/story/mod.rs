@@ -44,6 +44,7 @@ pub(crate) mod tape;
 pub(crate) mod description;
 mod labels;
 mod cited;
+#[doc(hidden)]
 pub mod frames;
 mod resp;
 pub(crate) mod gist;

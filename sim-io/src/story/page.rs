@@ -65,9 +65,9 @@ pub(super) fn as_page(story: &Story, told: &BTreeSet<u64>, title: &str) -> Strin
     include_str!("page/page.html").split("{{").map(fill).collect::<Vec<String>>().concat()
 }
 
+#[doc(hidden)]
 impl Story {
     /// The faults that began before the failure, each with its time.
-    #[doc(hidden)]
     pub fn faults(&self) -> Vec<String> {
         let is_early = |span: &TimelineSpan| self.proof.noticed.is_none_or(|noticed| span.begins < noticed);
         let sentence =
@@ -80,7 +80,6 @@ impl Story {
     }
 
     /// The number of conditions of the whole run that the failure needs.
-    #[doc(hidden)]
     pub fn needed_conditions(&self) -> usize {
         self.proof.needs.iter().filter(|need| need.is_condition).count()
     }

@@ -13,7 +13,6 @@ use sim_runner::shrink::disable_conditions;
 use sim_runtime::NodeId;
 use sim_runtime::condition::{Override, Set};
 use sim_runtime::decision::DecisionKind;
-use sim_runtime::verdict::RunReport;
 use sim_world::fs::{FATE, NAME_FATE, PowerLossDetails};
 use sim_world::net::{DUPLICATION, LOSS, REORDERING, SLOWNESS};
 use sim_world::records::SectorRotted;

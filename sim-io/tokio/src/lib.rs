@@ -38,7 +38,7 @@
 //! | [`process()`] | any function in a process | a program that builds its own runtime |
 //! | [`exec`] | an executable | a server in any language |
 //!
-//! One cluster can have all of them. The [manual](guide::your_service) shows how to test a service.
+//! One cluster can have all of them. The [manual](guide) shows how to test a service.
 
 // For contributors, the private and hidden modules:
 //

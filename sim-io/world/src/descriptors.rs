@@ -41,7 +41,6 @@ impl Device for Limits {
 }
 
 /// Counts against the limit of its process until it is dropped.
-#[doc(hidden)]
 pub struct Descriptor(Option<Rc<Cell<u64>>>);
 
 impl Descriptor {

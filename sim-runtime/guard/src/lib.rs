@@ -36,9 +36,7 @@
 pub mod host_call;
 pub mod watch;
 pub mod interrupt;
-#[doc(hidden)]
 pub mod statics;
-#[doc(hidden)]
 pub mod real_threads;
 pub mod support;
 #[cfg(interposed)]
@@ -48,11 +46,9 @@ mod windows;
 
 pub use host_call::{Clock, HostCall, Variable};
 #[cfg(interposed)]
-#[doc(hidden)]
 pub use interpose::{Real, c_name};
 pub use interrupt::ThreadSlot;
 pub use support::GuardSupport;
-#[doc(hidden)]
 pub use watch::exempt;
 pub use watch::{ReadClock, Watcher, set_process_clock, set_thread_hook, unwatched, watched};
 
@@ -60,7 +56,6 @@ pub use watch::{ReadClock, Watcher, set_process_clock, set_thread_hook, unwatche
 pub(crate) const IS_ACTIVE: bool = cfg!(interposed);
 
 /// Whether hash keys and random bytes are intercepted: where `IS_ACTIVE` holds, and on Windows.
-#[doc(hidden)]
 pub const ANSWERS_ENTROPY: bool = IS_ACTIVE || cfg!(redirected);
 
 /// Has the functions linked in. Without a caller the linker would leave them out with the files that they are in.

@@ -15,6 +15,7 @@ pub type Offset = usize;
 /// A word of the statics that has another value than before.
 #[derive(Debug)]
 pub struct Change {
+    /// Where it is.
     pub word: Offset,
     /// Of the first write to it, as std prints it.
     pub backtrace: String,

@@ -85,7 +85,6 @@ thread_local! {
 }
 
 /// Calls `f`, in which the simulator itself writes real files or opens real sockets. A confined test allows that.
-#[doc(hidden)]
 pub fn exempt<R>(f: impl FnOnce() -> R) -> R {
     struct Reset(bool);
     impl Drop for Reset {
@@ -99,19 +98,16 @@ pub fn exempt<R>(f: impl FnOnce() -> R) -> R {
 }
 
 /// Whether this thread is within [`exempt`].
-#[doc(hidden)]
 pub fn is_exempt() -> bool {
     IS_EXEMPT.get()
 }
 
 /// Has `watcher` answer the host calls of this thread until it ends.
-#[doc(hidden)]
 pub fn watch_thread(watcher: &'static dyn Watcher) {
     WATCHER.set(Some(watcher.into()));
 }
 
 /// Calls `f` unwatched if the caller is watched, and so is code of a program. Otherwise it returns `None`.
-#[doc(hidden)]
 #[inline(always)]
 pub fn if_watched<R>(f: impl FnOnce() -> R) -> Option<R> {
     ask(|_| f())
@@ -159,7 +155,6 @@ pub(crate) type CallHook = unsafe fn(std::ffi::c_long, [u64; 6]) -> Option<i64>;
 static CALL_HOOK: OnceLock<CallHook> = OnceLock::new();
 
 /// Lets `hook` answer the functions that open files and sockets, in place of libc. The first call counts.
-#[doc(hidden)]
 pub fn set_call_hook(hook: CallHook) {
     CALL_HOOK.get_or_init(|| hook);
 }

@@ -20,7 +20,6 @@ mod sort;
 #[cfg(test)]
 mod tests;
 
-#[doc(hidden)]
 pub use {
     iter::{Iter, IterMut},
     map::{Entry, OrderedMap},

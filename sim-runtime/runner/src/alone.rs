@@ -67,7 +67,6 @@ pub(crate) static IS_DEBUGGED: LazyLock<bool> = LazyLock::new(|| {
 });
 
 /// Should this process of a test crash, `note` is printed, and the test starts again as with [`start_again`].
-#[doc(hidden)]
 pub fn start_again_after_crash(note: &str, variables: &[(&str, &str)]) {
     let Some(file) = env::var_os(FAILURE) else { return };
     let request = serde_json::to_vec(&(note, variables)).expect("it is plain data");
@@ -97,7 +96,6 @@ fn has_crashed(status: ExitStatus) -> bool {
 }
 
 /// Ends this process of a test, and runs the test in a new one, whose environment also has `variables`.
-#[doc(hidden)]
 pub fn start_again(variables: &[(&str, &str)]) -> ! {
     if env::var_os(FAILURE).is_some() {
         start_again_after_crash("", variables);
@@ -114,13 +112,11 @@ pub fn start_again(variables: &[(&str, &str)]) -> ! {
 }
 
 /// Runs `test`, whose name is `path`: here, or in a process of its own.
-#[doc(hidden)]
 pub fn run(path: &str, test: impl FnOnce()) {
     run_with(path, Vec::new, test);
 }
 
 /// The same. `variables` is called before a process is started, and returns further ones for it.
-#[doc(hidden)]
 pub fn run_with(path: &str, variables: impl FnOnce() -> Vec<(OsString, OsString)>, test: impl FnOnce()) {
     HAS_TESTS.fetch_or(thread::current().name() == Some(path), Ordering::Relaxed);
     let Some(file) = env::var_os(FAILURE) else {
@@ -143,7 +139,6 @@ fn note_failure(file: &Path, message: &str) {
 }
 
 /// The caller is about to end this process of a test, in a way that `#[should_panic]` must not accept. Returns the exit status for that.
-#[doc(hidden)]
 pub fn note_rejection(message: &str) -> i32 {
     env::var_os(FAILURE).inspect(|file| note_failure(file.as_ref(), message));
     REJECTED

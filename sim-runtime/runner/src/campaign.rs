@@ -91,9 +91,9 @@ pub struct FailedRun {
     pub properties: Vec<String>,
 }
 
+#[doc(hidden)]
 impl FailedRun {
     /// Whether the run has hung, possibly after its first failure. A repetition may hang too.
-    #[doc(hidden)]
     pub fn has_hung(&self) -> bool {
         self.first.category == Category::Hung || self.properties.iter().any(|it| it == NEVER_YIELDS)
     }
@@ -258,7 +258,6 @@ fn at_ends(mut on_run: impl FnMut(Option<&RunReport>, &Summary)) -> impl FnMut(E
 }
 
 /// [`run_confirmed`] for a command, which reports events when they occur. It confirms only the first failure of each kind.
-#[doc(hidden)]
 pub fn run_observed(
     run_one: impl Fn(u64, &RunContext) -> RunReport + Send + Sync + 'static,
     seeds: impl IntoIterator<Item = u64, IntoIter: Send + 'static>,
@@ -269,7 +268,6 @@ pub fn run_observed(
 }
 
 /// An event of a campaign. The order of events depends on the workers.
-#[doc(hidden)]
 #[derive(Copy, Clone, Debug)]
 pub enum Event<'a> {
     /// The run of this seed is the first with a kind of failure.
@@ -283,7 +281,6 @@ pub enum Event<'a> {
 }
 
 /// A failure that is not marked as known, and that a second run may not confirm. Its observer must start no run.
-#[doc(hidden)]
 #[derive(Copy, Clone, Debug)]
 pub struct Found<'a> {
     pub failure: &'a Failure,
@@ -292,7 +289,6 @@ pub struct Found<'a> {
 }
 
 /// The result of [`run_observed`].
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct Observed {
     pub summary: Summary,

@@ -109,7 +109,6 @@ pub fn outside<R>(wait: impl FnOnce() -> R) -> R {
 }
 
 /// Calls `wait`, which waits for other runs. Those have watchdogs of their own, so the run of this thread does not hang meanwhile.
-#[doc(hidden)]
 pub fn awaiting_other_runs<R>(wait: impl FnOnce() -> R) -> R {
     let Some(run) = CURRENT.with_borrow(|running| running.as_ref().map(|running| running.0.clone())) else {
         return wait();

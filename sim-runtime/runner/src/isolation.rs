@@ -37,7 +37,6 @@ pub(crate) const STACK_BYTES: usize = 8 << 20;
 static HUNG_AFTER_S: AtomicU64 = AtomicU64::new(0);
 
 /// Sets the limit of all later runs of this process that have none of their own. It takes precedence over `SIM_HUNG_AFTER`.
-#[doc(hidden)]
 pub fn set_hung_after(seconds: u64) {
     HUNG_AFTER_S.store(seconds, Ordering::Relaxed);
 }
@@ -217,19 +216,16 @@ thread_local! {
 }
 
 /// Whether any run of this process has begun.
-#[doc(hidden)]
 pub fn has_begun_run() -> bool {
     HAS_BEGUN_RUN.load(Ordering::Relaxed)
 }
 
 /// Whether this thread was started for a run. It still drops values after the end of its world.
-#[doc(hidden)]
 pub fn is_thread_of_run() -> bool {
     IS_OF_RUN.get()
 }
 
 /// Calls `start`, whose runs only confirm or explain an earlier one. They do not print its diagnostics again.
-#[doc(hidden)]
 pub fn as_repeat<R>(start: impl FnOnce() -> R) -> R {
     let before = IS_REPEAT.replace(true);
     let result = catch_unwind(AssertUnwindSafe(start));
@@ -238,7 +234,6 @@ pub fn as_repeat<R>(start: impl FnOnce() -> R) -> R {
 }
 
 /// Whether the run on this thread was started within [`as_repeat`]. Nothing in the run may depend on it.
-#[doc(hidden)]
 pub fn is_repeat() -> bool {
     IS_REPEAT.get()
 }

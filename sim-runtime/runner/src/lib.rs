@@ -45,51 +45,36 @@
 //!
 //! Not here: anything that happens within a run.
 
-#[doc(hidden)]
+#![allow(missing_docs, reason = "most public items are only for our other crates")]
+
 pub mod known;
 pub mod scenario;
-#[doc(hidden)]
 pub mod variables;
-#[doc(hidden)]
 pub mod interruption;
-#[doc(hidden)]
 pub mod overrun;
 pub mod isolation;
 mod fork_gate;
 pub mod alone;
-#[doc(hidden)]
 pub mod unconfined;
-#[doc(hidden)]
 pub mod nested;
 mod workers;
 pub mod campaign;
-#[doc(hidden)]
 pub mod conclusion;
-#[doc(hidden)]
 pub mod traffic;
 pub mod exercised;
-#[doc(hidden)]
 pub mod refused;
-#[doc(hidden)]
 pub mod surviving_statics;
 pub mod summary;
-#[doc(hidden)]
 pub mod page;
-#[doc(hidden)]
 pub mod printed;
-#[doc(hidden)]
 pub mod empty_budget;
 pub mod testing;
 mod unusual;
-#[doc(hidden)]
 pub mod hang;
-#[doc(hidden)]
 pub mod callers;
 mod survived;
-#[doc(hidden)]
 pub mod should_panic;
 pub mod shrink;
-#[doc(hidden)]
 pub mod certainty;
 pub mod explore;
 pub mod determinism;

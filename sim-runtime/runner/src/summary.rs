@@ -45,7 +45,6 @@ fn block<'a>(f: &mut fmt::Formatter<'_>, lines: impl IntoIterator<Item = &'a Str
 }
 
 /// `text` for a line of Markdown: as it is if it has only plain words, and else as code.
-#[doc(hidden)]
 pub fn inline(text: &str) -> String {
     let is_plain = text.chars().all(|c| c.is_alphanumeric() || " -,".contains(c));
     if is_plain { text.to_owned() } else { code(text) }

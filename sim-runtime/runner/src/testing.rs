@@ -169,7 +169,6 @@ where
 pub(crate) type MakeMain = Box<dyn Fn() -> LocalBoxFuture<'static, Option<String>> + Send + Sync>;
 
 /// Runs the seeds of such a test in this process. `place` is its line.
-#[doc(hidden)]
 pub fn run_main_seeds(
     test: &Test,
     make: MakeMain,
@@ -180,7 +179,6 @@ pub fn run_main_seeds(
 }
 
 /// What the caller of a test wants of its seeds.
-#[doc(hidden)]
 #[derive(Default)]
 pub struct Supervision<'a> {
     /// One runs after the other, because the test may use statics.
@@ -237,13 +235,11 @@ enum Wanted {
 }
 
 /// The value of a variable; an invalid one ends the test.
-#[doc(hidden)]
 pub fn valid<T>(value: Result<T, String>) -> T {
     value.unwrap_or_else(|error| end_without_verdict(format!("error: {error}")))
 }
 
 /// The seed with which a test begins.
-#[doc(hidden)]
 pub fn first_seed(test: &Test) -> u64 {
     match wanted(test) {
         Wanted::One(seed) => seed,
@@ -260,13 +256,11 @@ fn wanted(test: &Test) -> Wanted {
 }
 
 /// Runs the seeds of a test, and ends it if one fails.
-#[doc(hidden)]
 pub fn run_seeds<S: Scenario<Config: PartialEq, Plan: PartialEq> + Send + 'static>(test: &Test, scenario: S) {
     run_supervised_seeds(test, scenario, &Supervision::default());
 }
 
 /// The same under `supervision`.
-#[doc(hidden)]
 #[expect(clippy::disallowed_methods, reason = "progress is about real time")]
 pub fn run_supervised_seeds<S>(test: &Test, scenario: S, supervision: &Supervision<'_>)
 where
@@ -625,7 +619,6 @@ fn fail(message: String) -> ! {
 }
 
 /// Ends a test that has neither passed nor found a failure.
-#[doc(hidden)]
 pub fn end_without_verdict(message: String) -> ! {
     should_panic::reject_unless_named();
     fail(message)
@@ -746,9 +739,9 @@ fn write(file: &Path, text: &str, options: &mut OpenOptions) {
     }
 }
 
+#[doc(hidden)]
 impl Test {
     /// Its name as the test harness knows it.
-    #[doc(hidden)]
     pub fn path(&self) -> String {
         match self.module.split_once("::") {
             Some((_, module)) => format!("{module}::{}", self.name),

@@ -124,7 +124,6 @@ pub(crate) fn hung_after() -> Result<Duration, String> {
 ///
 /// # Errors
 /// The message for an invalid value.
-#[doc(hidden)]
 pub fn work_limit() -> Result<WorkLimit, String> {
     let units = number(work::VARIABLE, 1, "a whole number, 1 or more")?;
     Ok(units.map_or(WorkLimit::DEFAULT, |units| WorkLimit { units }))

@@ -24,7 +24,6 @@ pub use hits::{Assertions, Hits, MOST_VALUES};
 pub(crate) use sim_hooks::backend::Listed;
 pub use sim_hooks::backend::{Comparison, Duty, Shape, Site, crate_of};
 
-#[doc(hidden)]
 pub use inventory;
 
 use serde::{Deserialize, Serialize};

@@ -135,21 +135,19 @@ impl Cancellations {
     }
 }
 
+#[doc(hidden)]
 impl Handle {
     /// Sets whether [marked futures](crate::cancellable) may be dropped from now on. At first they may.
-    #[doc(hidden)]
     pub fn permit_cancellation(&self, is_permitted: bool) {
         self.core.cancellations.is_permitted.set(is_permitted);
     }
 
     /// Whether a marked future has begun while it might be dropped. `None` if none has begun at all.
-    #[doc(hidden)]
     pub fn has_marked_future_in_time(&self) -> Option<bool> {
         self.core.cancellations.has_begun_in_time.get()
     }
 
     /// How many marked futures were dropped in a run with this coverage.
-    #[doc(hidden)]
     pub fn cancelled_in(coverage: &crate::device::Coverage) -> u64 {
         coverage.get(CANCELLED)
     }

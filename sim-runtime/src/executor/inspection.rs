@@ -11,7 +11,6 @@ use crate::verdict::Failure;
 use crate::world::World;
 
 /// The time of a call of an inspector.
-#[doc(hidden)]
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Occasion {
     /// The invariants have seen the records of the last step.

@@ -17,9 +17,9 @@ use crate::wait_reasons::{MAIN, WaitingList, waiting_list};
 use crate::words::without_numbers;
 use crate::world::{Core, World};
 
+#[doc(hidden)]
 impl Handle {
     /// In [`Invariant::at_limit`](crate::invariant::Invariant::at_limit): the polls and timers of the run so far.
-    #[doc(hidden)]
     pub fn steps_at_limit(&self) -> u64 {
         self.core.steps_at_limit.get()
     }

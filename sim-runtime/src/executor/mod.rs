@@ -76,37 +76,6 @@ impl World {
         self.run_from(Location::caller(), main)
     }
 
-    /// The same for a harness that was given `main` at another line than its own.
-    pub fn run_from<F>(&mut self, place: &'static Location<'static>, main: F) -> Option<F::Output>
-    where
-        F: Future + 'static,
-        F::Output: 'static,
-    {
-        capture_panics();
-        let handle = self.handle.clone();
-        let core = handle.core.clone();
-        let _entered = context::enter(&core);
-        sim_guard::link();
-        let _subscribed = crate::event::subscribe();
-        let done = Rc::new(Cell::new(None));
-        let main = {
-            let done = done.clone();
-            async move { done.set(Some(main.await)) }
-        };
-        let under_way = core.under_way(self.steps);
-        // Tasks, their drops and invariants catch their own panics; this one is for devices and schedulers.
-        let ran = catch_unwind(AssertUnwindSafe(|| {
-            let main = handle.spawn_task(Owner::HOST, place, "main", 0, main);
-            self.drive(&main);
-        }));
-        drop(under_way);
-        if let Err(payload) = ran {
-            handle.note_panic(panic_message(&*payload));
-            core.end();
-        }
-        done.take()
-    }
-
     /// Goes on until `main` has finished or the run has to end.
     fn drive(&mut self, main: &JoinHandle<()>) {
         let core = &*self.handle.core.clone();
@@ -310,6 +279,40 @@ impl World {
 
         self.handle.fail(Category::Livelock, property, &shape, describe(core, id));
         core.end();
+    }
+}
+
+#[doc(hidden)]
+impl World {
+    /// The same for a harness that was given `main` at another line than its own.
+    pub fn run_from<F>(&mut self, place: &'static Location<'static>, main: F) -> Option<F::Output>
+    where
+        F: Future + 'static,
+        F::Output: 'static,
+    {
+        capture_panics();
+        let handle = self.handle.clone();
+        let core = handle.core.clone();
+        let _entered = context::enter(&core);
+        sim_guard::link();
+        let _subscribed = crate::event::subscribe();
+        let done = Rc::new(Cell::new(None));
+        let main = {
+            let done = done.clone();
+            async move { done.set(Some(main.await)) }
+        };
+        let under_way = core.under_way(self.steps);
+        // Tasks, their drops and invariants catch their own panics; this one is for devices and schedulers.
+        let ran = catch_unwind(AssertUnwindSafe(|| {
+            let main = handle.spawn_task(Owner::HOST, place, "main", 0, main);
+            self.drive(&main);
+        }));
+        drop(under_way);
+        if let Err(payload) = ran {
+            handle.note_panic(panic_message(&*payload));
+            core.end();
+        }
+        done.take()
     }
 }
 

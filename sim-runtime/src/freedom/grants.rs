@@ -126,15 +126,14 @@ impl Grants {
     }
 }
 
+#[doc(hidden)]
 impl Handle {
     /// Decides whether the threads of a new process of the current node switch within polls.
-    #[doc(hidden)]
     pub fn takes_switches(&self) -> bool {
         self.draw_and_grant(Freedom::Switches, Subject::Process, 0) != Reply::Nothing
     }
 
     /// Whether the current node has called `keep_task_order`.
-    #[doc(hidden)]
     pub fn has_renounced_freedoms(&self) -> bool {
         self.core.freedoms.nodes.borrow().get(&self.owner().bits()).is_some_and(|node| node.has_renounced)
     }

@@ -178,16 +178,15 @@ impl fmt::Debug for Secrets {
     }
 }
 
+#[doc(hidden)]
 impl Handle {
     /// Masks `secrets` in the results of this run from now on, as well as the earlier ones.
-    #[doc(hidden)]
     pub fn mask(&self, secrets: &Secrets) {
         self.core.given_secrets.borrow_mut().extend(secrets);
         self.mask_issued(secrets);
     }
 
     /// The same for tokens that a server has issued during the run.
-    #[doc(hidden)]
     pub fn mask_issued(&self, secrets: &Secrets) {
         self.core.secrets.borrow_mut().extend(secrets);
     }

@@ -26,10 +26,10 @@ impl fmt::Debug for Masking {
     }
 }
 
+#[doc(hidden)]
 impl Handle {
     /// Records that `text`, which may become a part of a failure, would be `with_tokens` if issued tokens were not masked. Masking
     /// a pattern is not enough, since a kind may have only a piece or a hash of a token.
-    #[doc(hidden)]
     pub fn note_with_tokens(&self, text: String, with_tokens: String) {
         if text != with_tokens {
             self.core.findings.borrow_mut().masking.derived.insert((text, with_tokens));

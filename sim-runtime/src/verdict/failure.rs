@@ -74,6 +74,25 @@ impl Failure {
         Self { time_ns, record, ..self }
     }
 
+    /// A number for (category, property, shape): failures that share it are taken for one kind.
+    pub fn fingerprint(&self) -> u64 {
+        let of_evidence = self.shape.is_empty().then(|| without_numbers(&self.evidence));
+        fingerprint(self.category, &self.property, of_evidence.as_ref().unwrap_or(&self.shape))
+    }
+
+    /// Whether it has the fingerprint `stored`, or had it in an earlier release.
+    pub(super) fn is_of_kind(&self, stored: u64) -> bool {
+        let was = |(category, property, shape): &(Category, String, String)| {
+            fingerprint(*category, property, shape) == stored
+        };
+        self.fingerprint() == stored
+            || self.details.former_kinds.iter().any(was)
+            || self.formerly_masked().iter().any(|former| former.fingerprint() == stored)
+    }
+}
+
+#[doc(hidden)]
+impl Failure {
     /// Its parts. Code reads these, and never parses the evidence.
     pub fn details(&self) -> &Details {
         &self.details
@@ -102,32 +121,14 @@ impl Failure {
     }
 
     /// Whether the real machine has ended the run, at a moment that does not follow from the seed.
-    #[doc(hidden)]
     pub fn is_from_machine(&self) -> bool {
         [KILLED_FROM_OUTSIDE, MEMORY_LIMIT, UNFIT_MACHINE, NEEDS_PROCESS, COPIED_VALUE]
             .contains(&self.property.as_str())
     }
 
     /// Whether it is a broken premise, which need not have done harm.
-    #[doc(hidden)]
     pub fn is_of_premise(&self) -> bool {
         self.shape == BROKEN_PREMISE
-    }
-
-    /// A number for (category, property, shape): failures that share it are taken for one kind.
-    pub fn fingerprint(&self) -> u64 {
-        let of_evidence = self.shape.is_empty().then(|| without_numbers(&self.evidence));
-        fingerprint(self.category, &self.property, of_evidence.as_ref().unwrap_or(&self.shape))
-    }
-
-    /// Whether it has the fingerprint `stored`, or had it in an earlier release.
-    pub(super) fn is_of_kind(&self, stored: u64) -> bool {
-        let was = |(category, property, shape): &(Category, String, String)| {
-            fingerprint(*category, property, shape) == stored
-        };
-        self.fingerprint() == stored
-            || self.details.former_kinds.iter().any(was)
-            || self.formerly_masked().iter().any(|former| former.fingerprint() == stored)
     }
 }
 

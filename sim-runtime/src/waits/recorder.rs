@@ -422,6 +422,7 @@ fn add_new_tasks(log: &mut WaitLog, process: u32, memory: &dyn MemoryReader) {
     log.tasks.extend(new_tasks.into_iter().map(|kind| TaskLog::new(owner, process, TaskKind::Tokio(kind))));
 }
 
+#[doc(hidden)]
 impl Handle {
     /// `stack` reads the frames of the thread that asks, if that is in a node process.
     pub(crate) fn hear_of_wait(&self, request: Request, stack: Option<&StackReader>) -> Reply {
@@ -582,7 +583,6 @@ impl Handle {
     }
 
     /// `None` unless a task of an examined run is polled.
-    #[doc(hidden)]
     #[inline]
     pub fn latest_wait(&self) -> Option<WaitMark> {
         let recorder = self.core.waits.as_ref()?.borrow();
@@ -592,7 +592,6 @@ impl Handle {
 
     /// The future that has waited at `mark` was dropped. That counts only within a poll, and only while its node lives: a
     /// fault that aims at a call takes nodes down in the middle of a poll.
-    #[doc(hidden)]
     #[cold]
     pub fn note_dropped_io(&self, io: Io, WaitMark { task, wait }: WaitMark) {
         let Some(recorder) = self.recorder(false).filter(|_| polls::is_watched()) else { return };
@@ -609,7 +608,6 @@ impl Handle {
     }
 
     /// Calls `block`, in which the calling thread of a task node waits. The thread is no job, and has this `address`.
-    #[doc(hidden)]
     pub fn as_blocked_thread(&self, address: usize, since_ns: u64, block: impl FnOnce()) {
         let recorder = || self.recorder(false).filter(|it| it.borrow().takes_stacks());
 
@@ -637,7 +635,6 @@ impl Handle {
     }
 
     /// Whether `node` has started a process in this run.
-    #[doc(hidden)]
     pub fn is_host_of_program(&self, node: NodeId) -> bool {
         self.core.hosts.borrow().programs.contains(&node)
     }

@@ -56,7 +56,6 @@ use crate::models::{collections, kv, mutex, register};
 pub use meaning::Names;
 
 /// The stages of [`read`], for the crate `histories`.
-#[doc(hidden)]
 pub mod raw {
     pub use super::datum::{Datum, Event, Kind};
     pub use super::meaning::history;

@@ -5,9 +5,9 @@
 use histories::Malformed;
 use linearizability::html::page;
 use linearizability::read::{File, Names, Recorded};
+use linearizability::{History, Spec, Verdict};
 use sim_io::checks::histories::{Event, Kind, Level, Model, Options};
 use sim_io::checks::linearizability::models::{CasRegister, Kv, Mutex, Queue, Set};
-use sim_io::checks::linearizability::{History, Spec, Verdict};
 use sim_runtime::words::counted;
 
 use super::CheckHistoryArgs;

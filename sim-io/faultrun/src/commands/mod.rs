@@ -173,7 +173,6 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
 }
 
 /// The command line, for the programs that write its manual pages and completions.
-#[doc(hidden)]
 pub fn app() -> App {
     let root = Command::new("faultrun").version(env!("CARGO_PKG_VERSION"));
     let root = root.about(ABOUT).long_about(format!("{ABOUT}.\n\n{DETAILS}"));

@@ -28,7 +28,6 @@ impl Activity {
     }
 
     /// The programs and scripts that `node` has started.
-    #[doc(hidden)]
     pub fn programs_started(node: NodeId) -> Vec<std::path::PathBuf> {
         Machine::of(node)
             .map(|machine| machine.programs.borrow().iter().cloned().collect())

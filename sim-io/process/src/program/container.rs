@@ -151,9 +151,9 @@ impl Container {
     }
 }
 
+#[doc(hidden)]
 impl Process {
     /// Sets the namespaces that this start of a container takes over from the last one.
-    #[doc(hidden)]
     #[must_use]
     pub fn keeps(mut self, namespaces: KeptNamespaces) -> Self {
         self.settings.kept_namespaces = namespaces;
@@ -161,7 +161,6 @@ impl Process {
     }
 
     /// Has `server` answer at 127.0.0.11:53 until the node goes down, and names it in `/etc/resolv.conf`.
-    #[doc(hidden)]
     #[must_use]
     pub fn name_server(mut self, server: NameServer) -> Self {
         self.settings.files.name_server = Some(server);
@@ -169,7 +168,6 @@ impl Process {
     }
 
     /// Makes `program` an executable file at the absolute `path`, until the node goes down. Its folder does not list it.
-    #[doc(hidden)]
     #[must_use]
     pub fn built_in(mut self, path: &'static str, program: BuiltIn) -> Self {
         self.settings.files.built_in = Some((path, program));
@@ -177,7 +175,6 @@ impl Process {
     }
 
     /// [`Process::initial_folder`], but it hides what an image has at `path`.
-    #[doc(hidden)]
     #[must_use]
     pub fn initial_empty_folder(mut self, path: impl Into<PathBuf>) -> Self {
         self.settings.files.initial.push((path.into(), Source::EmptyFolder));

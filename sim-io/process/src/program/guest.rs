@@ -78,9 +78,9 @@ pub fn guest(
     Some(process)
 }
 
+#[doc(hidden)]
 impl Process {
     /// Tells a debugger that the run fails if this program crashes, so that it need not run on to see that.
-    #[doc(hidden)]
     #[must_use]
     pub fn crash_is_failure(mut self) -> Self {
         self.settings.crash_is_failure = true;

@@ -227,14 +227,6 @@ impl Process {
         self
     }
 
-    /// Starts the node with the disk that a node process has left in another run, under the rules of [`Process::initial_file`].
-    #[doc(hidden)]
-    #[must_use]
-    pub fn initial_disk(mut self, disk: InitialDisk) -> Self {
-        self.settings.files.disk = Some(disk);
-        self
-    }
-
     /// Sets how many bytes of data the node's disk holds at most, and `/dev/shm` too. The default is 1 GiB.
     ///
     /// The simulator keeps files in memory, at up to three times their size. A write beyond the limit fails with `ENOSPC` and is
@@ -291,46 +283,6 @@ impl Process {
     #[must_use]
     pub fn on_file_write(mut self, path: impl Into<PathBuf>, receive: impl Fn(&[u8]) + 'static) -> Self {
         self.settings.files.sinks.push((path.into(), Rc::new(receive)));
-        self
-    }
-
-    /// Lets `tap` listen to the reports of the program and its descendants.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn tap(mut self, tap: impl Tap + 'static) -> Self {
-        self.settings.tap = Some(Box::new(tap));
-        self
-    }
-
-    /// Calls `receive` with the names of the program and the signal whenever a descendant aborts or faults.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn on_child_crash(mut self, receive: impl Fn(&str, &str) + 'static) -> Self {
-        self.settings.crash_listener = Some(Box::new(receive));
-        self
-    }
-
-    /// Calls `receive` with each line that becomes an event. An invariant sees that event only after the step, which may never end.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn on_line(mut self, receive: impl Fn(&str) + 'static) -> Self {
-        self.settings.line_listener = Some(Box::new(receive));
-        self
-    }
-
-    /// Calls `receive` whenever a descendant ends before the program.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn on_child_end(mut self, receive: impl Fn(ChildEnd) + 'static) -> Self {
-        self.settings.end_listener = Some(Box::new(receive));
-        self
-    }
-
-    /// Enters the program and its descendants in `tree`.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_program_tree(mut self, tree: Rc<ProgramTree>) -> Self {
-        self.settings.program_tree = Some(tree);
         self
     }
 
@@ -407,22 +359,6 @@ impl Process {
         self
     }
 
-    /// The same in some seeds, if the program has a tokio runtime with several threads.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_threads_of_tokio(mut self, has_threads: bool) -> Self {
-        self.settings.timing.switches = if has_threads { Switches::AsFreedom } else { Switches::None };
-        self
-    }
-
-    /// Lets `watch` see the tasks of tokio in the executables that the program and its descendants start.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn watched_by(mut self, watch: TokioWatch) -> Self {
-        self.settings.tokio = Some(watch);
-        self
-    }
-
     /// Prints the system calls, signals and exits of the program and its descendants to standard error, as `strace -f` does. The
     /// run does not change. Calls that the simulator does not see, such as `brk`, are missing.
     ///
@@ -451,9 +387,67 @@ impl Process {
         self.settings.changes_take_time = true;
         self
     }
+}
+
+#[doc(hidden)]
+impl Process {
+    /// Starts the node with the disk that a node process has left in another run, under the rules of [`Process::initial_file`].
+    #[must_use]
+    pub fn initial_disk(mut self, disk: InitialDisk) -> Self {
+        self.settings.files.disk = Some(disk);
+        self
+    }
+
+    /// Lets `tap` listen to the reports of the program and its descendants.
+    #[must_use]
+    pub fn tap(mut self, tap: impl Tap + 'static) -> Self {
+        self.settings.tap = Some(Box::new(tap));
+        self
+    }
+
+    /// Calls `receive` with the names of the program and the signal whenever a descendant aborts or faults.
+    #[must_use]
+    pub fn on_child_crash(mut self, receive: impl Fn(&str, &str) + 'static) -> Self {
+        self.settings.crash_listener = Some(Box::new(receive));
+        self
+    }
+
+    /// Calls `receive` with each line that becomes an event. An invariant sees that event only after the step, which may never end.
+    #[must_use]
+    pub fn on_line(mut self, receive: impl Fn(&str) + 'static) -> Self {
+        self.settings.line_listener = Some(Box::new(receive));
+        self
+    }
+
+    /// Calls `receive` whenever a descendant ends before the program.
+    #[must_use]
+    pub fn on_child_end(mut self, receive: impl Fn(ChildEnd) + 'static) -> Self {
+        self.settings.end_listener = Some(Box::new(receive));
+        self
+    }
+
+    /// Enters the program and its descendants in `tree`.
+    #[must_use]
+    pub fn with_program_tree(mut self, tree: Rc<ProgramTree>) -> Self {
+        self.settings.program_tree = Some(tree);
+        self
+    }
+
+    /// The same in some seeds, if the program has a tokio runtime with several threads.
+    #[must_use]
+    pub fn with_threads_of_tokio(mut self, has_threads: bool) -> Self {
+        self.settings.timing.switches = if has_threads { Switches::AsFreedom } else { Switches::None };
+        self
+    }
+
+    /// Lets `watch` see the tasks of tokio in the executables that the program and its descendants start.
+    #[must_use]
+    pub fn watched_by(mut self, watch: TokioWatch) -> Self {
+        self.settings.tokio = Some(watch);
+        self
+    }
 
     /// Gives the program the folders of a test, and the name of its thread.
-    #[doc(hidden)]
     #[must_use]
     pub fn as_test(mut self, test: &TestEnvironment) -> Self {
         self.settings.files.add_test(test);

@@ -27,10 +27,12 @@ impl Process {
         self.settings.files.mounts.push((path.into(), Mountable::Volume(volume.clone())));
         self
     }
+}
 
+#[doc(hidden)]
+impl Process {
     /// Puts a writable copy of the real folder `source` at the absolute `path` of a node without an image. Unlike with
     /// [`Process::initial_copy`], an entry costs nothing until a program looks it up.
-    #[doc(hidden)]
     #[must_use]
     pub fn working_copy(
         mut self,
@@ -43,7 +45,6 @@ impl Process {
     }
 
     /// Starts the volume `name` with the files that it had in another run, if this program is the first to mount it.
-    #[doc(hidden)]
     #[must_use]
     pub fn initial_volume(mut self, name: impl Into<String>, disk: InitialDisk) -> Self {
         self.settings.files.volume_disks.push((name.into(), disk));

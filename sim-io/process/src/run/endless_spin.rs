@@ -42,7 +42,6 @@ impl Sample {
 }
 
 /// Watches one node. It is not for servers, which may spin for as long as they run.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct SpinWatch {
     node: NodeId,

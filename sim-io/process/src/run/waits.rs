@@ -30,7 +30,6 @@ enum Target {
 }
 
 /// One line for each process of `node`.
-#[doc(hidden)]
 pub fn waits_of(node: NodeId) -> Vec<String> {
     let Some(machine) = Machine::of(node) else { return Vec::new() };
     let processes = machine.processes().into_iter().filter(|process| !process.has_ended());
@@ -39,7 +38,6 @@ pub fn waits_of(node: NodeId) -> Vec<String> {
 
 /// Whether every thread of `node` has waited for a second in a call without a timeout, and no timer is set.
 /// Only another node can end such waits.
-#[doc(hidden)]
 pub fn is_deadlocked(node: NodeId) -> bool {
     /// Data between the sockets of one node arrives within this time.
     const SETTLED_NS: u64 = 1_000_000_000;

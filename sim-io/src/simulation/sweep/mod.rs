@@ -1,4 +1,4 @@
-//! Every single fault at every moment of one run. See [the guide](crate::guide::sweep).
+//! Every single fault at every moment of one run. See [the guide](crate::guide).
 //!
 //! ```text
 //!   timeline ──pilot run──► moments, in classes ──× faults──► strikes, in order ──one run each──► SweepReport
@@ -33,7 +33,7 @@ use std::time::{Duration, Instant};
 
 pub use fault::SweepFault;
 use pilot::Pilot;
-pub use report::{ClassRow, StrikeCounts, SweepFinding, SweepReport};
+pub use report::{StrikeCounts, SweepFinding, SweepReport};
 use sim_ordered::OrderedSet;
 use sim_runner::campaign::{self, Event, Found, MOST_JOBS, Observed, Settings};
 use sim_runner::known;
@@ -44,9 +44,13 @@ use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 use sim_runtime::{Handle, World};
 use sim_world::moments::Moments;
-#[doc(inline)]
-pub use sim_world::moments::{MomentClass, MomentKind};
 use strikes::Strikes;
+#[doc(inline)]
+#[doc(hidden)]
+pub use {
+    report::ClassRow,
+    sim_world::moments::{MomentClass, MomentKind},
+};
 
 use super::{
     AnyParameters, Core, CoreTimeline, LONGEST, Parameters, Simulation, SimulationTimeline, erase_timeline,
@@ -212,12 +216,6 @@ impl<P: Parameters> Sweep<P> {
         self
     }
 
-    /// Begins no run once `stop` is set.
-    pub fn stop_on(mut self, stop: Arc<AtomicBool>) -> Self {
-        self.core.settings.stop = stop;
-        self
-    }
-
     /// Makes the pilot run and, if that passes, one run for each strike.
     pub fn run(self) -> SweepReport<P> {
         self.run_with_progress(|_| {})
@@ -227,9 +225,17 @@ impl<P: Parameters> Sweep<P> {
     pub(crate) fn run_with_progress(self, mut on_run: impl FnMut(SweepProgress)) -> SweepReport<P> {
         self.core.run(&|run| run(), &mut on_run, &mut |_, _| {}).typed()
     }
+}
+
+#[doc(hidden)]
+impl<P: Parameters> Sweep<P> {
+    /// Begins no run once `stop` is set.
+    pub fn stop_on(mut self, stop: Arc<AtomicBool>) -> Self {
+        self.core.settings.stop = stop;
+        self
+    }
 
     /// [`Sweep::run_with_progress`] for a command. `watch_pilot` calls the pilot run, and `on_found` gets each kind of failure at once.
-    #[doc(hidden)]
     pub fn run_observed(
         self,
         watch_pilot: &WatchPilot<'_>,

@@ -54,9 +54,9 @@ fn is_zero(count: &u64) -> bool {
     *count == 0
 }
 
+#[doc(hidden)]
 impl StrikeCounts {
     /// The evidence of a sweep, or of its merged shards, with these totals and `checks`.
-    #[doc(hidden)]
     pub fn evidence(&self, checks: &CheckTable) -> Evidence {
         Evidence {
             runs: self.tried + self.missed,
@@ -136,6 +136,7 @@ pub struct SweepReport<P = ()> {
     /// The faults that were left out because the simulation does not enable them.
     pub disabled: Vec<SweepFault>,
     /// The rarest class first.
+    #[doc(hidden)]
     pub classes: Vec<ClassRow>,
     /// The sums over all classes and faults.
     pub total: StrikeCounts,

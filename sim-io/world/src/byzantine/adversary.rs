@@ -39,23 +39,6 @@ impl Adversary {
         self.twins.borrow().iter().find(|(_, twin)| **twin == node).map_or(node, |(identity, _)| *identity)
     }
 
-    /// Makes `node` a traitor, unless `limit` others are. Returns whether it is one.
-    #[doc(hidden)]
-    pub fn corrupt(&self, node: NodeId, limit: u16) -> bool {
-        let mut traitors = self.traitors.borrow_mut();
-        traitors.contains(&node) || traitors.len() < limit.into() && traitors.insert(node)
-    }
-
-    #[doc(hidden)]
-    pub fn begin(&self, identity: NodeId, behaviour: Behaviour, action: Action) {
-        self.active.borrow_mut().insert((identity, behaviour), action);
-    }
-
-    #[doc(hidden)]
-    pub fn end(&self, identity: NodeId, behaviour: Behaviour) {
-        self.active.borrow_mut().remove(&(identity, behaviour));
-    }
-
     pub(super) fn action(&self, identity: NodeId, behaviour: Behaviour) -> Option<Action> {
         self.active.borrow().get(&(identity, behaviour)).copied()
     }
@@ -64,16 +47,6 @@ impl Adversary {
         let active = self.active.borrow();
         let own = active.iter().filter(|((node, _), _)| *node == identity);
         own.map(|((_, behaviour), action)| (*behaviour, *action)).collect()
-    }
-
-    #[doc(hidden)]
-    pub fn twin(&self, identity: NodeId) -> Option<NodeId> {
-        self.twins.borrow().get(&identity).copied()
-    }
-
-    #[doc(hidden)]
-    pub fn add_twin(&self, identity: NodeId, node: NodeId) {
-        self.twins.borrow_mut().insert(identity, node);
     }
 
     fn running_twin(&self, identity: NodeId) -> Option<(NodeId, Option<Group>)> {
@@ -93,5 +66,30 @@ impl Adversary {
             (None, Some((twin, Some(group)))) => [Some(if group.contains(from) { twin } else { to }), None],
             (_, twin) => [Some(to), twin.map(|(twin, _)| twin)],
         }
+    }
+}
+
+#[doc(hidden)]
+impl Adversary {
+    /// Makes `node` a traitor, unless `limit` others are. Returns whether it is one.
+    pub fn corrupt(&self, node: NodeId, limit: u16) -> bool {
+        let mut traitors = self.traitors.borrow_mut();
+        traitors.contains(&node) || traitors.len() < limit.into() && traitors.insert(node)
+    }
+
+    pub fn begin(&self, identity: NodeId, behaviour: Behaviour, action: Action) {
+        self.active.borrow_mut().insert((identity, behaviour), action);
+    }
+
+    pub fn end(&self, identity: NodeId, behaviour: Behaviour) {
+        self.active.borrow_mut().remove(&(identity, behaviour));
+    }
+
+    pub fn twin(&self, identity: NodeId) -> Option<NodeId> {
+        self.twins.borrow().get(&identity).copied()
+    }
+
+    pub fn add_twin(&self, identity: NodeId, node: NodeId) {
+        self.twins.borrow_mut().insert(identity, node);
     }
 }

@@ -30,23 +30,23 @@ macro_rules! behaviours {
                     $(Self::$behaviour => FaultName::new($name),)*
                 }
             }
+        }
 
+        #[doc(hidden)]
+        impl Behaviour {
             /// Counts the messages or disks that it has changed.
-            #[doc(hidden)]
             pub const fn counter(self) -> &'static str {
                 match self {
                     $(Self::$behaviour => concat!("effects of ", $name),)*
                 }
             }
 
-            #[doc(hidden)]
             pub const fn weight(self) -> u32 {
                 match self {
                     $(Self::$behaviour => $weight,)*
                 }
             }
 
-            #[doc(hidden)]
             pub const fn parameters(self) -> &'static [Parameter] {
                 match self {
                     $(Self::$behaviour => &[$($parameter),*],)*
@@ -120,7 +120,6 @@ impl FromStr for Behaviour {
 
 /// A set of nodes: bit 0 is n1. The bits repeat after 16 nodes.
 #[derive(Copy, Clone, Debug)]
-#[doc(hidden)]
 pub struct Group(u64);
 
 impl Group {
@@ -131,7 +130,6 @@ impl Group {
 
 /// A behaviour with the values of one occurrence.
 #[derive(Copy, Clone, Debug)]
-#[doc(hidden)]
 pub enum Action {
     /// Without a group, all nodes talk to both instances.
     Twin {
@@ -213,7 +211,6 @@ impl Action {
 }
 
 /// Processes and workloads.
-#[doc(hidden)]
 pub fn nodes<P>(config: &SimulationConfig<P>) -> impl Iterator<Item = NodeId> + use<P> {
     (1..=config.processes + config.workloads).map(NodeId)
 }

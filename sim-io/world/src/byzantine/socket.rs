@@ -226,7 +226,6 @@ fn announce(behaviour: Behaviour, to: &[NodeId]) {
 
 /// The sockets of a run.
 #[derive(Default)]
-#[doc(hidden)]
 pub struct Sockets(RefCell<Vec<Weak<Endpoint>>>);
 
 impl Sockets {

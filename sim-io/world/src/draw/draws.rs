@@ -13,17 +13,6 @@ pub struct Draws {
 }
 
 impl Draws {
-    #[doc(hidden)]
-    pub fn new(seed: u64) -> Self {
-        Self { seed, pursuit: None, compares_throughput: false }
-    }
-
-    /// For choices that seeds take in turn.
-    #[doc(hidden)]
-    pub fn seed(&self) -> u64 {
-        self.seed
-    }
-
     pub(super) fn set_pursuit(&mut self, name: &'static str) {
         self.pursuit = Some(name);
     }
@@ -67,5 +56,17 @@ impl Draws {
     /// `usual`, in one of these percents.
     pub fn percent_of(&self, usual: u64, name: &str, percents: &[u64]) -> u64 {
         usual.saturating_mul(self.pick(name, percents)) / 100
+    }
+}
+
+#[doc(hidden)]
+impl Draws {
+    pub fn new(seed: u64) -> Self {
+        Self { seed, pursuit: None, compares_throughput: false }
+    }
+
+    /// For choices that seeds take in turn.
+    pub fn seed(&self) -> u64 {
+        self.seed
     }
 }

@@ -69,7 +69,6 @@ use crate::plan::{Plan, PlanConfig, Table};
 use long_outage::LongOutage;
 
 /// A seed whose faults are not drawn yet.
-#[doc(hidden)]
 pub struct Configured {
     pub draws: Draws,
     pub config: CoreConfig,

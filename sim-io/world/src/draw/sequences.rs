@@ -26,6 +26,7 @@ use crate::plan::{CustomKind, Entry, Incident, Plan, PlanConfig, Table};
 
 const MS: u64 = 1_000_000;
 
+#[doc(hidden)]
 impl Plan {
     /// The plan of `seed`.
     ///

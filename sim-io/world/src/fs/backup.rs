@@ -34,9 +34,9 @@ pub(super) struct Entry {
     pub(super) bytes: Option<SparseBytes>,
 }
 
+#[doc(hidden)]
 impl Disks {
     /// The disk as programs see it.
-    #[doc(hidden)]
     pub fn back_up(&self, node: NodeId) -> Backup {
         self.copy(node.into(), Side::Visible)
     }
@@ -74,7 +74,6 @@ impl Disks {
     }
 
     /// Replaces the disk of a node that has no power. Everything on it is durable.
-    #[doc(hidden)]
     pub fn restore(&self, node: NodeId, backup: &Backup) {
         let mut state = self.state();
         let disk = state.disk(node);

@@ -40,7 +40,6 @@ pub struct DiskDetails {
 
 /// A name that changed.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub struct Name {
     pub folder: FileId,
     pub name: String,
@@ -63,7 +62,6 @@ pub struct PowerLossDetails {
 
 /// A file whose contents a power loss changed.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub struct ChangedFile {
     pub len_before: u64,
     /// Oldest first.
@@ -228,19 +226,17 @@ impl DiskDetails {
     }
 }
 
+#[doc(hidden)]
 impl Disks {
-    #[doc(hidden)]
     pub fn keep_details(&self) {
         self.state().details.get_or_insert_default();
     }
 
-    #[doc(hidden)]
     pub fn take_details(&self) -> DiskDetails {
         self.state().details.take().map(|details| *details).unwrap_or_default()
     }
 
     /// Notes, for stories, which thread of the current node runs from now on. For the kernel of node processes.
-    #[doc(hidden)]
     pub fn note_thread(&self, world: &Handle, thread: Option<u32>) {
         if let Some(details) = &mut self.state().details {
             details.threads.insert(world.record_count(), thread);

@@ -130,6 +130,7 @@ impl State {
     }
 }
 
+#[doc(hidden)]
 impl Disks {
     /// From now on until [`Disks::end_fault`], `fault` does this to the disk of `node`.
     pub fn begin_fault(&self, world: &Handle, fault: u64, node: NodeId, what: DiskFault) {

@@ -142,43 +142,9 @@ pub struct Disks {
 impl std::panic::UnwindSafe for Disks {}
 
 impl Disks {
-    /// Turns off the power of `node`, whose disk is empty afterwards.
-    #[doc(hidden)]
-    pub fn lose(&self, world: &Handle, node: NodeId, fault: u64) {
-        self.state().lost = Some(node);
-        world.power_off(&[node], fault);
-        self.state().lost = None;
-    }
-
-    /// Empties the own disk of `node`, which is down. Its volumes stay as they are.
-    #[doc(hidden)]
-    pub fn erase(&self, world: &Handle, node: NodeId) {
-        assert!(!world.is_up(node), "{node} still uses its disk");
-        let (_, wakers) = self.end_flights(world, node);
-        {
-            let mut state = self.state();
-            let config = state.config(node).clone();
-            let disk = state.current_disk(world, node.into());
-            // It ends the journal and the pending changes, and makes all handles stale.
-            disk.lose_power(world, 0, &[], &config, &mut Counters::default());
-            disk.empty();
-        }
-        wakers.into_iter().for_each(Waker::wake);
-    }
-
     #[inline]
     pub(super) fn state(&self) -> RefMut<'_, State> {
         self.state.borrow_mut()
-    }
-
-    /// Keeps the names of files that are made or renamed from now on, for explanations.
-    pub fn keep_names(&self) {
-        self.state().kept_names.get_or_insert_default();
-    }
-
-    /// Names that were kept since [`Disks::keep_names`], by the hash of the path in a [`NameChanged`](crate::records::NameChanged).
-    pub fn take_names(&self) -> BTreeMap<u64, String> {
-        self.state().kept_names.take().unwrap_or_default()
     }
 
     /// Sets what all disks are like that have no configuration of their own.
@@ -188,27 +154,9 @@ impl Disks {
         (0..state.disk_count()).for_each(|at| state.worsen(NodeId(at as u16)));
     }
 
-    /// Sets what the disk of `node` is like.
-    pub fn configure_node(&self, node: NodeId, config: DiskConfig) {
-        let mut state = self.state();
-        state.disk(node).config = Some(config);
-        state.worsen(node);
-    }
-
     /// What the disk of `node` is like now, with what faults do to it.
     pub fn config(&self, node: NodeId) -> DiskConfig {
         self.state().config(node).clone()
-    }
-
-    /// Makes folders that the disk of `node` has from the beginning: their names are durable. What is there stays. A folder
-    /// comes after the one that it is in.
-    ///
-    /// # Errors
-    /// As [`create_dir`](super::create_dir).
-    pub fn create_initial_folders(&self, node: NodeId, paths: &[&str]) -> io::Result<()> {
-        let mut state = self.state();
-        let disk = state.disk(node);
-        paths.iter().try_for_each(|path| disk.create_initial_folder(Path::new(path)))
     }
 
     /// The next fsync of a file that begins on `node` fails: what it covers is not durable, and reported
@@ -245,6 +193,59 @@ impl Disks {
     /// If a file is longer than 4 GiB.
     pub fn visible_image(&self, node: NodeId) -> Image {
         self.state().disk(node).image(Side::Visible)
+    }
+}
+
+#[doc(hidden)]
+impl Disks {
+    /// Turns off the power of `node`, whose disk is empty afterwards.
+    pub fn lose(&self, world: &Handle, node: NodeId, fault: u64) {
+        self.state().lost = Some(node);
+        world.power_off(&[node], fault);
+        self.state().lost = None;
+    }
+
+    /// Empties the own disk of `node`, which is down. Its volumes stay as they are.
+    pub fn erase(&self, world: &Handle, node: NodeId) {
+        assert!(!world.is_up(node), "{node} still uses its disk");
+        let (_, wakers) = self.end_flights(world, node);
+        {
+            let mut state = self.state();
+            let config = state.config(node).clone();
+            let disk = state.current_disk(world, node.into());
+            // It ends the journal and the pending changes, and makes all handles stale.
+            disk.lose_power(world, 0, &[], &config, &mut Counters::default());
+            disk.empty();
+        }
+        wakers.into_iter().for_each(Waker::wake);
+    }
+
+    /// Keeps the names of files that are made or renamed from now on, for explanations.
+    pub fn keep_names(&self) {
+        self.state().kept_names.get_or_insert_default();
+    }
+
+    /// Names that were kept since [`Disks::keep_names`], by the hash of the path in a [`NameChanged`](crate::records::NameChanged).
+    pub fn take_names(&self) -> BTreeMap<u64, String> {
+        self.state().kept_names.take().unwrap_or_default()
+    }
+
+    /// Sets what the disk of `node` is like.
+    pub fn configure_node(&self, node: NodeId, config: DiskConfig) {
+        let mut state = self.state();
+        state.disk(node).config = Some(config);
+        state.worsen(node);
+    }
+
+    /// Makes folders that the disk of `node` has from the beginning: their names are durable. What is there stays. A folder
+    /// comes after the one that it is in.
+    ///
+    /// # Errors
+    /// As [`create_dir`](super::create_dir).
+    pub fn create_initial_folders(&self, node: NodeId, paths: &[&str]) -> io::Result<()> {
+        let mut state = self.state();
+        let disk = state.disk(node);
+        paths.iter().try_for_each(|path| disk.create_initial_folder(Path::new(path)))
     }
 
     /// Shows `look` the files in the folder `dir` of one side, by name, without copying them. It must not come

@@ -45,7 +45,6 @@ impl fmt::Debug for DiskSnapshot {
 
 impl DiskSnapshot {
     /// At the end of a run only: stores to mapped files are written back first, those of all nodes since they can share a volume.
-    #[doc(hidden)]
     pub fn take_all(world: &Handle, side: Side) -> Vec<(NodeId, Self)> {
         let nodes = (1..world.node_count()).map(NodeId);
         if side == Side::Visible {
@@ -61,7 +60,6 @@ impl DiskSnapshot {
     }
 
     /// Calls `visit` with the path, the attributes and the contents of each regular file that the run has written.
-    #[doc(hidden)]
     pub fn visit_written(&self, mut visit: impl FnMut(&Path, &Attributes, Vec<u8>)) {
         /// A sparse file can be far larger than memory.
         const MOST_BYTES: u64 = 1 << 30;

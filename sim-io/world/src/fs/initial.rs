@@ -21,7 +21,6 @@ impl fmt::Debug for InitialDisk {
 
 impl DiskSnapshot {
     /// The node's own disk, and its volumes by name.
-    #[doc(hidden)]
     pub fn into_initial(self) -> (InitialDisk, Vec<(String, InitialDisk)>) {
         let volumes = self.volumes.into_iter().map(|(name, volume)| (name, InitialDisk::new(volume)));
         (InitialDisk::new(self.own), volumes.collect())

@@ -44,7 +44,6 @@ mod file;
 mod cursor;
 #[cfg(feature = "real")]
 mod real;
-#[doc(hidden)]
 pub mod inodes;
 mod process;
 mod moments;
@@ -75,24 +74,19 @@ mod encoded;
 mod disk_fault;
 mod attributes;
 mod config;
-#[doc(hidden)]
 pub mod counters;
 mod errors;
 
 pub use crate::descriptors::limit_open_files;
 pub use attributes::Attributes;
-#[doc(hidden)]
 pub use backup::Backup;
 pub use config::DiskConfig;
-#[doc(hidden)]
 pub use config::{CONDITIONS, FATE, FSYNC, NAME_FATE};
-#[doc(hidden)]
 pub use details::{ChangedFile, DiskDetails, Name, PowerLossDetails};
 pub use disk::{Image, Side};
 pub use disk_fault::DiskFault;
 pub use disks::Disks;
 #[cfg(unix)]
-#[doc(hidden)]
 pub use encoded::EncodedDisk;
 pub use export::DiskSnapshot;
 pub use file::File;
@@ -100,14 +94,10 @@ pub use folders::{
     DirEntry, Metadata, create_dir, create_dir_all, exists, hard_link, metadata, read, read_dir,
     read_to_string, remove_dir, remove_dir_all, remove_file, rename, sync_dir, sync_dir_all, write,
 };
-#[doc(hidden)]
 pub use initial::InitialDisk;
 pub use names::FileId;
 pub use options::OpenOptions;
 pub use syncs::FSYNC_IN_FLIGHT;
-#[doc(hidden)]
 pub use undone::{UndoneChange, UndoneKind};
-#[doc(hidden)]
 pub use volumes::keeper;
-#[doc(hidden)]
 pub use worst_case::WorstCase;

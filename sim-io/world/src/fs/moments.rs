@@ -16,15 +16,14 @@ use crate::conventions::join;
 use crate::moments::{Call, Fate, MomentKind, Moments, Turn, path_pattern};
 use crate::records::FileIoFailed;
 
+#[doc(hidden)]
 impl Disks {
     /// Sets whether calls are reported.
-    #[doc(hidden)]
     pub fn watch(&self, is_watched: bool) {
         self.is_watched.set(is_watched);
     }
 
     /// Whether the disk and the volumes of `node` have data, and whether they have names, that are not durable.
-    #[doc(hidden)]
     pub fn unsynced(&self, node: NodeId) -> (bool, bool) {
         let mut state = self.state();
         let (mut has_data, mut has_names) = (false, false);

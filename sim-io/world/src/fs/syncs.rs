@@ -126,6 +126,7 @@ impl State {
     }
 }
 
+#[doc(hidden)]
 impl Disks {
     /// Starts a sync; its number is for [`Disks::poll_sync`] and [`Disks::abandon_sync`].
     pub(super) fn start_sync(&self, process: &Process, id: FileId, target: Target, fate: Fate) -> usize {
@@ -277,7 +278,6 @@ impl Disks {
     }
 
     /// The number of syncs of `node` that have ended in this run.
-    #[doc(hidden)]
     pub fn ended_syncs(&self, node: NodeId) -> u64 {
         self.state().disk(node).ended_syncs
     }

@@ -22,7 +22,6 @@ const LONGEST_WORD: usize = 32;
 const MOST_SEARCHED_BYTES: u64 = 64 << 20;
 
 /// A change of a file that a power loss has undone.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct UndoneChange {
@@ -44,7 +43,6 @@ pub struct UndoneChange {
 }
 
 /// What a power loss has undone.
-#[doc(hidden)]
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
 pub enum UndoneKind {
@@ -106,15 +104,14 @@ fn folder_of(path: &str) -> &str {
     path.rsplit_once('/').unwrap_or_default().0
 }
 
+#[doc(hidden)]
 impl Disks {
     /// From now on, power losses note the changes with words that begin with `prefix`.
-    #[doc(hidden)]
     pub fn look_for_undone_words(&self, prefix: &'static str) {
         self.state().search = Some(Search { prefix, found: Vec::new() }.into());
     }
 
     /// What that search has found so far, oldest first.
-    #[doc(hidden)]
     pub fn undone_changes(&self) -> Vec<UndoneChange> {
         self.state().search.as_ref().map(|search| search.found.clone()).unwrap_or_default()
     }

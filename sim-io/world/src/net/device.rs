@@ -104,12 +104,10 @@ impl Net {
     }
 
     /// Whether anything has been sent over a link.
-    #[doc(hidden)]
     pub fn is_used(&self) -> bool {
         !self.network.borrow().net.links.is_empty()
     }
 
-    #[doc(hidden)]
     pub fn take_sample(&self) -> Sample {
         std::mem::take(&mut self.network.borrow_mut().net.sample)
     }
@@ -120,13 +118,11 @@ impl Net {
     }
 
     /// Keeps the datagrams that arrive from now on, for [`Net::send_old_datagrams`].
-    #[doc(hidden)]
     pub fn keep_datagrams(&self) {
         self.network.borrow_mut().datagrams.archive.get_or_insert_default();
     }
 
     /// Lets copies of kept datagrams arrive at `to` now, unless their links are cut.
-    #[doc(hidden)]
     pub fn send_old_datagrams(&self, world: &Handle, to: NodeId, stream: &mut Stream) {
         let Datagrams { archive, packets, .. } = &mut self.network.borrow_mut().datagrams;
         let Some(archive) = archive else { return };
@@ -195,19 +191,16 @@ impl Net {
     }
 
     /// Puts the nodes into separate networks, for `faultrun`.
-    #[doc(hidden)]
     pub fn attach(&self, attachments: std::sync::Arc<[super::posix::Attachment]>) {
         self.network.borrow_mut().net.addresses.attachments = attachments;
     }
 
     /// The length of the prefix of the network in which a node's [address](Self::address) is, for `sim-process`.
-    #[doc(hidden)]
     pub fn prefix_bits(&self, node: NodeId) -> u8 {
         self.network.borrow().net.addresses.attached(node).next().map_or(16, |first| first.prefix_bits)
     }
 
     /// The account of a node's buffers, for `sim-process`.
-    #[doc(hidden)]
     pub fn buffer_memory(&self, node: NodeId) -> BufferMemory {
         self.network.borrow_mut().net.memory(node)
     }

@@ -46,6 +46,7 @@ impl Entry {
     }
 }
 
+#[doc(hidden)]
 impl Plan {
     /// Plans with faults as they `came` in a run of this one: all of them; all that came, as they were planned; and for each aimed
     /// fault, that one as it came.

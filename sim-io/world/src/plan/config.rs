@@ -129,22 +129,10 @@ impl PlanConfig {
         }
     }
 
-    /// Whether this is [`PlanConfig::none`], for any nodes and any duration.
-    #[doc(hidden)]
-    pub fn is_none(&self) -> bool {
-        *self == Self { heal_at_ms: self.heal_at_ms, ..Self::none().for_nodes(self.servers, self.clients) }
-    }
-
     /// The numbers of the nodes among which faults choose their targets, and of the clients after them. Without servers, the clients
     /// are the program under test.
     pub(crate) fn targets_and_clients(&self) -> (u16, u16) {
         if self.servers == 0 { (self.clients, 0) } else { (self.servers, self.clients) }
-    }
-
-    /// The kinds that are switched on.
-    #[doc(hidden)]
-    pub fn enabled(&self) -> impl Iterator<Item = FaultKind> {
-        self.kinds.iter().filter(|(_, weight)| **weight > 0).map(|(kind, _)| *kind)
     }
 
     /// Every kind that a correct program rides out, a fault every 80-400 ms for 6 s and others beside it; not
@@ -195,5 +183,18 @@ impl PlanConfig {
     /// The same for that many servers and clients.
     pub fn for_nodes(self, servers: u16, clients: u16) -> Self {
         Self { servers, clients, ..self }
+    }
+}
+
+#[doc(hidden)]
+impl PlanConfig {
+    /// Whether this is [`PlanConfig::none`], for any nodes and any duration.
+    pub fn is_none(&self) -> bool {
+        *self == Self { heal_at_ms: self.heal_at_ms, ..Self::none().for_nodes(self.servers, self.clients) }
+    }
+
+    /// The kinds that are switched on.
+    pub fn enabled(&self) -> impl Iterator<Item = FaultKind> {
+        self.kinds.iter().filter(|(_, weight)| **weight > 0).map(|(kind, _)| *kind)
     }
 }

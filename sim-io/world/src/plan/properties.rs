@@ -80,7 +80,34 @@ impl Properties {
 }
 
 impl FaultKind {
-    #[doc(hidden)]
+    /// The kind whose name has this hash.
+    pub fn of_hash(hash: u64) -> Option<Self> {
+        Self::ALL.into_iter().find(|kind| hash_name(kind.name()) == hash)
+    }
+
+    /// Those of its counters that a cluster of this size can reach.
+    pub(super) fn counters_in(self, servers: u16, clients: u16) -> impl Iterator<Item = &'static str> {
+        let counters = self.counters();
+        let nodes = servers + clients;
+        let is_possible = move |at: usize| match (counters.len(), at) {
+            // One server, several, all.
+            (3, 1) => servers > 2,
+            (3, 2) => servers > 1,
+            _ if self == Self::Bridge => nodes > 2,
+            _ => !self.is_of_links() || nodes > 1,
+        };
+        counters.iter().enumerate().filter(move |(at, _)| is_possible(*at)).map(|(_, counter)| *counter)
+    }
+
+    /// Whether it strikes links, and not nodes.
+    pub(crate) fn is_of_links(self) -> bool {
+        let Properties { impact, condition, .. } = self.properties();
+        impact == Impact::CutOff || condition.is_some() || self == Self::ResetConnections
+    }
+}
+
+#[doc(hidden)]
+impl FaultKind {
     pub fn properties(self) -> Properties {
         use Impact::*;
         let (outage, new) = (Properties::outage, Properties::new);
@@ -122,34 +149,14 @@ impl FaultKind {
         }
     }
 
-    /// The kind whose name has this hash.
-    pub fn of_hash(hash: u64) -> Option<Self> {
-        Self::ALL.into_iter().find(|kind| hash_name(kind.name()) == hash)
-    }
-
     /// The names under which faults of this kind are counted when they begin.
     pub fn counters(self) -> &'static [&'static str] {
         self.properties().counters
     }
 
     /// The name of the sum of its [counters](FaultKind::counters).
-    #[doc(hidden)]
     pub fn total_name(self) -> &'static str {
         self.properties().total
-    }
-
-    /// Those of its counters that a cluster of this size can reach.
-    pub(super) fn counters_in(self, servers: u16, clients: u16) -> impl Iterator<Item = &'static str> {
-        let counters = self.counters();
-        let nodes = servers + clients;
-        let is_possible = move |at: usize| match (counters.len(), at) {
-            // One server, several, all.
-            (3, 1) => servers > 2,
-            (3, 2) => servers > 1,
-            _ if self == Self::Bridge => nodes > 2,
-            _ => !self.is_of_links() || nodes > 1,
-        };
-        counters.iter().enumerate().filter(move |(at, _)| is_possible(*at)).map(|(_, counter)| *counter)
     }
 
     /// The names under which devices count what a fault of this kind did.
@@ -180,12 +187,6 @@ impl FaultKind {
     /// Whether disks return errors or wrong data, on which a correct process may end.
     pub fn fails_disks(self) -> bool {
         self.properties().impact == Impact::DiskErrors
-    }
-
-    /// Whether it strikes links, and not nodes.
-    pub(crate) fn is_of_links(self) -> bool {
-        let Properties { impact, condition, .. } = self.properties();
-        impact == Impact::CutOff || condition.is_some() || self == Self::ResetConnections
     }
 
     /// Whether it makes this condition worse.

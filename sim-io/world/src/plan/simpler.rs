@@ -21,6 +21,7 @@ const BRIEF_US: u64 = 2_000;
 /// Faults are not moved by less.
 const LEAST_SHIFT_NS: u64 = 1_000_000;
 
+#[doc(hidden)]
 impl Plan {
     /// Plans that are one step simpler, the most promising first: without half of the faults, without a quarter, without one;
     /// then with two in one; then with milder faults; then healed earlier.

@@ -61,7 +61,6 @@ pub struct Run<P = ()> {
 }
 
 /// For which types [`Run::shared`] gives a second value.
-#[doc(hidden)]
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Separation {
@@ -90,7 +89,6 @@ struct SharedValue {
 }
 
 /// A value of [`Run::shared`], for a node process that may get a copy of it.
-#[doc(hidden)]
 pub struct SharedValueInfo {
     pub value: Weak<dyn Any>,
     pub type_name: &'static str,
@@ -103,7 +101,6 @@ pub struct SharedValueInfo {
 }
 
 /// The values that the program has asked for in the run on this thread. `node` decides which call is given as their place.
-#[doc(hidden)]
 pub fn shared_values_of_run(node: NodeId) -> Vec<SharedValueInfo> {
     let Some((state, config)) = CURRENT.with_borrow(|(state, config)| Some((state.upgrade()?, *config)))
     else {
@@ -146,8 +143,8 @@ impl<P> fmt::Debug for Run<P> {
     }
 }
 
+#[doc(hidden)]
 impl CoreRun {
-    #[doc(hidden)]
     pub fn new(config: CoreConfig, names: BTreeMap<NodeId, String>) -> Self {
         let (phase, _) = watch::channel(Phase::Faults);
         let state = State { typed_config: OnceCell::new(), names, phase, values: RefCell::default() };
@@ -155,25 +152,21 @@ impl CoreRun {
     }
 
     /// Makes it the run of [`shared_values_of_run`].
-    #[doc(hidden)]
     pub fn make_current(&self) {
         CURRENT.set((Rc::downgrade(&self.state), Rc::as_ptr(&self.config).addr()));
     }
 
     /// The same run, in which [`Run::shared`] gives a second set of values.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_separate_values(self, separation: Separation) -> Self {
         Self { separation: Some(separation), ..self }
     }
 
-    #[doc(hidden)]
     pub fn types_of_shared_values(&self) -> Vec<TypeId> {
         self.state.values.borrow().iter().map(|known| (*known.value).type_id()).collect()
     }
 
     /// The same run, as the program sees it.
-    #[doc(hidden)]
     pub fn typed<P: Parameters>(&self) -> Run<P> {
         let config = self.state.typed_config.get_or_init(|| Rc::new(self.config.typed::<P>())).clone();
         Run {
@@ -327,9 +320,9 @@ impl<P> Deref for Node<P> {
     }
 }
 
+#[doc(hidden)]
 impl CoreNode {
     /// The same node, as the program sees it.
-    #[doc(hidden)]
     pub fn typed<P: Parameters>(&self) -> Node<P> {
         clear_stack();
         Node { id: self.id, incarnation: self.incarnation, run: self.run.typed() }

@@ -37,7 +37,6 @@ const PATIENCE: u32 = 10;
 /// The pause before a retry is this fraction of a timeout, or of the time since the first attempt.
 const PAUSE_DIVISOR: u32 = 8;
 
-#[doc(hidden)]
 pub struct Prober {
     probes: Arc<Probes<AnyParameters>>,
     run: CoreRun,

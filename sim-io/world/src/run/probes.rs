@@ -105,8 +105,8 @@ impl<P> Probes<P> {
     }
 }
 
+#[doc(hidden)]
 impl<P: Parameters> Probes<P> {
-    #[doc(hidden)]
     pub fn erased(self) -> Probes<AnyParameters> {
         let call =
             |call: Call<P>| -> Call<AnyParameters> { Arc::new(move |node, probe| call(node.typed(), probe)) };
@@ -117,9 +117,9 @@ impl<P: Parameters> Probes<P> {
     }
 }
 
+#[doc(hidden)]
 impl Probes<AnyParameters> {
     /// What the plan of a seed needs to know.
-    #[doc(hidden)]
     pub fn probing(&self) -> Probing {
         Probing { seeds: self.seeds.clone(), at_takeovers: self.takeover.is_some() }
     }

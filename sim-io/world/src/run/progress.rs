@@ -86,19 +86,6 @@ impl Health {
             && nodes.iter().all(reaches_all)
     }
 
-    /// Whether no message passes between the two, because one is down or their link is cut both ways.
-    #[doc(hidden)]
-    pub fn are_separated(&self, one: NodeId, other: NodeId) -> bool {
-        let net = self.world.device::<Net>();
-        !self.world.is_up(one) || !self.world.is_up(other) || net.is_cut(one, other) && net.is_cut(other, one)
-    }
-
-    /// The time since a fault began or ended, or a node started or stopped.
-    #[doc(hidden)]
-    pub fn unchanged_for(&self) -> Duration {
-        Duration::from_nanos(self.world.now_ns() - self.changed_ns.get())
-    }
-
     fn is_well(&self, node: NodeId) -> bool {
         // A record names only the first 64 nodes.
         let strikes = |fault: &FaultBegan| node.0 >= 64 || fault.nodes >> node.0 & 1 == 1;
@@ -108,6 +95,20 @@ impl Health {
             && !self.world.is_paused(node)
             && !has_bad_disk
             && !self.faults.borrow().iter().any(strikes)
+    }
+}
+
+#[doc(hidden)]
+impl Health {
+    /// Whether no message passes between the two, because one is down or their link is cut both ways.
+    pub fn are_separated(&self, one: NodeId, other: NodeId) -> bool {
+        let net = self.world.device::<Net>();
+        !self.world.is_up(one) || !self.world.is_up(other) || net.is_cut(one, other) && net.is_cut(other, one)
+    }
+
+    /// The time since a fault began or ended, or a node started or stopped.
+    pub fn unchanged_for(&self) -> Duration {
+        Duration::from_nanos(self.world.now_ns() - self.changed_ns.get())
     }
 }
 

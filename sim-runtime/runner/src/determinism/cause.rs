@@ -23,6 +23,7 @@ use super::perturbation::Perturbation;
 /// Kinds of causes.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[doc(hidden)]
 pub enum CauseKind {
     /// The order of a std `HashMap` or `HashSet`.
     HashOrder,

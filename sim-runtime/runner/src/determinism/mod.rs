@@ -112,6 +112,7 @@ pub struct Checked {
     /// The causes in [`Settings::accept`], and how often each occurred.
     pub accepted: Vec<(KnownCause, u64)>,
     /// What differs, by seed and perturbation. Only the first few seeds' are explained in full.
+    #[doc(hidden)]
     pub divergences: Vec<Divergence>,
     /// Whether the check was stopped before its last seed.
     pub interrupted: bool,
@@ -196,7 +197,6 @@ where
 }
 
 /// How far a check has come.
-#[doc(hidden)]
 #[derive(Copy, Clone, Debug)]
 pub enum Step {
     /// Comparison `number` of `count` begins. Each follows the first run of the seed.
@@ -208,7 +208,6 @@ pub enum Step {
 }
 
 /// [`check`] with more progress. `result` has the finished seeds at any time, so a caller need not wait for the others.
-#[doc(hidden)]
 pub fn check_in_steps<S: Scenario<Config: PartialEq, Plan: PartialEq>>(
     scenario: &S,
     seeds: Vec<u64>,

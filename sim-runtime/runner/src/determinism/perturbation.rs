@@ -13,6 +13,7 @@ use super::process::Surroundings;
 /// What is different in the second run. A deterministic program cannot see any of it.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[doc(hidden)]
 pub enum Perturbation {
     /// Nothing but that it is the second: on another thread of the same process, whose heap is laid out alike.
     Again,

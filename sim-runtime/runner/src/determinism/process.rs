@@ -38,7 +38,6 @@ static KEEPS_VARIABLES: AtomicBool = AtomicBool::new(false);
 
 /// Starts fresh processes with the variables of this one. This is for a command that builds its simulation from them, as from a
 /// Compose file, and whose nodes are executables with variables of their own.
-#[doc(hidden)]
 pub fn keep_variables() {
     KEEPS_VARIABLES.store(true, Ordering::Relaxed);
 }
@@ -59,6 +58,7 @@ pub(super) enum Surroundings {
 
 /// How to start this test or command anew.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[doc(hidden)]
 pub enum Fresh {
     /// As the test of this name, of an executable that libtest's harness is in.
     Test(String),

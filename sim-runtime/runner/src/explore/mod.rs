@@ -35,7 +35,6 @@ mod stable;
 pub use coverage::{CoverageKind, NewCoverage, RunCoverage, TracePoint};
 pub use edit_script::{Change, Edit, EditScript, Lost};
 pub use report::{Explored, Finding, FirstHit, LIMITS, RootReport, Stopped};
-#[doc(hidden)]
 pub use search::explore_observed;
 pub use search::{Exploration, Settings, explore};
 pub use signature::{General, Signature, class_of, unordered};

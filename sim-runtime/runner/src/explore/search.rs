@@ -153,7 +153,6 @@ type OnRound<'a, S> = dyn FnMut(&Explored<<S as Scenario>::Config, <S as Scenari
 type OnFound<'a, S> = dyn FnMut(&TimelineOf<S>, Found<'_>) + 'a;
 
 /// [`explore`] for a command. `on_found` gets each failure at once. The summary has the runs that no limit has ended.
-#[doc(hidden)]
 #[expect(
     clippy::disallowed_methods,
     reason = "the deadline is about real time; it decides nothing but the end"

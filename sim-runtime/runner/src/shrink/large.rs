@@ -60,7 +60,6 @@ impl<C, P> LargeReduction<C, P> {
     }
 
     /// Its run is unchanged before `from_ns`, so another seed applies only from then on. `most_seeds` includes its own.
-    #[doc(hidden)]
     #[must_use]
     pub fn reseeded(self, from_ns: u64, most_seeds: u32) -> Self {
         Self { reseeded_from_ns: Some(from_ns), most_seeds, ..self }
@@ -72,7 +71,6 @@ impl<C, P> LargeReduction<C, P> {
     }
 
     /// The same with another type of configuration.
-    #[doc(hidden)]
     pub fn map<D>(self, convert: impl FnOnce(&Timeline<C, P>) -> Timeline<D, P>) -> LargeReduction<D, P> {
         let Self { timeline, parts, gain, keeps_beginning, most_seeds, reseeded_from_ns } = self;
         LargeReduction {

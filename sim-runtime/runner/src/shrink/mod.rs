@@ -45,12 +45,10 @@ use sim_runtime::verdict::{Failure, RunReport};
 
 use crate::scenario::{Scenario, Timeline};
 pub(crate) use decisions::log_of;
-#[doc(hidden)]
 pub use decisions::{blame, fewer_decisions};
 pub use disable::{disable_conditions, disable_in_part};
 use large::Estimates;
 pub use large::{LargeReduction, Part};
-#[doc(hidden)]
 pub use steered::Trials;
 use trial::{Candidates, Chosen, Failed, Runner, Seeded, Wanted};
 pub use watch::Watch;
@@ -139,7 +137,6 @@ where
 
 /// [`shrink`] for runs that take seconds. It makes only [`Scenario::large_reductions`], and ends when none is worth a run, or when
 /// three times [`Settings::seeds`] candidates in a row were not kept. Only the first and the last timeline are run without their faults.
-#[doc(hidden)]
 pub fn shrink_costly<S: Scenario<Config: PartialEq, Plan: PartialEq>>(
     scenario: &S,
     start: Timeline<S::Config, S::Plan>,

@@ -69,7 +69,6 @@ impl<'a, S: Scenario> Trials<'a, S> {
     }
 
     /// Keeps the fewest decisions of `kind` with which the timeline fails in the same way.
-    #[doc(hidden)]
     pub fn reduce_decisions(&mut self, kind: DecisionKind) {
         let Self { scenario, runner, wanted, .. } = &*self;
         let mut search =

@@ -29,7 +29,6 @@ impl<C: Clone, P: Clone> Watch<C, P> {
     }
 
     /// The report of the run that shrinking began with, once that has ended.
-    #[doc(hidden)]
     pub fn first_report(&self) -> Option<&RunReport> {
         self.first.get()
     }

@@ -36,9 +36,9 @@ use crate::net::readiness::Readiness;
 use crate::net::socket::Woken;
 use crate::records::{ConnectionStarted, Ended};
 
-/// Whether reads return less than there is, by [`super::stream_key`].
+/// Whether reads return less than there is, by [`super::connection::stream_key`].
 pub(crate) const PARTIAL_READ: Condition = Condition::new("tcp partial read");
-/// Whether writes take less than there is room for, by [`super::stream_key`].
+/// Whether writes take less than there is room for, by [`super::connection::stream_key`].
 pub(crate) const PARTIAL_WRITE: Condition = Condition::new("tcp partial write");
 
 /// The streams of a world: `handle.device::<Tcp>()`.
@@ -378,14 +378,12 @@ impl Tcp {
     }
 
     /// Gives a node that has no open sockets a new address, for `sim-process`. Its kernel forgets all connections.
-    #[doc(hidden)]
     pub fn renew_address(&self, world: &Handle, node: NodeId) {
         self.forget_connections(world, node);
         self.network.borrow_mut().net.addresses.renew(node);
     }
 
     /// Frees the ports that earlier connections of `node` hold, as a new network namespace does. For `sim-process`.
-    #[doc(hidden)]
     pub fn renew_ports(&self, node: NodeId) {
         self.network.borrow_mut().streams.kernel.listeners.leases(node).release_connections();
     }
@@ -402,7 +400,6 @@ impl Tcp {
     }
 
     /// The ports at which other nodes can connect to `node`, in rising order.
-    #[doc(hidden)]
     pub fn open_ports(&self, node: NodeId) -> Vec<u16> {
         let network = self.network.borrow();
         let listeners = network.streams.kernel.listeners.iter();

@@ -15,7 +15,6 @@ const SHOWN: usize = 40;
 impl Tcp {
     /// The half-open connections whose client waits for an answer: the server's kernel has forgotten them, and the client was not
     /// told. Each has its client, its server and the server's port.
-    #[doc(hidden)]
     pub fn dead_calls(&self) -> Vec<(NodeId, NodeId, u16)> {
         let network = self.network.borrow();
         let dead = network.streams.connections.iter().filter_map(|(_, connection)| {

@@ -72,12 +72,11 @@ mod counters;
 mod dump;
 
 pub use config::TcpConfig;
-pub(crate) use connection::{KILL_RESETS, RESET_DESTROYS, stream_key};
+pub(crate) use connection::{KILL_RESETS, RESET_DESTROYS};
 pub(super) use device::Streams;
 pub use device::Tcp;
 pub(crate) use device::{PARTIAL_READ, PARTIAL_WRITE};
 pub use listener::{Incoming, TcpListener};
 pub use split::{OwnedReadHalf, OwnedWriteHalf, ReadHalf, WriteHalf};
 pub use stream::TcpStream;
-#[doc(hidden)]
 pub use {socket::TcpSocket, socket_data::TcpInfo, socket_end::TcpState};

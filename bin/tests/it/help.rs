@@ -60,7 +60,7 @@ fn the_examples_are_valid_command_lines_that_fit_a_terminal() {
     for line in app.examples().iter().flat_map(|(_, lines)| lines.lines()) {
         assert!(line.len() <= 78, "{line}");
         if !line.starts_with("# ") {
-            app.check(&line.split(' ').map(OsString::from).collect::<Vec<_>>()).expect(&line);
+            app.check(&line.split(' ').map(OsString::from).collect::<Vec<_>>()).expect(line);
         }
     }
 }

@@ -72,7 +72,7 @@ pub(super) fn values(timeline: &CoreTimeline, conditions: Option<&[Condition]>) 
         let drift_ppm = clock.drift_ppm;
         return Err(format!("invalid clock drift of {drift_ppm} ppm on {node}: expected at most 500000 ppm"));
     }
-    check_faults(&&timeline.plan, exists)?;
+    check_faults(&timeline.plan, exists)?;
     timeline.overrides.iter().try_for_each(|edit| check_override(edit, conditions))
 }
 

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use hotstuff::HotStuff;
 use sim_io::byzantine::{Behaviour, Traitors};
 use sim_io::nemesis::{PlannedCustomFault, Target, When};
-use sim_io::runner::{campaign, explore};
+use sim_io::runner::campaign;
 use sim_io::time::Duration;
 use sim_io::{Category, NodeId, PlanConfig, Scenario};
+use sim_runner::explore;
 use test_support::quick_or_full;
 
 #[test]

@@ -81,7 +81,8 @@ pub(crate) fn print(stream: StandardStream, bytes: &[u8]) -> bool {
 /// In such a fork: from now on, it can only work on its memory, and return.
 pub(super) fn seal() -> io::Result<()> {
     let pipe = LINK.get().expect("this is a fork").pipe.as_raw_fd();
-    let to_parent = (libc::SYS_write, Arguments::Only(0, Box::leak(Box::new([pipe..=pipe]))));
+    let only_pipe = pipe..=pipe;
+    let to_parent = (libc::SYS_write, Arguments::Only(0, Box::leak(Box::new([only_pipe]))));
     let harmless = [
         libc::SYS_brk,
         libc::SYS_mmap,

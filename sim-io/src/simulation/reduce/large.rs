@@ -51,7 +51,7 @@ impl Reductions<'_> {
         }
         let less_work =
             if super::is_slowdown(failure) { Vec::new() } else { with_far_fewer_operations(config) };
-        let fewer = with_plans(timeline, without_runs_of_faults(&plan))
+        let fewer = with_plans(timeline, without_runs_of_faults(plan))
             .chain(self.with_fewer_nodes(timeline))
             .chain(with_configs(timeline, less_work));
         for smaller in fewer {

@@ -119,6 +119,7 @@ fn an_old_address_in_a_value_is_no_part_of_it() {
     let report = simulation.run_seed(1);
     assert!(report.findings.first().is_none(), "{:?}", report.findings.first());
 
+    #[expect(clippy::disallowed_methods, reason = "the file is real")]
     let drops = std::fs::read(std::env::temp_dir().join("drops")).unwrap_or_default();
     assert!(drops.len() <= 1, "the trial has an effect");
 }

@@ -35,36 +35,36 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | [`observer`] | observers of a run, and the context that passes them to its world |
-//! | [`world`] | the state of a run and its owner |
 //! | `real` | with the feature `real`: the main loop of a program that runs on the operating system |
 //! | [`mod@task`] | `spawn`, `JoinHandle`, task identity |
 //! | [`schedule`] | schedulers: how ready tasks are ranked |
-//! | [`timer`] | timer queue |
 //! | [`time`] | `Instant`, `sleep`, `timeout`, `interval`; a clock for each node |
-//! | [`condition`] | conditions (functions of virtual time) and their overrides |
 //! | [`mod@rng`] | random streams, hashes |
 //! | [`node`] | nodes and their incarnations |
-//! | [`device`] | interface for simulated devices (network, disks) |
 //! | [`ambient`] | simulated answers to libc calls: time, random bytes |
 //! | [`sync`] | channels, oneshot, notify, watch, mutex, `select!` |
 //! | [`trace`] | trace records and the behaviour digest |
 //! | [`event`] | `tracing` events of the program |
-//! | [`export`] | events, assertions and panics of code in another process |
 //! | [`probe`] | windows and points: moments that faults can aim at |
-//! | [`mod@assert`] | assertions, with a report of those that were never reached |
 //! | [`invariant`] | properties that are checked after every step |
-//! | [`subscriptions`] | events that invariants look for, and whether they occurred |
 //! | [`verdict`] | verdicts and failures |
-//! | [`details`] | a failure in parts |
-//! | [`monitor`] | steps of a run, for watchdogs on other threads |
-//! | [`frames`] | finds the program's own line in a backtrace |
-//! | [`words`] | text of reports |
 
-// For contributors, the private and hidden modules, in the same order:
+// For contributors, the private and hidden modules:
 //
 // | module | contents |
 // |---|---|
+// | `observer` | observers of a run, and the context that passes them to its world |
+// | `world` | the state of a run and its owner |
+// | `timer` | timer queue |
+// | `condition` | conditions (functions of virtual time) and their overrides |
+// | `device` | interface for simulated devices (network, disks) |
+// | `export` | events, assertions and panics of code in another process |
+// | `assert` | assertions, with a report of those that were never reached |
+// | `subscriptions` | events that invariants look for, and whether they occurred |
+// | `details` | a failure in parts |
+// | `monitor` | steps of a run, for watchdogs on other threads |
+// | `frames` | finds the program's own line in a backtrace |
+// | `words` | text of reports |
 // | `options` | options of a run |
 // | `handle` | the handle to a world, for tasks and test harnesses |
 // | `context` | the current world of a thread |

@@ -1,4 +1,4 @@
-//! Models for histories in Jepsen's form, such as sets, counters, queues and transactions. [`history`](super::history()) checks one.
+//! Models for histories in Jepsen's form, such as sets, counters, queues and transactions. [`history`](crate::checks::history()) checks one.
 //!
 //! The manual lists their operations in `docs/reference/histories.md`.
 

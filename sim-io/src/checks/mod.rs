@@ -25,7 +25,6 @@
 //!     .invariant(|| checks::unique("becomes leader", "term"));
 //! ```
 
-/// Models, options and file formats for [`history()`].
 pub mod histories;
 pub mod linearizability;
 mod events;

@@ -1,44 +1,44 @@
 //! The story of a run: what happened, for a person, as a space-time account.
 //!
-//! Modules in the order in which a run passes through them:
-//!
-//! | module | what is in it |
-//! |---|---|
-//! | [`tape`] | all records, events and messages of a run |
-//! | [`description`] | what a record says in words; what a program adds to that ([`Program`]) |
-//! | `labels` | the labels and tracks that stories interpret |
-//! | `cited` | sentences that cite records and moments, in full and in brief |
-//! | [`frames`] | messages in byte streams: HTTP/1, lines of text, length-prefixed frames; `resp`: those of Redis; `gist`: those of databases in brief |
-//! | `plain` | the words for a program that says nothing of itself |
-//! | `output`, `operations` | the words for printed lines, and for operations of clients |
-//! | `devices`, `files`, `connections` | the words for what runtime, network, disks and nemesis record |
-//! | [`entries`] | records with words, what each follows from, and which message arrived when |
-//! | `traffic`, `search` | whole messages, requests with their answers, and the values in them |
-//! | `evidence` | the text of a failure: its sentences, and the nodes and values that it names |
-//! | [`proof`] | the records that show a violation: the events that an invariant compared |
-//! | `stall` | those of a stall: the request that waits, and the last round of its messages |
-//! | `code` | the functions of the program that have made those records |
-//! | [`causal_slice`] | the causal past of the violation, as far as it fits |
-//! | [`removable`], [`necessity`], `difference` | a run without each of the faults, and what matters first in it |
-//! | `diagnosis` | the entries that connect faults and failure in any program, and observations about them |
-//! | `certainty`, `certainty_plot` | when the failure became certain, in words and as a plot |
-//! | `rows` | entries that are told in one line: a message with its receipt, one message to many |
-//! | [`columns`] | a column a node, the text at the right, time downwards |
-//! | `side_by_side` | two overlapping requests, a column each |
-//! | [`lines`](mod@lines) | for programs: one JSON object a line, or every record in a line |
-//! | [`spans`](mod@spans) | what lasts: lives, roles, syncs, operations, faults |
-//! | `page` | one HTML file, to look at and to search |
-//! | [`perfetto`] | the trace event format of Chrome and Perfetto |
-//! | `log`, `log_filter` | what all nodes printed and what happened to them, one line each |
-//! | `account` | [`Story`]: all of it, ready to be written |
-//! | `outline` | a failure in five lines |
-//!
 //! A program that says nothing of itself gets the story of its `tracing` events, messages, crashes and faults
 //! ([`Plain`]); one that does ([`Program`]) has its messages read and its reasons known.
-//!
-//! Invariant: a story is made of records, after the run. Nothing here is asked while one goes on, but for the copy of
-//! what is sent ([`crate::net::Net::keep_contents`]).
-//! Not here: the protocols of databases, overlapping requests and races of threads (the crate `sim-diagnosis`).
+
+// Modules in the order in which a run passes through them:
+//
+// | module | what is in it |
+// |---|---|
+// | `tape` | all records, events and messages of a run |
+// | `description` | what a record says in words; what a program adds to that (`Program`) |
+// | `labels` | the labels and tracks that stories interpret |
+// | `cited` | sentences that cite records and moments, in full and in brief |
+// | `frames` | messages in byte streams: HTTP/1, lines of text, length-prefixed frames; `resp`: those of Redis; `gist`: those of databases in brief |
+// | `plain` | the words for a program that says nothing of itself |
+// | `output`, `operations` | the words for printed lines, and for operations of clients |
+// | `devices`, `files`, `connections` | the words for what runtime, network, disks and nemesis record |
+// | `entries` | records with words, what each follows from, and which message arrived when |
+// | `traffic`, `search` | whole messages, requests with their answers, and the values in them |
+// | `evidence` | the text of a failure: its sentences, and the nodes and values that it names |
+// | `proof` | the records that show a violation: the events that an invariant compared |
+// | `stall` | those of a stall: the request that waits, and the last round of its messages |
+// | `code` | the functions of the program that have made those records |
+// | `causal_slice` | the causal past of the violation, as far as it fits |
+// | `removable`, `necessity`, `difference` | a run without each of the faults, and what matters first in it |
+// | `diagnosis` | the entries that connect faults and failure in any program, and observations about them |
+// | `certainty`, `certainty_plot` | when the failure became certain, in words and as a plot |
+// | `rows` | entries that are told in one line: a message with its receipt, one message to many |
+// | `columns` | a column a node, the text at the right, time downwards |
+// | `side_by_side` | two overlapping requests, a column each |
+// | `lines` | for programs: one JSON object a line, or every record in a line |
+// | `spans` | what lasts: lives, roles, syncs, operations, faults |
+// | `page` | one HTML file, to look at and to search |
+// | `perfetto` | the trace event format of Chrome and Perfetto |
+// | `log`, `log_filter` | what all nodes printed and what happened to them, one line each |
+// | `account` | `Story`: all of it, ready to be written |
+// | `outline` | a failure in five lines |
+//
+// Invariant: a story is made of records, after the run. Nothing here is asked while one goes on, but for the copy of
+// what is sent (`Net::keep_contents`).
+// Not here: the protocols of databases, overlapping requests and races of threads (the crate `sim-diagnosis`).
 
 pub(crate) mod tape;
 pub(crate) mod description;

@@ -4,6 +4,7 @@
 mod async_rust;
 mod connections;
 mod figure_8;
+mod names;
 
 const ASYNC_RUST: &str = include_str!("../../../sim-io/docs/guides/async_rust.md");
 const SCRIPTED_FAULTS: &str = include_str!("../../../sim-io/docs/guides/scripted_faults.md");

@@ -90,7 +90,7 @@ fn read(flags: &ClusterFlags, reading: Reading) -> std::result::Result<Cluster, 
             misses_built_image: false,
             names: Vec::new(),
             absent: BTreeMap::new(),
-            has_released_form: released::has_released_form(&project),
+            has_released_form: stored::has_released_form(&project),
             without_effect: BTreeSet::new(),
         };
         reader.cluster(&project)

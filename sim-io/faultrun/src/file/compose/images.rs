@@ -1,6 +1,6 @@
 //! The images that a project names, and where the programs of a service come from.
 //!
-//! Invariant: programs of this machine take the place of an image only in a file of the [released form](super::released), and
+//! Invariant: programs of this machine take the place of an image only in a file of the [released form](super::stored), and
 //! then every run says so.
 
 use std::path::PathBuf;

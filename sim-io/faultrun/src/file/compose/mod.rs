@@ -1,7 +1,7 @@
 //! The meaning of Compose's keys: the files of a project, each service, and then the services as a whole.
 
 pub(super) mod project;
-pub(super) mod released;
+pub(super) mod stored;
 pub(super) mod service;
 pub(super) mod images;
 pub(super) mod place;

@@ -41,7 +41,10 @@ impl Secrets {
 
     /// Whether `word` is a secret, apart from its case.
     pub fn has_word(&self, word: &str) -> bool {
-        self.0.iter().any(|secret| {
+        // A common password is masked only within a URL, as `:admin@`. The word alone stays in all texts.
+        let is_in_url = |secret: &str| secret.starts_with(':') && secret.ends_with('@');
+
+        self.0.iter().filter(|secret| !is_in_url(secret)).any(|secret| {
             secret.trim_matches(|end: char| end.is_ascii_punctuation()).eq_ignore_ascii_case(word)
         })
     }

@@ -43,6 +43,13 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_common_password_stays_a_word_of_a_pattern() {
+        let pattern = "exit: db: role admin does not exist";
+        let only_in_context = Secrets::new(vec![":admin@".to_owned(), "DB_PASS=admin".to_owned()]);
+        assert_eq!(masked(pattern, &only_in_context), pattern);
+    }
+
+    #[test]
     fn a_pattern_stays_text() {
         assert_eq!(advice("a: \"$b\""), r#"add `known: ["a: \"$$b\""]` to `x-faultrun`"#);
     }

@@ -42,25 +42,26 @@ struct Change {
 /// Whether `value` owns one of the `wanted` counts, also through `others` that have further owners. True in doubt.
 pub(crate) fn may_own(value: &Weak<dyn Any>, wanted: &[usize], others: &[usize]) -> bool {
     let all = [wanted, others].concat();
-    let mut lowered = Vec::new();
-    loop {
+    let mut opened = Vec::new();
+    let mut trials = vec![Vec::new()];
+
+    while let Some(lowered) = trials.pop() {
         let Some(changes) = changes_by_drop(value, &lowered, &all) else { return true };
         if changes.iter().any(|change| wanted.contains(&change.address)) {
             return true;
         }
 
-        // With only the references of the value, the contents of such an `Arc` are dropped too.
-        let known = lowered.len();
+        // With only the references that this trial has released, the contents of such an `Arc` are dropped too. Each gets a trial of its
+        // own: if two were lowered together and one held the other, the second would be released once too often.
         for Change { address, before, after } in changes {
             let has_survived = (1..before.strong).contains(&after.strong);
-            if has_survived && lowered.iter().all(|(other, _)| *other != address) {
-                lowered.push((address, before.strong - after.strong));
+            if has_survived && !opened.contains(&address) {
+                opened.push(address);
+                trials.push([&lowered[..], &[(address, before.strong - after.strong)]].concat());
             }
         }
-        if lowered.len() == known {
-            return false;
-        }
     }
+    false
 }
 
 /// `lowered` has addresses with their strong counts for this trial. `None` if the destructor does not return.

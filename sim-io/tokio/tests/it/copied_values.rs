@@ -125,6 +125,24 @@ fn an_old_address_in_a_value_is_no_part_of_it() {
 }
 
 #[sim_tokio::test]
+fn an_arc_that_a_value_holds_in_two_ways_does_not_refuse_a_process() {
+    let settings = Arc::new(7);
+    let inner = Arc::new(vec![1]);
+    let outer = Arc::new(inner.clone());
+
+    let simulation = Simulation::new("nested").workloads(1, move |me: Node| {
+        let mut emptied = vec![settings.clone()];
+        emptied.clear();
+        me.shared::<OnceCell<_>>().get_or_init(|| Box::new((emptied, inner.clone(), outer.clone())));
+
+        let settings = settings.clone();
+        process(move || assert_eq!(*settings, 7))
+    });
+    let report = simulation.run_seed(1);
+    assert!(report.findings.first().is_none(), "{:?}", report.findings.first());
+}
+
+#[sim_tokio::test]
 fn a_process_that_reads_an_outdated_copy_is_refused() {
     let simulation = Simulation::new("stale")
         .workloads(1, |me: Node| {

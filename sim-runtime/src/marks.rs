@@ -12,12 +12,6 @@ pub const HELP_IN_EVIDENCE: &str = "\n  help: ";
 /// Separates the reasons of a stuck run. Those of an invariant come as one string.
 pub(crate) const BETWEEN_CLAUSES: &str = "; ";
 
-/// Splits the message of an error into its cause and its advice.
-pub fn cause_and_help(message: &str) -> (String, Vec<String>) {
-    let mut parts = message.split(HELP).map(str::to_owned);
-    (parts.next().unwrap_or_default(), parts.collect())
-}
-
 /// Whether a line of evidence begins advice.
 pub fn is_help(line: &str) -> bool {
     line.starts_with(HELP_IN_EVIDENCE.trim_start_matches('\n'))

@@ -117,8 +117,10 @@ impl Error {
 
     /// The error of a program under test, in the form that [`Program::try_new`](crate::Program::try_new) documents.
     pub fn of_program(message: impl AsRef<str>) -> Self {
-        let (text, help) = marks::cause_and_help(message.as_ref());
-        Self::Other(Diagnostic { help, ..Diagnostic::with_details(&text) })
+        // Users' programs return their errors as strings.
+        let mut parts = message.as_ref().split(marks::HELP);
+        let diagnostic = Diagnostic::with_details(parts.next().unwrap_or_default());
+        Self::Other(Diagnostic { help: parts.map(str::to_owned).collect(), ..diagnostic })
     }
 
     /// Adds a piece of advice.

@@ -72,16 +72,40 @@ pub fn without_secret_values(words: &mut Words) {
     });
 }
 
+/// A value that [`without_secret_values`] has left out, and that the environment lacks.
+#[derive(Debug)]
+pub struct MissingSecret {
+    name: String,
+}
+
+impl MissingSecret {
+    /// What is wrong.
+    pub fn cause(&self) -> String {
+        format!("`--set {}` needs a secret, which timelines do not store", self.name)
+    }
+
+    /// What the user can do.
+    pub fn help(&self) -> String {
+        format!("give it with `export {}=VALUE`", self.name)
+    }
+}
+
+impl From<MissingSecret> for String {
+    fn from(missing: MissingSecret) -> Self {
+        format!("{}{HELP}{}", missing.cause(), missing.help())
+    }
+}
+
 /// The variables of `--set`. The values that [`without_secret_values`] has left out come from the environment.
 #[expect(clippy::disallowed_methods, reason = "the environment is the real one")]
-pub fn resolve_set(set: &[(String, String)]) -> Result<Environment, String> {
+pub fn resolve_set(set: &[(String, String)]) -> Result<Environment, MissingSecret> {
     let resolve = |(name, value): &(String, String)| {
         if *value != format!("${{{name}}}") {
             return Ok((name.clone(), value.clone()));
         }
-        std::env::var(name).map(|value| (name.clone(), value)).map_err(|_| {
-            format!("`--set {name}` needs a secret, which timelines do not store{HELP}give it with `export {name}=VALUE`")
-        })
+        std::env::var(name)
+            .map(|value| (name.clone(), value))
+            .map_err(|_| MissingSecret { name: name.clone() })
     };
     set.iter().map(resolve).collect()
 }

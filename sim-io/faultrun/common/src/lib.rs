@@ -29,7 +29,9 @@ pub mod status;
 pub mod test_output;
 
 pub use command::{Environment, Words};
-pub use flags::{assignment, change_values, combine as combine_flags, resolve_set, without_secret_values};
+pub use flags::{
+    MissingSecret, assignment, change_values, combine as combine_flags, resolve_set, without_secret_values,
+};
 pub use opened::opened_by;
 pub use programs::{PATH, Programs, is_program};
 pub use secrets::{

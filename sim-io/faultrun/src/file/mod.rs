@@ -65,10 +65,8 @@ pub(crate) fn yaml_text(text: &str) -> String {
 }
 
 fn reading(flags: &ClusterFlags) -> Result<Reading> {
-    let set = faultrun_common::resolve_set(&flags.set).map_err(|error| {
-        let (cause, help) = sim_runtime::marks::cause_and_help(&error);
-        Problem::without_place(cause, help.concat())
-    })?;
+    let set = faultrun_common::resolve_set(&flags.set)
+        .map_err(|missing| Problem::without_place(missing.cause(), missing.help()))?;
     let process = std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
     Ok(Reading::new(set.into_iter().collect(), process.collect(), None))

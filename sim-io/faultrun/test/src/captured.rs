@@ -10,7 +10,7 @@ use sim_process::inspect::{Mapping, ProcessView, processes};
 use sim_runtime::details::Part;
 
 use super::rust_tests;
-use super::verdict::{TEST, Verdict, of_test};
+use super::verdict::Verdict;
 use super::waiting::{NODE, plain_line};
 
 /// Marks a failed test whose message was not found.
@@ -25,8 +25,8 @@ const MOST_OUTPUT_BYTES: u64 = 16 << 20;
 const WORD_BYTES: usize = 8;
 
 /// Adds the message to the `verdict` of a command that still runs, and has printed these `lines`.
-pub(super) fn with_message(mut verdict: Verdict, lines: &[&str]) -> Verdict {
-    if verdict.property != TEST || verdict.details.sentence.contains('\n') || has_failed_summary(lines) {
+pub(super) fn with_message(verdict: Verdict, lines: &[&str]) -> Verdict {
+    if !verdict.lacks_message() || has_failed_summary(lines) {
         return verdict;
     }
 
@@ -41,15 +41,16 @@ pub(super) fn with_message(mut verdict: Verdict, lines: &[&str]) -> Verdict {
     let report = format!("---- {name} stdout ----\n{output}failures:\n    {name}\ntest result: FAILED.");
     let report = Vec::from_iter(report.lines().filter_map(plain_line));
     let report = Vec::from_iter(report.iter().map(String::as_str));
-    match failed_tests(&report).into_iter().find(|test| test.name == name && !test.reason.is_empty()) {
-        Some(test) => verdict.details.sentence = of_test(test, None).details.sentence,
-        None => verdict = without_message(verdict),
-    }
+    let verdict =
+        match failed_tests(&report).into_iter().find(|test| test.name == name && !test.reason.is_empty()) {
+            Some(test) => verdict.with_message(&test.reason),
+            None => without_message(verdict),
+        };
     rust_tests::with_first_panic(verdict, &report)
 }
 
-fn without_message(mut verdict: Verdict) -> Verdict {
-    verdict.details.sentence += "\n  its runner has not ended, and has printed no message";
+fn without_message(verdict: Verdict) -> Verdict {
+    let verdict = verdict.with_message(&["its runner has not ended, and has printed no message"]);
     Verdict { details: verdict.details.with(NoMessage), ..verdict }
 }
 

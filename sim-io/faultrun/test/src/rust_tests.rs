@@ -15,17 +15,17 @@ pub(super) fn of_hung_test(name: &str, why: &str, lines: &[&str]) -> Verdict {
 /// tokio catches the panic of a task, and the test fails later for its missing result. That panic is the better clue.
 pub(super) fn with_first_panic(verdict: Verdict, lines: &[&str]) -> Verdict {
     let panic = first_panic(&verdict.shape, lines).filter(|_| verdict.property == TEST);
+    // The sentence quotes the test's own output.
     let earlier = panic.filter(|(place, _)| !verdict.details.sentence.contains(place));
     Verdict { details: verdict.details.notes(earlier.map(note)), ..verdict }
 }
 
 /// Without capturing, the harness does not say which test has returned an error. So this is only for a test that has run alone.
-pub(super) fn with_returned_error(mut verdict: Verdict, lines: &[&str]) -> Verdict {
-    let lacks_message = verdict.property == TEST && !verdict.details.sentence.contains('\n');
-    if let Some(error) = lines.iter().rfind(|line| line.starts_with("Error: ")).filter(|_| lacks_message) {
-        verdict.details.sentence += &format!("\n  {error}");
+pub(super) fn with_returned_error(verdict: Verdict, lines: &[&str]) -> Verdict {
+    match lines.iter().rfind(|line| line.starts_with("Error: ")) {
+        Some(error) if verdict.lacks_message() => verdict.with_message(&[error]),
+        _ => verdict,
     }
-    verdict
 }
 
 fn note((place, message): (&str, &str)) -> String {

@@ -22,7 +22,7 @@ use sim_runtime::words::{escaped, without_numbers};
 use super::checkout::{moved, root_of};
 use super::helpers;
 use super::statement::{Statement, beginning, statement_at, statement_or_number};
-use super::verdict::{ENDLESS_TEST, TEST, Verdict, with_reason};
+use super::verdict::{ENDLESS_TEST, Message, TEST, Verdict, with_reason};
 use crate::own_line::OwnLine;
 use faultrun_common::test_output::runners::{FailedTest, Report};
 
@@ -47,6 +47,11 @@ impl Signer<'_> {
     pub(super) fn sign(&self, mut verdict: Verdict) -> Vec<Verdict> {
         // A message from the memory of a process has not passed the masks of its output.
         verdict.details.sentence = self.secrets.masked_output(&verdict.details.sentence).into_owned();
+        let message = verdict.details.part().map(|Message(it)| self.secrets.masked_output(it).into_owned());
+        if let Some(message) = &message {
+            verdict.details = verdict.details.with(Message(message.clone()));
+        }
+
         let name = verdict.shape.clone();
         sign_if_endless(&mut verdict, self.secrets);
         if verdict.property != TEST {
@@ -57,8 +62,7 @@ impl Signer<'_> {
         let reports = test.into_iter().flat_map(|test| &test.reports);
         let reports =
             Vec::from_iter(reports.filter(|report| !report.reason.is_empty() && !self.is_log(report)));
-        let sentence = verdict.details.sentence.clone();
-        let printed = sentence.split_once('\n').map_or("", |(_, reason)| reason);
+        let printed = message.as_deref().unwrap_or_default();
         let whole =
             Report { subtest: None, reason: printed.lines().map(str::trim).collect(), callers: Vec::new() };
         let first = reports.first().copied().unwrap_or(&whole);

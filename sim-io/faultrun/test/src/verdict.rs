@@ -3,7 +3,7 @@
 use sim_io::Category;
 use sim_process::ProcessError;
 use sim_runner::known::UNKNOWN_CAUSE;
-use sim_runtime::details::Details;
+use sim_runtime::details::{Details, Part};
 
 use faultrun_common::status::explained;
 use faultrun_common::test_output::has_unread_failures;
@@ -23,6 +23,30 @@ pub(super) struct Verdict {
     pub(super) property: &'static str,
     pub(super) shape: String,
     pub(super) details: Details,
+}
+
+/// The indented lines that the sentence of a failed test has below its first.
+#[derive(Debug)]
+pub(super) struct Message(pub(super) String);
+
+impl Part for Message {}
+
+impl Verdict {
+    /// Gives a failed test that has no [`Message`] these `lines`, if there are any.
+    pub(super) fn with_message(mut self, lines: &[&str]) -> Self {
+        if lines.is_empty() {
+            return self;
+        }
+
+        let message = format!("  {}", lines.join("\n  "));
+        self.details.sentence += &format!("\n{message}");
+        Self { details: self.details.with(Message(message)), ..self }
+    }
+
+    /// Whether it is a failed test without a [`Message`].
+    pub(super) fn lacks_message(&self) -> bool {
+        self.property == TEST && !self.details.has::<Message>()
+    }
 }
 
 pub(super) fn of_error(error: &ProcessError, lines: &[&str], tests: Vec<FailedTest<'_>>) -> Vec<Verdict> {
@@ -70,9 +94,8 @@ pub(super) fn of_test(FailedTest { name, reason, .. }: FailedTest<'_>, note: Opt
 
 /// The test `name` has failed for this `reason`.
 pub(super) fn with_reason(name: String, reason: &[&str]) -> Verdict {
-    let quoted: String = reason.iter().flat_map(|line| ["\n  ", line]).collect();
-    let details = Details::new(format!("the test `{name}` fails{quoted}"));
-    Verdict { category: Category::Invariant, property: TEST, shape: name, details }
+    let details = Details::new(format!("the test `{name}` fails"));
+    Verdict { category: Category::Invariant, property: TEST, shape: name, details }.with_message(reason)
 }
 
 /// For the failures that the runner counts in `lines`, and that the `verdicts` lack. Known tests would otherwise explain the exit status.

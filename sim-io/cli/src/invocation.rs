@@ -11,19 +11,15 @@
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use sim_runtime::{shell, status};
+use sim_runtime::shell;
+
+use crate::seed_or_file::SeedOrFile;
 
 static IS_NAMED_AS_STARTED: AtomicBool = AtomicBool::new(false);
 
 /// For the runner of another project's tests, where `cargo run` would not find this program.
 pub fn name_as_started() {
     IS_NAMED_AS_STARTED.store(true, Ordering::Relaxed);
-}
-
-/// The command that prints the log of the run that `reproduce` repeats, if the runs of this process have had node processes.
-pub(crate) fn logs_of(reproduce: &str) -> Option<String> {
-    let run = reproduce.strip_prefix(&command_line(&["replay"], &[]))?;
-    status::has_run_programs().then(|| command_line(&["logs"], &[]) + run)
 }
 
 /// The command that runs this program with `arguments` and then `flags`.
@@ -42,12 +38,16 @@ pub(crate) fn reproduce(seed: u64, flags: &[String]) -> String {
 
 /// The command that reproduces the run of a timeline file.
 pub fn reproduce_file(file: &Path) -> String {
-    reproduce_file_with(file, &[])
+    command_line(&["replay", &file.display().to_string()], &[])
 }
 
-/// The same with flags that change those in the file.
-pub(crate) fn reproduce_file_with(file: &Path, flags: &[String]) -> String {
-    command_line(&["replay", &file.display().to_string()], flags)
+/// The command that applies `subcommand` to a run. For a file, the `flags` change those in it.
+pub(crate) fn command_for(subcommand: &str, run: &SeedOrFile, flags: &[String]) -> String {
+    let run = match run {
+        SeedOrFile::Seed(seed) => seed.to_string(),
+        SeedOrFile::File(path) => path.display().to_string(),
+    };
+    command_line(&[subcommand, &run], flags)
 }
 
 /// Whether Cargo has started this process, or the working directory is in the project that contains `executable`.

@@ -31,6 +31,7 @@ use crate::files::{Kind, Outputs, write_json};
 use crate::invocation::reproduce_file;
 use crate::out::{Out, escaped, print_error};
 use crate::report::failures::known_mark;
+use crate::seed_or_file::SeedOrFile;
 use crate::seeds::duration;
 use crate::status::{Error, Status};
 use crate::{say, signals, watch};
@@ -265,7 +266,7 @@ fn keep(
     if !edits.0.is_empty() {
         say!(out, "  changes to the root: {}", in_words(edits));
     }
-    crate::report::run::print_reproduction(&reproduce_file(&path), out);
+    crate::report::run::print_reproduction(&SeedOrFile::File(path.clone()), &[], out);
     Ok(path)
 }
 

@@ -37,6 +37,7 @@ use crate::progress::Progress;
 use crate::report::evidence::folded;
 use crate::report::failures::print_further;
 use crate::say;
+use crate::seed_or_file::SeedOrFile;
 use crate::shortcut::{ExplainedRun, Shortcut, Shortened};
 use crate::status::{Error, note_find};
 
@@ -313,7 +314,7 @@ fn save_shortened(
     say!(out, "  {}", escaped_lines(&failure.evidence));
     print_further(&also, out);
     say!(out, "  shrunk to {goal} in {}", counted(runs, "run"));
-    crate::report::run::print_reproduction(&reproduce_file(&file), out);
+    crate::report::run::print_reproduction(&SeedOrFile::File(file.clone()), &[], out);
     out.command(format_args!("  check a fix: {} --nearby", reproduce_file(&file)));
 
     Ok(Explained {
@@ -364,7 +365,7 @@ fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mu
     if *holds_before > 0 {
         say!(out, "  from {} of threads to {holds}", counted(*holds_before, "hold"));
     }
-    crate::report::run::print_reproduction(&reproduce_file(file), out);
+    crate::report::run::print_reproduction(&SeedOrFile::File(file.clone()), &[], out);
     if shrunk.interrupted {
         out.command(format_args!(
             "  continue: {}",

@@ -25,7 +25,7 @@ use crate::configured::Configured;
 use crate::files::sweep_result::Setup;
 use crate::files::timeline::{Origin, program_version};
 use crate::files::{Kind, Outputs, write_json, write_text};
-use crate::invocation::{reproduce, reproduce_file, reproduce_file_with};
+use crate::invocation::reproduce_file;
 use crate::numbers::grouped;
 use crate::out::{Out, escaped};
 use crate::progress::Progress;
@@ -240,17 +240,17 @@ impl SweepOptions {
         mut timeline: CoreTimeline,
         out: &mut Out,
     ) -> Result<(), Error> {
-        let command = match &self.what {
+        let (run, flags): (_, &[String]) = match &self.what {
             _ if self.no_planned_faults => {
                 timeline.plan.faults.clear();
                 let name = format!("pilot-{}.json", timeline.seed);
                 let finds = Finds::new(simulation, origin, &self.out);
-                reproduce_file(&finds.save(&name, &origin.file(simulation, timeline))?)
+                (SeedOrFile::File(finds.save(&name, &origin.file(simulation, timeline))?), &[])
             }
-            SeedOrFile::Seed(seed) => reproduce(*seed, &origin.arguments),
-            SeedOrFile::File(path) => reproduce_file_with(path, given),
+            SeedOrFile::Seed(_) => (self.what.clone(), &origin.arguments),
+            SeedOrFile::File(_) => (self.what.clone(), given),
         };
-        crate::report::run::print_reproduction(&command, out);
+        crate::report::run::print_reproduction(&run, flags, out);
         Ok(())
     }
 

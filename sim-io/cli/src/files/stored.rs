@@ -6,6 +6,8 @@ mod flags;
 
 use serde::{Deserialize, Serialize};
 
+use crate::invocation::command_line;
+
 pub(crate) use flags::{ENGINE, flags_of_result, flags_of_timeline, replay_with_faultrun};
 
 /// The beginning of a file of `--junit`. Other programs write that format, too.
@@ -28,6 +30,13 @@ pub(super) fn tells_of_first_start(evidence: &str) -> bool {
 /// The stored command for the replay of `seed`, with another subcommand. Only that line has the flags with their quotes.
 pub(crate) fn with_subcommand(reproduce: &str, seed: u64, subcommand: &str) -> String {
     reproduce.replacen(&format!(" replay {seed}"), &format!(" {subcommand} {seed}"), 1)
+}
+
+/// The command that prints the log of the run that a stored command repeats. `None` if that starts the program in another way than
+/// this process would, as one from an earlier part of the campaign may.
+pub(crate) fn logs_of(reproduce: &str) -> Option<String> {
+    let run = reproduce.strip_prefix(&command_line(&["replay"], &[]))?;
+    Some(command_line(&["logs"], &[]) + run)
 }
 
 /// The offsets of the notes in stored evidence.

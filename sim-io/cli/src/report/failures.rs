@@ -16,6 +16,7 @@ use sim_runtime::verdict::Category;
 use super::evidence::folded;
 use super::kinds::{self, KindOfFailure};
 use crate::files::outcome::Outcome;
+use crate::files::stored;
 use crate::numbers::{counted, grouped};
 use crate::out::{Colour, Out, escaped, escaped_lines};
 use crate::say;
@@ -66,7 +67,9 @@ fn print_failure(kind: &KindOfFailure<'_>, out: &mut Out) {
         .for_each(|others| say!(out, "  in other runs, it leads to: {}", escaped(others)));
 
     run.command("explain").iter().for_each(|command| out.command(format_args!("  explain: {command}")));
-    run.command("reproduce").iter().for_each(|command| super::run::print_reproduction(command, out));
+    if let Some(replay) = run.command("reproduce") {
+        super::run::print_replay_and_logs(replay, stored::logs_of(replay), out);
+    }
     kind.advice.iter().for_each(|advice| say!(out, "{}", known::advice_line(advice)));
 }
 

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 use sim_io::story::{Limit, Story};
 use sim_runtime::check::CheckTable;
+use sim_runtime::status;
 use sim_runtime::verdict::{Failure, Findings, RunReport};
 use sim_runtime::words::{counted, seconds};
 
@@ -12,7 +13,7 @@ use super::evidence::folded;
 use super::{checks, notes};
 use crate::files::failed::of_further_failure;
 use crate::files::outcome::{not_checked, refused_calls};
-use crate::invocation::logs_of;
+use crate::invocation::command_for;
 use crate::out::{Out, escaped, escaped_lines};
 use crate::say;
 use crate::seed_or_file::SeedOrFile;
@@ -83,9 +84,14 @@ fn without_consequences(findings: &Findings) -> (Vec<&Failure>, Vec<&str>) {
 }
 
 /// Prints the command that repeats a failure, and for node processes the one that prints its log.
-pub(crate) fn print_reproduction(reproduce: &str, out: &mut Out) {
-    out.command(format_args!("  reproduce: {reproduce}"));
-    if let Some(logs) = logs_of(reproduce) {
+pub(crate) fn print_reproduction(run: &SeedOrFile, flags: &[String], out: &mut Out) {
+    print_replay_and_logs(&command_for("replay", run, flags), Some(command_for("logs", run, flags)), out);
+}
+
+/// The same for commands that are already lines.
+pub(super) fn print_replay_and_logs(replay: &str, logs: Option<String>, out: &mut Out) {
+    out.command(format_args!("  reproduce: {replay}"));
+    if let Some(logs) = logs.filter(|_| status::has_run_programs()) {
         out.command(format_args!("  logs: {logs}"));
     }
 }

@@ -31,7 +31,7 @@ use crate::files::files_read::Files;
 use crate::files::milestones::{Survey, survey};
 use crate::files::timeline::{CoreFile, Origin, program_version};
 use crate::files::{Destination, Kind, Outputs, write_json, write_text};
-use crate::invocation::{command_line, reproduce, reproduce_file_with};
+use crate::invocation::{command_for, command_line};
 use crate::out::{Out, escaped};
 use crate::report;
 use crate::report::changes::Changes;
@@ -129,7 +129,7 @@ pub(crate) fn run(options: &ReplayOptions, program: &Configured<'_>, out: &mut O
     }
     if saved.is_failure() && !verdict.is_failure() && nearby.nearby.is_none() {
         say!(out, "  one run does not show that the defect is fixed: any change can move a failure");
-        out.command(format_args!("  check: {} --nearby", reproduction(what, &program.words)));
+        out.command(format_args!("  check: {} --nearby", command_for("replay", what, &program.words)));
     }
 
     let mut value = report::run::to_json(timeline.seed, &report);
@@ -214,20 +214,13 @@ fn tell(
 
 fn print_next_commands(options: &ReplayOptions, verdict: Category, flags: &[String], out: &mut Out) {
     if verdict != Category::Pass {
-        report::run::print_reproduction(&reproduction(&options.what, flags), out);
+        report::run::print_reproduction(&options.what, flags, out);
     }
     if let SeedOrFile::Seed(seed) = options.what
         && options.trace
         && verdict.is_failure()
     {
         out.command(format_args!("  shrink: {}", command_line(&["shrink", &seed.to_string()], flags)));
-    }
-}
-
-fn reproduction(what: &SeedOrFile, flags: &[String]) -> String {
-    match what {
-        SeedOrFile::Seed(seed) => reproduce(*seed, flags),
-        SeedOrFile::File(path) => reproduce_file_with(path, flags),
     }
 }
 

@@ -59,7 +59,7 @@ pub(crate) fn warn(test: &str, coverage: &Coverage, traffic: &Traffic) {
     ];
     for warning in warnings.into_iter().flatten().chain(switches::warnings(coverage)).chain(traffic.storms())
     {
-        print_uncaptured(&format!("{test}: {warning}\n"));
+        print_for_test(test, &warning);
     }
 }
 
@@ -67,7 +67,7 @@ pub(crate) fn warn(test: &str, coverage: &Coverage, traffic: &Traffic) {
 pub(crate) fn warn_of_unjudged(test: &str, checks: &CheckTable) {
     for row in checks.rows().iter().filter(|row| row.judged() == 0 && !row.is_accepted) {
         if row.undecided > 0 || row.need > Need::Optional {
-            print_uncaptured(&format!("{test}: warning: not checked: {}: {}\n", row.name, why_open(row)));
+            print_for_test(test, &format!("warning: not checked: {}: {}", row.name, why_open(row)));
         }
     }
 }
@@ -83,14 +83,25 @@ fn probes_warning(coverage: &Coverage) -> Option<String> {
 }
 
 /// Prints a line from the standard error of the process of `test`.
+///
+/// That pipe mixes the lines of [`print_for_test`] with the test's own output, so only their text tells them apart.
 pub(crate) fn forward(test: &str, line: &str) {
     let is_for_all_to_see =
-        ["warning", "note"].iter().any(|level| line.contains(&format!("{test}: {level}: ")));
+        ["warning", "note"].iter().any(|level| line.contains(&of_test(test, &format!("{level}: "))));
     if is_for_all_to_see { print_uncaptured(line) } else { eprint!("{line}") }
 }
 
+/// Prints a `message` that begins with `warning: ` or `note: ` past the capture of the test harness, also from a process of its own.
+pub fn print_for_test(test: &str, message: &str) {
+    print_uncaptured(&(of_test(test, message) + "\n"));
+}
+
+fn of_test(test: &str, message: &str) -> String {
+    format!("{test}: {message}")
+}
+
 /// Prints past the capture of the test harness.
-pub fn print_uncaptured(line: &str) {
+pub(crate) fn print_uncaptured(line: &str) {
     // A closed standard error does not fail a test.
     let _ = io::stderr().write_all(printable(line).as_bytes());
 }

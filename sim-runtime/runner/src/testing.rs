@@ -388,11 +388,7 @@ where
     }
     let Some(run) = failing else {
         for (seed, warning) in survived.warnings(first_seed(test)) {
-            refused::print_uncaptured(&format!(
-                "{}: {warning}; reproduce: {}\n",
-                test.path(),
-                test.reproduce(seed)
-            ));
+            refused::print_for_test(&test.path(), &format!("{warning}; reproduce: {}", test.reproduce(seed)));
         }
         let novel = novelty.zip(last_checked).map(|(novelty, last)| novelty.seeds_after(last, most_checked));
         if let Some(seeds) = novel.filter(|seeds| !seeds.is_empty()) {
@@ -464,13 +460,15 @@ fn by_reviewed_seed<S: Scenario + Send + 'static>(
 fn warn_of_excused(test: &Test, review: &Review) {
     for Kind { seed, failure, .. } in review.excused() {
         let evidence = failure.evidence.lines().next().unwrap_or_default();
-        refused::print_uncaptured(&format!(
-            "{}: warning: seed {seed} fails, but {}\n  {evidence}\n  {}\n  reproduce: {}\n",
-            test.path(),
-            Occurrence::NotOnTokio,
-            Occurrence::HELP_FOR_WARNING,
-            test.reproduce(seed),
-        ));
+        refused::print_for_test(
+            &test.path(),
+            &format!(
+                "warning: seed {seed} fails, but {}\n  {evidence}\n  {}\n  reproduce: {}",
+                Occurrence::NotOnTokio,
+                Occurrence::HELP_FOR_WARNING,
+                test.reproduce(seed)
+            ),
+        );
     }
 }
 
@@ -604,9 +602,9 @@ fn first_new_failure<'a>(
         let matched = || summary.failures.iter().filter(|run| runs > 0 && known.matches(pattern, &run.first));
         let reproduce = matched().next().map(|run| format!(", as in: {}", test.reproduce(run.seed)));
         let (path, line) = (test.path(), known::count_line(pattern, runs));
-        refused::print_uncaptured(&format!("{path}: {line}{}\n", reproduce.unwrap_or_default()));
+        refused::print_for_test(&path, &format!("{line}{}", reproduce.unwrap_or_default()));
         if let Some(warning) = known::several_kinds(pattern, matched().map(|run| run.first.fingerprint())) {
-            refused::print_uncaptured(&format!("{path}: {warning}\n"));
+            refused::print_for_test(&path, &warning);
         }
     }
     new

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::{env, fmt};
 
-use sim_runner::refused::print_uncaptured;
+use sim_runner::refused::print_for_test;
 use sim_runner::testing::{self, Test};
 use sim_runner::{alone, should_panic, variables};
 use tempfile::TempDir;
@@ -16,10 +16,10 @@ use crate::native::confinement::{self, FOLDER_VARIABLE};
 pub(super) fn run(test: &Test, build_folders: BuildFolders, code: impl FnOnce()) {
     if testing::valid(variables::is_unconfined()) {
         return alone::run(&test.path(), || {
-            print_uncaptured(&format!(
-                "{}: warning: code outside the nodes can change the real machine: `SIM_UNCONFINED=1` asks for that\n",
-                test.path()
-            ));
+            print_for_test(
+                &test.path(),
+                "warning: code outside the nodes can change the real machine: `SIM_UNCONFINED=1` asks for that",
+            );
             code();
         });
     }

@@ -6,7 +6,7 @@ use std::time::SystemTime;
 use sim_io::Simulation;
 use sim_io::runtime::guest::NO_WORLD;
 use sim_io::runtime::verdict::{Failure, RunReport};
-use sim_runner::refused::print_uncaptured;
+use sim_runner::refused::print_for_test;
 use sim_runner::testing::Test;
 use sim_world::circumstances::calendar;
 
@@ -27,7 +27,7 @@ pub(super) fn tell_of_copied_files(test: &Test, files: &[PathBuf]) {
         names.push(format!("and {} more", files.len() - SHOWN_COPIES));
     }
     let names = names.join(", ");
-    print_uncaptured(&format!("{}: note: the body has used copies of real files: {names}\n", test.path()));
+    print_for_test(&test.path(), &format!("note: the body has used copies of real files: {names}"));
 }
 
 pub(super) const OF_LACKING_SERVER: &str = "\n  note: the body has missed a server or a host name. It reaches none of the real machine\
@@ -52,7 +52,7 @@ pub(super) fn of_lacking_files(files: &[PathBuf]) -> String {
 pub(super) fn warn_of_lacking_files(test: &Test, files: &[PathBuf]) {
     if !files.is_empty() {
         let files = listed(files);
-        print_uncaptured(&format!("{}: warning: the simulation lacks {files}: {READABLE}\n", test.path()));
+        print_for_test(&test.path(), &format!("warning: the simulation lacks {files}: {READABLE}"));
     }
 }
 

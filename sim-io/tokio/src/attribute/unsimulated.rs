@@ -9,7 +9,7 @@ use sim_io::runtime::guest::NO_WORLD;
 use sim_io::runtime::words::panic_message;
 use sim_runner::campaign::FailedRun;
 use sim_runner::nested::Outer;
-use sim_runner::refused::print_uncaptured;
+use sim_runner::refused::print_for_test;
 use sim_runner::testing::{self, Supervision, Test};
 use sim_runner::{should_panic, variables};
 use tokio::runtime::Builder;
@@ -49,10 +49,12 @@ pub(super) fn run(
         return run_on_our_executor(test, main, place, reason);
     }
 
-    print_uncaptured(&format!(
-        "{}: warning: not covered: all seeds: the body has run once, with real files, sockets and time: {reason}\n",
-        test.path()
-    ));
+    print_for_test(
+        &test.path(),
+        &format!(
+            "warning: not covered: all seeds: the body has run once, with real files, sockets and time: {reason}"
+        ),
+    );
     end_with(result);
 }
 
@@ -89,10 +91,12 @@ fn end_with(result: thread::Result<Option<String>>) {
 }
 
 fn run_on_our_executor(test: &Test, main: Main, place: &'static Location<'static>, reason: &str) {
-    print_uncaptured(&format!(
-        "{}: note: the body calls `sim-io`, and runs as under `#[sim_io::test]`, with real files and without tokio's runtime: {reason}\n",
-        test.path()
-    ));
+    print_for_test(
+        &test.path(),
+        &format!(
+            "note: the body calls `sim-io`, and runs as under `#[sim_io::test]`, with real files and without tokio's runtime: {reason}"
+        ),
+    );
 
     let help = |run: &FailedRun| {
         if !WITHOUT_RUNTIME.iter().any(|words| run.first.evidence.contains(words)) {

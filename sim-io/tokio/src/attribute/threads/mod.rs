@@ -31,7 +31,7 @@ use sim_process::task::threads::{self, Course, Ending, Inquiry, Moment, Visibili
 use sim_runner::campaign::{FailedRun, Settings};
 use sim_runner::hang::is_stuck;
 use sim_runner::isolation::{as_repeat, isolated};
-use sim_runner::refused::print_uncaptured;
+use sim_runner::refused::print_for_test;
 use sim_runner::shrink::LargeReduction;
 use sim_runner::testing::{self, Supervision, Test};
 use sim_runner::variables::Logged;
@@ -55,11 +55,11 @@ const STEPS_OF_START: u64 = 5_000;
 /// Returns why this machine or this build cannot have threads in a task node.
 pub(super) fn prepare(test: &Test) -> Result<(), &'static str> {
     if native::prepare_threads()? == Visibility::OnlyUpdates {
-        print_uncaptured(&format!(
-            "{}: warning: not covered: switches of threads at atomic loads and stores, which an optimised build hides: \
-             run the test with `opt-level = 0`\n",
-            test.path()
-        ));
+        print_for_test(
+            &test.path(),
+            "warning: not covered: switches of threads at atomic loads and stores, which an optimised build hides: \
+             run the test with `opt-level = 0`",
+        );
     }
     Ok(())
 }

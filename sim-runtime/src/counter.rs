@@ -140,6 +140,10 @@ const STRUCK: &str = "faults of service ";
 const STACK: &str = "stack of ";
 /// Programs form the names of their notes with this prefix themselves.
 pub const NOTE: &str = "note: ";
+/// A note that begins with this is always printed. Its further lines are details, which may differ from run to run.
+///
+/// It is a part of the name, since results store nothing else of a counter.
+pub const WARNING: &str = "warning: ";
 
 /// Counts the programs that start on a machine that forbids fixed addresses.
 pub const RANDOM_ADDRESSES: Counter<'_> = Counter::Note(

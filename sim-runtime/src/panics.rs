@@ -13,7 +13,7 @@ use crate::external::needs_process;
 use crate::frames::with_slashes;
 use crate::guest;
 use crate::handle::Handle;
-use crate::marks::HELP_IN_EVIDENCE;
+use crate::marks::{HELP_IN_EVIDENCE, PANICKED_AT};
 use crate::process_exit::{self, CurrentCode};
 use crate::rng::hash_bytes;
 use crate::trace::TaskPanicked;
@@ -73,7 +73,7 @@ fn note(world: &Handle, info: &PanicHookInfo<'_>) {
     let _ = CAPTURED.try_with(|captured| {
         let mut captured = captured.borrow_mut();
         if ends_process(info) {
-            let line = |panic: &Panic| format!("  panicked at {}: {}\n", panic.place, panic.message);
+            let line = |panic: &Panic| format!("  {PANICKED_AT}{}: {}\n", panic.place, panic.message);
             let details: String = captured.iter().map(line).collect();
             process_exit::explain(&world.core, format_args!("{message}"), &details);
             return;
@@ -200,7 +200,7 @@ impl Handle {
     /// `earlier` is the last panic that the program has survived.
     fn report_panic(&self, place: &str, message: &str, earlier: Option<&Panic>) -> String {
         let core = &self.core;
-        let sentence = format!("{}: panicked at {place}: {message}", CurrentCode(core));
+        let sentence = format!("{}: {PANICKED_AT}{place}: {message}", CurrentCode(core));
         let without_notes = core.embedded.borrow().before_first_note(&sentence);
         self.emit(TaskPanicked { digest: hash_bytes(0, without_notes.as_bytes()) });
 

@@ -21,7 +21,7 @@ use sim_ordered::{CompactSort, OrderedMap};
 
 use crate::context;
 use crate::external::THREAD_OF_NODE;
-use crate::marks::BETWEEN_CLAUSES;
+use crate::marks::{self, BETWEEN_CLAUSES};
 use crate::node::{NodeId, Owner};
 use crate::task::{TaskEntry, take_woken_outside};
 use crate::waits;
@@ -153,7 +153,7 @@ pub(crate) fn write_task(out: &mut dyn Write, task: Option<&TaskEntry>) -> fmt::
         write!(out, "({key})")?;
     }
     let Owner { node, incarnation } = info.owner;
-    write!(out, " of {node} (incarnation {incarnation})")?;
+    write!(out, "{}{incarnation})", marks::of_node(node))?;
     if *name == THREAD_OF_NODE { Ok(()) } else { write!(out, ", spawned at {place}") }
 }
 

@@ -89,7 +89,7 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| !c.is_alphanumeric() && c != '_' && c != '.').map(|word| word.trim_matches('.'))
 }
 
-/// The node that has failed, or else those that the sentence names.
+/// The node that has failed, or else those that the sentence names. Users' checks report their nodes only as text.
 pub(super) fn named_nodes(details: &Details, entries: &TimelineEntries) -> Vec<NodeId> {
     details.node.map_or_else(|| nodes_in(&details.sentence, entries), |node| vec![node])
 }
@@ -104,7 +104,7 @@ fn nodes_in(evidence: &str, entries: &TimelineEntries) -> Vec<NodeId> {
     entries.names().iter().filter(is_named).map(|(node, _)| *node).collect()
 }
 
-/// Whether a field of the event stands in the evidence.
+/// Whether a field of the event stands in the evidence. Users' checks report their values only as text.
 pub(super) fn has_value_of(event: &Event, evidence: &str) -> bool {
     event.fields().iter().any(|(_, value)| match value {
         Value::Bool(_) => false,

@@ -92,6 +92,9 @@ pub(crate) struct FirstRule {
     pub(crate) has_harm: bool,
 }
 
+/// Begins the line of evidence that tells to what a broken rule has led.
+pub(crate) const BEFORE_HARM: &str = "then ";
+
 impl FirstRule {
     pub(crate) fn of(findings: &Findings) -> Option<Self> {
         let origin = findings.origin()?;
@@ -108,7 +111,7 @@ impl FirstRule {
         if self.rule == property {
             return evidence.to_owned();
         }
-        format!("{}: {}\nthen {property}: {evidence}", self.rule, self.evidence)
+        format!("{}: {}\n{BEFORE_HARM}{property}: {evidence}", self.rule, self.evidence)
     }
 }
 

@@ -1,11 +1,11 @@
 //! The evidence of a failure in lines that a person can read.
 //!
 //! Invariant: only printed text changes. `known` patterns and `--json` have the evidence as the run gave it.
+//! It is read as text, since results that are merged from files have nothing else.
 
 use sim_runtime::marks;
 
-/// In the executor's list of a stuck run, this marks the tasks that drive and judge the run. Their lines are the simulator's.
-const TASK_OF_HARNESS: &str = " of host (incarnation ";
+use crate::files::failed::BEFORE_HARM;
 
 /// A longer sentence is broken into lines. Shorter ones stay whole, so that they can be searched for.
 const LONGEST_SENTENCE: usize = 320;
@@ -20,15 +20,14 @@ pub(crate) fn folded(evidence: &str) -> String {
     let (sentence, rest) = evidence.split_at(end);
     // After a broken rule, the harm has a sentence of its own.
     let rest = match rest.strip_prefix('\n') {
-        Some(harm) if harm.trim_start().starts_with("then ") => format!("\n{}", folded(harm)),
+        Some(harm) if harm.trim_start().starts_with(BEFORE_HARM) => format!("\n{}", folded(harm)),
         _ => rest.to_owned(),
     };
     if sentence.chars().count() <= LONGEST_SENTENCE {
         return format!("{sentence}{rest}");
     }
 
-    let clauses = marks::clauses(sentence).filter(|clause| !clause.contains(TASK_OF_HARNESS));
-    let sentence = Vec::from_iter(clauses).join("; ");
+    let sentence = marks::without_tasks_of_host(sentence);
 
     let mut lines = Vec::new();
     let mut left = sentence.as_str();

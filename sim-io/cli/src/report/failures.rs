@@ -51,7 +51,7 @@ fn print_failure(kind: &KindOfFailure<'_>, out: &mut Out) {
     out.labelled("FAIL", Colour::Red, &format!("  {}: {}", runs_in_words(kind), escaped(&kind.title)));
 
     let (sentence, notes) = run.sentence_and_notes();
-    // The title is not printed twice.
+    // The title is not printed twice. Both are the program's words, and stored as text.
     let sentence = sentence.strip_prefix(&format!("{}; ", kind.title)).unwrap_or(sentence);
     if !sentence.is_empty() {
         say!(out, "  {}", escaped_lines(&folded(sentence)));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use sim_runtime::counter::Counter;
+use sim_runtime::counter::{Counter, WARNING};
 use sim_runtime::device::Coverage;
 
 use crate::numbers::{counted, grouped};
@@ -22,9 +22,6 @@ pub mod planned {
 pub fn event_lines(coverage: &Coverage, first_seeds: &BTreeMap<String, u64>) -> Vec<String> {
     [of_counters(coverage, first_seeds), warnings(coverage, first_seeds), stacks(coverage)].concat()
 }
-
-/// A note that begins with this is always printed. Its further lines are details, which may differ from run to run.
-const WARNING: &str = "warning: ";
 
 /// Each warning once, with the details of its first seed.
 pub(super) fn warnings(coverage: &Coverage, first_seeds: &BTreeMap<String, u64>) -> Vec<String> {

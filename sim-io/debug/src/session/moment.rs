@@ -183,7 +183,7 @@ fn find_host(core: &Core, timeline: &CoreTimeline, name: &str) -> Result<NodeId,
     }
 }
 
-/// A failure that was reported as text may name its host.
+/// Users' checks report only a sentence, which may name the host.
 fn failed_host(nodes: &[(NodeId, String)], details: &Details) -> Option<NodeId> {
     let mut words =
         details.sentence.split(|letter: char| !letter.is_alphanumeric() && !"-_".contains(letter));

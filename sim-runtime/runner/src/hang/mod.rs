@@ -49,6 +49,7 @@ use std::time::Instant;
 use sim_ordered::OrderedSet;
 use sim_runtime::NodeId;
 use sim_runtime::details::{Details, Part, Passage, Stall};
+use sim_runtime::marks::PANICKED_AT;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, ENDLESS_COMMAND, ENDLESS_TEST, FAILED_TEST, Failure, RunReport};
 use sim_runtime::waits::{Bounds, Examination, Plan, TaskLog, Until, WaitLog};
@@ -436,7 +437,8 @@ fn expired_limit(main: &Task, now_ns: u64, failure: &Failure, names_timeout: boo
         return None;
     }
 
-    let has_panicked_at = |place: &Place| failure.evidence.contains(&format!("panicked at {}:", place.text));
+    // `Details::panic` would not do: the evidence of a failed test or a process quotes its output.
+    let has_panicked_at = |place: &Place| failure.evidence.contains(&format!("{PANICKED_AT}{}:", place.text));
     let is_failure = names_timeout || timer.site.places.iter().any(has_panicked_at);
 
     // A task that was polled within the second half of the wait is busy, or slow. A paused clock jumps only while all tasks are idle.

@@ -7,6 +7,7 @@ use sim_io::parts::{Overlap, SimplerParameters};
 use sim_io::{Category, Findings};
 use sim_runtime::Handle;
 use sim_runtime::check::CheckHandle;
+use sim_runtime::counter::WARNING;
 use sim_runtime::verdict::Failure;
 use sim_world::test_results::TestLog;
 
@@ -95,7 +96,7 @@ pub(super) fn add(context: &Context, pair: Option<FailedPair>, race: &Race, trie
 /// Reports a `race` that is no failure.
 pub(super) fn warn(race: &Race) {
     let details = &race.details;
-    note(&format!("warning: {}\n{}", details.sentence, details.notes.join("\n")));
+    note(&format!("{WARNING}{}\n{}", details.sentence, details.notes.join("\n")));
 }
 
 /// The parameters of a run that only looks for the failure with this `shape`.

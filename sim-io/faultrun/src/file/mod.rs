@@ -35,7 +35,7 @@ use crate::model::cluster::{Cluster, Environment, Service, ServiceId, Test, Word
 use crate::model::names::Names;
 use compose::project::{EXTENSION, Project};
 use compose::topology::Absence;
-use compose::{command, images, project, released, topology};
+use compose::{command, images, project, stored, topology};
 use syntax::problem::{Problem, Result, suggestion};
 use syntax::reading::{Reading, VALUE_BYTES};
 use syntax::tree::Line;

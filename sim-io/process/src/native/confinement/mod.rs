@@ -41,6 +41,7 @@ use sim_runner::unconfined;
 use sim_runtime::export::is_exporting;
 
 use self::access::Places;
+pub(super) use self::calls::UNCHECKED_MODE;
 pub use self::node_paths::answer_guard;
 pub use self::programs::start_program;
 use super::fiber::is_fiber;

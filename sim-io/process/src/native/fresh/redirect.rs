@@ -6,7 +6,10 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::sync::LazyLock;
 
+use rustix::fs::{Mode, OFlags};
+
 use super::heap;
+use crate::native::confinement::UNCHECKED_MODE;
 
 /// The test process may have the addresses of these functions, which show the real machine.
 const VDSO_FUNCTIONS: [(&CStr, c_long); 6] = [
@@ -38,7 +41,11 @@ pub(super) fn find_functions() {
 /// The process has one thread.
 pub(super) unsafe fn apply() -> io::Result<()> {
     // Unlike a store, this needs no writable code.
-    let memory = File::options().write(true).open("/proc/self/mem")?;
+    let memory = File::from(rustix::fs::open(
+        "/proc/self/mem",
+        OFlags::WRONLY | OFlags::CLOEXEC,
+        Mode::from_bits_retain(UNCHECKED_MODE),
+    )?);
     PATCHES.iter().try_for_each(|(address, code)| memory.write_all_at(code, *address))
 }
 

@@ -1,5 +1,6 @@
 //! Raft as a program under test: the crate `raft-simulation`, and the migration of its files of format 1.
 
+#[doc(hidden)]
 pub mod format_1;
 
 #[doc(inline)]

@@ -149,10 +149,18 @@ pub(crate) fn catch_in_drop(when: &str, drop: impl FnOnce()) {
     }
 }
 
+/// A panic that has become a failure of the run.
+pub(crate) struct ReportedPanic {
+    /// Its message, with its task and its place.
+    pub(crate) text: String,
+    /// The `record` of that failure. Each panic adds a record, so no two have the same.
+    record: u64,
+}
+
 impl Handle {
-    /// A panic was caught: the run's verdict. Returns the text with its place.
+    /// A panic was caught: the run's verdict.
     #[cold]
-    pub(crate) fn note_panic(&self, message: &str) -> String {
+    pub(crate) fn note_panic(&self, message: &str) -> ReportedPanic {
         let captured = CAPTURED.with(|captured| std::mem::take(&mut *captured.borrow_mut())).pop();
         let place = captured.map_or_else(|| "an unknown place".to_owned(), |panic| panic.place);
         if message.contains(NO_TOKIO_RUNTIME) {
@@ -198,7 +206,7 @@ impl Handle {
     }
 
     /// `earlier` is the last panic that the program has survived.
-    fn report_panic(&self, place: &str, message: &str, earlier: Option<&Panic>) -> String {
+    fn report_panic(&self, place: &str, message: &str, earlier: Option<&Panic>) -> ReportedPanic {
         let core = &self.core;
         let sentence = format!("{}: {PANICKED_AT}{place}: {message}", CurrentCode(core));
         let without_notes = core.embedded.borrow().before_first_note(&sentence);
@@ -211,24 +219,22 @@ impl Handle {
             message: message.to_owned(),
             earlier_place: earlier.map(|it| it.place.clone()),
         });
-        let text = details.to_string();
+        let reported = ReportedPanic { text: details.to_string(), record: core.trace.borrow().len() };
 
         let shape = format!("{place}: {}", without_numbers(message));
         self.fail_with(Category::Crash, PANIC, &shape, details);
         if core.options.panic_ends_run {
             core.end();
         }
-        text
+        reported
     }
 
     /// The program receives the panic of a task as an error and handles it, so it is not a failure of the run.
-    pub(crate) fn withdraw_panic(&self, text: &str) {
+    pub(crate) fn withdraw_panic(&self, panic: &ReportedPanic) {
         if self.core.options.panic_ends_run {
             return;
         }
         let failures = &mut self.core.findings.borrow_mut().failures;
-        if let Some(at) = failures.iter().position(|failure| failure.evidence == text) {
-            failures.remove(at);
-        }
+        failures.retain(|failure| failure.record != panic.record || failure.details().panic.is_none());
     }
 }

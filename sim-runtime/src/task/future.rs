@@ -17,9 +17,8 @@ use std::task::{Context, Poll};
 
 use pin_project_lite::pin_project;
 
-use super::JoinError;
 use crate::context;
-use crate::panics::catch_in_drop;
+use crate::panics::{ReportedPanic, catch_in_drop};
 use crate::waits::with_lent_waker;
 use crate::words::panic_message;
 
@@ -47,8 +46,15 @@ impl<F> TaskFuture<F> {
     }
 }
 
+/// Why a task that has ended by itself has no result.
+pub(super) enum NoResult {
+    Detached,
+    /// Boxed, since every task has room for it.
+    Panicked(Box<ReportedPanic>),
+}
+
 impl<F: Future> Future for TaskFuture<F> {
-    type Output = Result<F::Output, JoinError>;
+    type Output = Result<F::Output, NoResult>;
 
     #[inline]
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
@@ -59,15 +65,15 @@ impl<F: Future> Future for TaskFuture<F> {
             Ok(Poll::Ready(value)) => Ok(value),
             Err(payload) => {
                 let world = context::current();
-                let text = world.note_panic(panic_message(&*payload));
+                let panic = world.note_panic(panic_message(&*payload));
                 world.note_panic_of_task();
-                Err(JoinError::Panicked(text))
+                Err(NoResult::Panicked(Box::new(panic)))
             }
         };
         drop_future(this.future);
         if context::current().is_detached(*this.id) {
             catch_in_drop("while its result was dropped", || drop(result));
-            return Poll::Ready(Err(JoinError::Cancelled));
+            return Poll::Ready(Err(NoResult::Detached));
         }
         Poll::Ready(result)
     }

@@ -23,7 +23,7 @@ use std::task::{Context, Poll, ready};
 // Custom tasks spawn 2.6 times as fast, but gain only 3 % on a Raft seed, for 650 lines and `unsafe`.
 use async_task::FallibleTask;
 
-use self::future::TaskFuture;
+use self::future::{NoResult, TaskFuture};
 pub(crate) use self::inbox::{OutsideWake, WorldNumber, is_any_woken_outside, take_woken_outside};
 pub(crate) use self::table::{Metadata, Runnable, TaskEntry, TaskKey, TaskTable};
 use crate::context;
@@ -52,7 +52,7 @@ pub enum JoinError {
 /// does not stop the task; [`JoinHandle::abort`] does.
 pub struct JoinHandle<T> {
     /// `None` if the task never started, and once the result was taken.
-    task: Option<FallibleTask<Result<T, JoinError>, Metadata>>,
+    task: Option<FallibleTask<Result<T, NoResult>, Metadata>>,
     /// Another task may use it after this one has ended.
     id: u32,
     handle: Handle,
@@ -92,10 +92,14 @@ impl<T> Future for JoinHandle<T> {
         if let Some(task) = self.task.take() {
             task.detach();
         }
-        if let Some(Err(JoinError::Panicked(text))) = &result {
-            self.handle.withdraw_panic(text);
-        }
-        Poll::Ready(result.unwrap_or(Err(JoinError::Cancelled)))
+        Poll::Ready(match result {
+            Some(Ok(value)) => Ok(value),
+            Some(Err(NoResult::Panicked(panic))) => {
+                self.handle.withdraw_panic(&panic);
+                Err(JoinError::Panicked(panic.text))
+            }
+            Some(Err(NoResult::Detached)) | None => Err(JoinError::Cancelled),
+        })
     }
 }
 

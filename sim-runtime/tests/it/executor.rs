@@ -107,6 +107,24 @@ fn a_panic_is_the_verdict_with_node_task_place_and_message() {
 }
 
 #[test]
+fn of_two_alike_panics_the_one_that_nobody_receives_is_the_failure() {
+    let panic_after = |delay| {
+        spawn(async move {
+            sleep(delay).await;
+            panic!("gone")
+        })
+    };
+    let mut world = World::new(1, Options { panic_ends_run: false, ..exact() });
+    let joined = world.run(async move {
+        drop(panic_after(ms(1)));
+        panic_after(ms(5)).await
+    });
+    assert!(matches!(joined, Some(Err(JoinError::Panicked(_)))));
+    let times_ns = Vec::from_iter(world.report().findings.failures.iter().map(|failure| failure.time_ns));
+    assert_eq!(times_ns, [1_000_000]);
+}
+
+#[test]
 fn where_a_panic_does_not_end_the_run_the_join_handle_reports_it() {
     let mut world = World::new(1, Options { panic_ends_run: false, ..exact() });
     let joined = world.run(async { spawn(async { panic!("gone") }).await });

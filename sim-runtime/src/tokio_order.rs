@@ -11,6 +11,7 @@
 //! Not here: how tokio's tasks are held back (crate `sim-tasks`).
 
 use std::cmp::Reverse;
+use std::fmt;
 use std::sync::OnceLock;
 
 use serde::{Deserialize, Serialize};
@@ -117,8 +118,35 @@ fn ask(request: Request) -> Option<u64> {
     query::ask_anywhere(Topic::TokioOrder(request))?.number
 }
 
-/// Turns [`Step::code`] into words, such as "async block at src/pool.rs:12".
-pub static NAME_OF_CODE: OnceLock<fn(u64) -> Option<String>> = OnceLock::new();
+/// Names the future of a [`Step::code`].
+pub static NAME_OF_CODE: OnceLock<fn(u64) -> Option<FutureName>> = OnceLock::new();
+
+/// The future of a task. A `place` is a file and a line, as in `src/pool.rs:12`.
+#[derive(Clone, Debug)]
+pub enum FutureName {
+    /// That of an `async fn`, or a type that implements `Future`.
+    Item {
+        /// As in `pool::refill`.
+        path: String,
+        /// Only full debug information has it.
+        place: Option<String>,
+    },
+    /// An async block at this place.
+    BlockAt(String),
+    /// An async block in the function with this path.
+    BlockIn(String),
+}
+
+impl fmt::Display for FutureName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Item { path, place: Some(place) } => write!(f, "`{path}` at {place}"),
+            Self::Item { path, place: None } => write!(f, "`{path}`"),
+            Self::BlockAt(place) => write!(f, "async block at {place}"),
+            Self::BlockIn(function) => write!(f, "async block in `{function}`"),
+        }
+    }
+}
 
 /// Whether a task has overtaken another in these runs, or tokio has taken a freedom.
 pub fn is_changed_in(coverage: &Coverage) -> bool {

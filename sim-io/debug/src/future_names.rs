@@ -9,6 +9,8 @@
 use std::path::{Path, PathBuf};
 use std::sync::{LazyLock, Mutex, PoisonError};
 
+use sim_runtime::tokio_order::FutureName;
+
 use crate::binary::elf::Elf;
 use crate::binary::units::Units;
 use crate::bytes::u64_at;
@@ -23,7 +25,7 @@ use crate::stack::text::shortened;
 /// | limited | "async block in `pool::start`", "`pool::refill`" |
 ///
 /// A future that wraps no async code has the name of its type. `None` for a `dyn Future`, and without debug information.
-pub fn future_polled_by(address: u64) -> Option<String> {
+pub fn future_polled_by(address: u64) -> Option<FutureName> {
     static EXECUTABLE: LazyLock<Mutex<Option<Executable>>> = LazyLock::new(|| Mutex::new(Executable::own()));
     static WATCHED: Mutex<Option<(PathBuf, Executable)>> = Mutex::new(None);
 
@@ -46,7 +48,7 @@ pub(crate) struct Executable {
     units: Units,
     /// The address at which it is loaded.
     base: u64,
-    futures: Vec<(u64, Option<String>)>,
+    futures: Vec<(u64, Option<FutureName>)>,
 }
 
 impl Executable {
@@ -64,17 +66,17 @@ impl Executable {
         Some(Self { units: Units::new(elf)?, base, futures: Vec::new() })
     }
 
-    pub(crate) fn future(&mut self, address: u64) -> Option<String> {
-        if let Some((_, words)) = self.futures.iter().find(|(known, _)| *known == address) {
-            return words.clone();
+    pub(crate) fn future(&mut self, address: u64) -> Option<FutureName> {
+        if let Some((_, name)) = self.futures.iter().find(|(known, _)| *known == address) {
+            return name.clone();
         }
 
-        let words = self.describe(address.checked_sub(self.base)?);
-        self.futures.push((address, words.clone()));
-        words
+        let name = self.describe(address.checked_sub(self.base)?);
+        self.futures.push((address, name.clone()));
+        name
     }
 
-    fn describe(&mut self, address: u64) -> Option<String> {
+    fn describe(&mut self, address: u64) -> Option<FutureName> {
         let unit = self.units.at(address)?;
         let function = unit.function_name(address)?;
         let future = first_argument(&function)?;
@@ -82,13 +84,13 @@ impl Executable {
         let mut paths = future.split(['<', '>', '(', ')', '[', ']', ',', ';', '&', '=', ' ']);
         let Some(coroutine) = paths.find(|path| is_coroutine(path)) else { return type_name(future) };
 
-        let name = readable(coroutine);
-        let is_function = coroutine.contains("{async_fn_env#");
-        Some(match unit.source_of_first_variant(coroutine) {
-            Some((file, line)) if is_function => format!("`{name}` at {}:{line}", shortened(&file)),
-            Some((file, line)) => format!("async block at {}:{line}", shortened(&file)),
-            None if is_function => format!("`{name}`"),
-            None => format!("async block in `{name}`"),
+        let path = readable(coroutine);
+        let source = unit.source_of_first_variant(coroutine);
+        let place = source.map(|(file, line)| format!("{}:{line}", shortened(&file)));
+        Some(if coroutine.contains("{async_fn_env#") {
+            FutureName::Item { path, place }
+        } else {
+            place.map_or(FutureName::BlockIn(path), FutureName::BlockAt)
         })
     }
 }
@@ -114,14 +116,14 @@ fn is_coroutine(path: &str) -> bool {
 }
 
 /// Of a future that is written by hand.
-fn type_name(future: &str) -> Option<String> {
+fn type_name(future: &str) -> Option<FutureName> {
     match future.split('<').next()? {
         "core::pin::Pin"
         | "alloc::boxed::Box"
         | "tracing::instrument::Instrumented"
         | "tokio::runtime::blocking::task::BlockingTask" => type_name(first_argument(future)?),
         path if path.contains("dyn ") => None,
-        path => Some(format!("`{}`", readable(path))),
+        path => Some(FutureName::Item { path: readable(path), place: None }),
     }
 }
 

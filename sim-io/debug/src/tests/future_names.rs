@@ -29,7 +29,7 @@ fn names(flags: &str) -> Vec<String> {
 
     let auxiliary_vector = fs::read(program.folder.path().join("auxv")).unwrap();
     let mut executable = Executable::new(&program.path, &auxiliary_vector);
-    let mut name = |address| executable.as_mut()?.future(address);
+    let mut name = |address| Some(executable.as_mut()?.future(address)?.to_string());
     addresses.lines().map(|line| name(line.parse().unwrap()).unwrap_or("none".to_owned())).collect()
 }
 

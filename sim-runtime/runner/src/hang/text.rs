@@ -2,7 +2,7 @@
 
 use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
-use sim_runtime::tokio_order::NAME_OF_CODE;
+use sim_runtime::tokio_order::{FutureName, NAME_OF_CODE};
 use sim_runtime::waits::{TaskKind, TokioTask};
 use sim_runtime::words::{counted, grouped, millis};
 
@@ -259,14 +259,11 @@ impl Writer<'_> {
             TaskKind::Tokio(TokioTask::Job { code, .. }) if !task.has_begun() => code,
             _ => return String::new(),
         };
-        let of_code =
-            NAME_OF_CODE.get().and_then(|name| name(code)).map(|name| match name.split_once(" at ") {
-                // Its waits have better lines.
-                Some((function, _)) if function.starts_with('`') && task.places().next().is_some() => {
-                    function.to_owned()
-                }
-                _ => name,
-            });
+        let of_code = NAME_OF_CODE.get().and_then(|name| name(code)).map(|name| match name {
+            // Its waits have better lines.
+            FutureName::Item { path, .. } if task.places().next().is_some() => format!("`{path}`"),
+            name => name.to_string(),
+        });
         let of_stack = || Some(format!("`{}`", task.waits.first()?.site.function()?));
         of_code.or_else(of_stack).map(|name| format!(" ({name})")).unwrap_or_default()
     }

@@ -37,6 +37,11 @@ fn offer(title: &str, keys: &str) -> String {
     format!("\n{}{}", comment(title), comment(keys))
 }
 
+/// The line that names a usable document.
+fn key_of_document(file: &Path) -> String {
+    format!("    openapi: {}\n", yaml_text(&format!("./{}", file.display())))
+}
+
 /// The lines below `x-faultrun`, for the project in `folder`.
 pub(super) fn draft(folder: &Path, server: &ServiceOutline) -> String {
     let url = yaml_text(&format!("http://{}:{}", server.name, server.ports.first().unwrap_or(&80)));
@@ -44,7 +49,7 @@ pub(super) fn draft(folder: &Path, server: &ServiceOutline) -> String {
     let (mut logins, mut pairs) = (LOGINS.to_owned(), PAIR.to_owned());
     match document(folder) {
         Some((file, contents, Ok(api))) => {
-            text += &format!("    openapi: {}\n", yaml_text(&format!("./{}", file.display())));
+            text += &key_of_document(&file);
             logins = openapi::login(&contents).map_or(logins, |login| format!("login: {}", flow(&login)));
             let own = api.candidates.iter().filter_map(|it| pair(it, &api.base)).take(MOST_PAIRS);
             pairs = Some(String::from_iter(own)).filter(|own| !own.is_empty()).unwrap_or(pairs);
@@ -59,12 +64,14 @@ pub(super) fn draft(folder: &Path, server: &ServiceOutline) -> String {
     text + &offer(DATA_TITLE, &format!("data:{pairs}"))
 }
 
-/// The same lines, with the requests that a campaign finds by itself. `draft` is the result of [`draft`].
-pub(super) fn with_learned(draft: &str, learned: &Learned) -> String {
+/// The same lines, with the requests that a campaign finds by itself.
+pub(super) fn with_learned(folder: &Path, learned: &Learned) -> String {
     let list = |items: &[String]| String::from_iter(items.iter().map(|item| format!("\n  - {item}")));
-    let document = draft.lines().filter(|line| line.starts_with("    openapi: "));
 
-    let mut text = format!("  http:\n{}", String::from_iter(document.map(|line| format!("{line}\n"))));
+    let mut text = "  http:\n".to_owned();
+    if let Some((file, _, Ok(_))) = document(folder) {
+        text += &key_of_document(&file);
+    }
     text += &comment(
         "These requests have worked in a run without faults. A campaign finds them by itself.\n\
          To change them, remove the comment signs from all keys below, and edit them.",

@@ -60,8 +60,10 @@ impl<'a> Scaffold<'a> {
     pub(crate) fn http_section(&self, learned: Option<&Learned>) -> String {
         let folder =
             self.outline.file.parent().filter(|it| !it.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        let draft = http::draft(folder, self.server);
-        let keys = learned.map(|learned| http::with_learned(&draft, learned)).unwrap_or(draft);
+        let keys = match learned {
+            Some(learned) => http::with_learned(folder, learned),
+            None => http::draft(folder, self.server),
+        };
 
         format!("{OPENING}{NO_PLACEHOLDERS}{keys}")
     }

@@ -79,7 +79,7 @@ pub(super) fn without_faults(timeline: &CoreTimeline) -> CoreTimeline {
 impl Reductions<'_> {
     /// Timelines that are one step simpler.
     pub(super) fn all(&self, timeline: &CoreTimeline, failure: &Failure) -> Vec<CoreTimeline> {
-        let (plan, config) = (&timeline.plan, &timeline.config);
+        let CoreTimeline { plan, config, .. } = timeline;
         let mut reduced = shorter(timeline, failure);
         reduced.extend(with_configs(timeline, later(timeline, failure)));
         reduced.extend(with_plans(timeline, plan.simpler(self.table)));

@@ -282,7 +282,8 @@ fn take(
     (origin, start): (&Origin, &CoreTimeline),
     quiet: bool,
 ) -> Result<Option<Shortened>, Error> {
-    let (origin, start) = (origin.clone(), start.clone());
+    let origin = origin.clone();
+    let start = start.clone();
     let work = Background::start(move || (shortcut.take)(&simulation, &origin, &start))?;
 
     let mut progress = Progress::endless(quiet);

@@ -35,7 +35,7 @@ impl Reductions<'_> {
         timeline: &CoreTimeline,
         failure: &Failure,
     ) -> Vec<LargeReduction<CoreConfig, Plan>> {
-        let (plan, config) = (&timeline.plan, &timeline.config);
+        let CoreTimeline { plan, config, .. } = timeline;
         let reduction = |mut smaller: CoreTimeline, removed: Removed| {
             keep_working_time(&mut smaller, timeline);
             LargeReduction::new(smaller, removed.parts, removed.gain)

@@ -64,16 +64,7 @@ struct FewerHolds<'a> {
 }
 
 impl Scenario for FewerHolds<'_> {
-    type Config = CoreConfig;
-    type Plan = Plan;
-
-    fn config(&self, seed: u64) -> CoreConfig {
-        self.core.config(seed)
-    }
-
-    fn plan(&self, seed: u64, config: &CoreConfig) -> Plan {
-        self.core.plan(seed, config)
-    }
+    crate::timelines_of_core!();
 
     fn run(&self, timeline: &CoreTimeline, context: &RunContext) -> RunReport {
         let mut holds = None;

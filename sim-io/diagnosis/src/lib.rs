@@ -35,3 +35,20 @@ inventory::submit! {
         shrink_to_causes: causes::shrink_to_causes,
     }
 }
+
+/// The items of a `Scenario` that draws the same timelines as the simulation in its field `core`.
+macro_rules! timelines_of_core {
+    () => {
+        type Config = sim_io::simulation::CoreConfig;
+        type Plan = sim_world::plan::Plan;
+
+        fn config(&self, seed: u64) -> Self::Config {
+            self.core.config(seed)
+        }
+
+        fn plan(&self, seed: u64, config: &Self::Config) -> Self::Plan {
+            self.core.plan(seed, config)
+        }
+    };
+}
+use timelines_of_core;

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use sim_io::simulation::{Core, CoreConfig, CoreTimeline};
+use sim_io::simulation::{Core, CoreTimeline};
 use sim_runner::isolation::isolated;
 use sim_runner::scenario::Scenario;
 use sim_runtime::World;
@@ -12,7 +12,6 @@ use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 use sim_world::circumstances::{Current, Delay, PauseInDependency};
 use sim_world::holds::{HeldLine, Hold, Holds};
-use sim_world::plan::Plan;
 use sim_world::test_results::{TestLog, TestResults};
 use sim_world::thread_log::ThreadLog;
 
@@ -146,16 +145,7 @@ impl Observed<'_> {
 }
 
 impl Scenario for Observed<'_> {
-    type Config = CoreConfig;
-    type Plan = Plan;
-
-    fn config(&self, seed: u64) -> CoreConfig {
-        self.core.config(seed)
-    }
-
-    fn plan(&self, seed: u64, config: &CoreConfig) -> Plan {
-        self.core.plan(seed, config)
-    }
+    crate::timelines_of_core!();
 
     fn run(&self, timeline: &CoreTimeline, context: &RunContext) -> RunReport {
         self.core.run(timeline, context)

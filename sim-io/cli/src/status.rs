@@ -116,6 +116,7 @@ impl Error {
     }
 
     /// The error of a program under test, in the form that [`Program::try_new`](crate::Program::try_new) documents.
+    /// The errors of faultrun's cluster files, images and debugger have that form too.
     pub fn of_program(message: impl AsRef<str>) -> Self {
         // Users' programs return their errors as strings.
         let mut parts = message.as_ref().split(marks::HELP);

@@ -1,6 +1,5 @@
 //! One program as the target of `gdbstub`. It can be read and not written, so the run stays the recorded one.
 
-use std::convert::Infallible;
 use std::os::unix::ffi::OsStrExt;
 
 use gdbstub::common::{Pid, Signal, Tid};
@@ -135,9 +134,9 @@ pub(super) use supports;
 
 impl Target for Debuggee {
     type Arch = X86_64;
-    type Error = Infallible;
+    type Error = !;
 
-    fn base_ops(&mut self) -> BaseOps<'_, X86_64, Infallible> {
+    fn base_ops(&mut self) -> BaseOps<'_, X86_64, !> {
         BaseOps::MultiThread(self)
     }
 
@@ -170,7 +169,7 @@ impl MultiThreadBase for Debuggee {
         if bytes.is_empty() { Ok(()) } else { self.refuse_write() }
     }
 
-    fn list_active_threads(&mut self, found: &mut dyn FnMut(Tid)) -> Result<(), Infallible> {
+    fn list_active_threads(&mut self, found: &mut dyn FnMut(Tid)) -> Result<(), !> {
         self.threads().into_iter().for_each(found);
         Ok(())
     }
@@ -180,20 +179,16 @@ impl MultiThreadBase for Debuggee {
 
 /// The seed decides which thread runs, and which signals it gets.
 impl MultiThreadResume for Debuggee {
-    fn resume(&mut self) -> Result<(), Infallible> {
+    fn resume(&mut self) -> Result<(), !> {
         Ok(())
     }
 
-    fn clear_resume_actions(&mut self) -> Result<(), Infallible> {
+    fn clear_resume_actions(&mut self) -> Result<(), !> {
         self.motion = Motion::Forward { step: None, is_alone: false };
         Ok(())
     }
 
-    fn set_resume_action_continue(
-        &mut self,
-        _thread: Tid,
-        _signal: Option<Signal>,
-    ) -> Result<(), Infallible> {
+    fn set_resume_action_continue(&mut self, _thread: Tid, _signal: Option<Signal>) -> Result<(), !> {
         Ok(())
     }
 
@@ -206,14 +201,14 @@ impl MultiThreadResume for Debuggee {
 }
 
 impl MultiThreadSingleStep for Debuggee {
-    fn set_resume_action_step(&mut self, thread: Tid, _signal: Option<Signal>) -> Result<(), Infallible> {
+    fn set_resume_action_step(&mut self, thread: Tid, _signal: Option<Signal>) -> Result<(), !> {
         self.motion = Motion::Forward { step: Some(number(thread)), is_alone: false };
         Ok(())
     }
 }
 
 impl MultiThreadSchedulerLocking for Debuggee {
-    fn set_resume_action_scheduler_lock(&mut self) -> Result<(), Infallible> {
+    fn set_resume_action_scheduler_lock(&mut self) -> Result<(), !> {
         if let Motion::Forward { is_alone, .. } = &mut self.motion {
             *is_alone = true;
         }
@@ -222,14 +217,14 @@ impl MultiThreadSchedulerLocking for Debuggee {
 }
 
 impl ReverseStep<Tid> for Debuggee {
-    fn reverse_step(&mut self, thread: Tid) -> Result<(), Infallible> {
+    fn reverse_step(&mut self, thread: Tid) -> Result<(), !> {
         self.motion = Motion::ReverseStep(number(thread));
         Ok(())
     }
 }
 
 impl ReverseCont<Tid> for Debuggee {
-    fn reverse_cont(&mut self) -> Result<(), Infallible> {
+    fn reverse_cont(&mut self) -> Result<(), !> {
         self.motion = Motion::ReverseContinue;
         Ok(())
     }
@@ -304,7 +299,7 @@ impl ExecFile for Debuggee {
 }
 
 impl ThreadExtraInfo for Debuggee {
-    fn thread_extra_info(&self, thread: Tid, into: &mut [u8]) -> Result<usize, Infallible> {
+    fn thread_extra_info(&self, thread: Tid, into: &mut [u8]) -> Result<usize, !> {
         let text = self.of_thread(thread, |thread| {
             Some(thread.name() + &thread.call().map(|call| format!(", in {call}")).unwrap_or_default())
         });
@@ -313,7 +308,7 @@ impl ThreadExtraInfo for Debuggee {
 }
 
 impl MonitorCmd for Debuggee {
-    fn handle_monitor_cmd(&mut self, command: &[u8], mut out: ConsoleOutput<'_>) -> Result<(), Infallible> {
+    fn handle_monitor_cmd(&mut self, command: &[u8], mut out: ConsoleOutput<'_>) -> Result<(), !> {
         match command {
             b"time" => outputln!(out, "{}", describe(&self.traveller.stop)),
             _ => outputln!(out, "`monitor time` prints the virtual time and the last record"),

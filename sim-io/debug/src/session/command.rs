@@ -137,5 +137,5 @@ fn read_line() -> Option<String> {
     let reader = sim_guard::unwatched(|| std::thread::spawn(read));
     let bytes = wait_for(&received);
     drop(sim_guard::unwatched(|| reader.join()));
-    Some(String::from_utf8_lossy(&bytes??.ok()?).into_owned())
+    Some(String::from_utf8_lossy_owned(bytes??.ok()?))
 }

@@ -30,7 +30,7 @@ fn the_variable_debugs_the_seed_of_a_test() {
         let mut test = Command::new(std::env::current_exe().unwrap());
         test.args(["tests::variable::subject", "--exact", "--ignored", "--nocapture"]);
         let output = test.env("SIM_SEED", seed).env("SIM_DEBUG", options).output().unwrap();
-        let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        let text = String::from_utf8_lossy_owned([output.stdout, output.stderr].concat());
         assert!(
             !output.status.success() && expected.iter().all(|part| text.contains(part)),
             "{options}: {text}"

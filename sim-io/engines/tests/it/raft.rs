@@ -1,7 +1,6 @@
 //! The files of one server of a Raft cluster, as those of a storage engine.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -52,7 +51,7 @@ async fn drive(session: Session, planted: Planted) -> Result<(), Halt> {
     }
 }
 
-async fn execute(mut session: Session, servers: BTreeMap<ServerId, SocketAddr>) -> Infallible {
+async fn execute(mut session: Session, servers: BTreeMap<ServerId, SocketAddr>) -> ! {
     let client = ClientConfig {
         retry_pause_ms: 1,
         ..ClientConfig::new(SessionId(rng_named("session", 0).below(u64::MAX)), servers)

@@ -52,7 +52,7 @@ pub(super) fn of(failure: &Failure) -> Option<String> {
     let look_up = |table: &[(&str, &str)], key: &str| {
         table.iter().find(|(other, _)| *other == key).map(|(_, title)| (*title).to_owned())
     };
-    let anomaly = shape.strip_suffix(dead_calls::SHAPE).unwrap_or(shape);
+    let anomaly = shape.trim_suffix(dead_calls::SHAPE);
 
     match category {
         Category::Invariant if NAMED_BY_SHAPE.contains(&property.as_str()) => Some(shape.clone()),

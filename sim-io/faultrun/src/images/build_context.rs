@@ -64,7 +64,7 @@ impl BuildContext {
             (sources, first_verbatim) = (vec![Glob::default()], 1);
         }
         let rule = |line: &str| {
-            let glob = Glob::new(line.strip_prefix('!').unwrap_or(line).trim())?;
+            let glob = Glob::new(line.trim_prefix('!').trim())?;
             (!glob.0.as_str().is_empty()).then(|| Rule { glob, is_exception: line.starts_with('!') })
         };
         Self { sources, first_verbatim, rules: lines(rules).filter_map(rule).collect() }

@@ -10,7 +10,6 @@
 //!
 //! Invariant: checks can be more frequent than in Docker, but failures count only as often as Docker would check.
 
-use std::convert::Infallible;
 use std::future::poll_fn;
 use std::pin::pin;
 use std::time::Duration;
@@ -45,7 +44,7 @@ const CALLS_PER_SECOND: u64 = 250;
 const DEAR_CHECK: u64 = 10_000;
 
 /// Accompanies a program that was started at `began`.
-pub(super) async fn monitor(services: &Services, host: &Host, began: Instant) -> Infallible {
+pub(super) async fn monitor(services: &Services, host: &Host, began: Instant) -> ! {
     let monitor = Monitor { services, host, began, check: services.version_of(host).health.as_ref() };
     if monitor.check.is_some() {
         sleep(monitor.pause(Duration::ZERO)).await;
@@ -170,7 +169,7 @@ impl Monitor<'_> {
     }
 
     /// While no check runs, its ports show when the start is over.
-    async fn watch_ports(&self, check: &HealthCheck) -> Infallible {
+    async fn watch_ports(&self, check: &HealthCheck) -> ! {
         while ports::closed(self.services, self.host).is_some() {
             sleep(LONGEST_PAUSE).await;
         }

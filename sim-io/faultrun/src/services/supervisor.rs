@@ -8,7 +8,6 @@
 //!
 //! Not here: restarts after faults, which boot the node again, and time limits (`judge`).
 
-use std::convert::Infallible;
 use std::future::pending;
 use std::time::Duration;
 
@@ -97,7 +96,7 @@ async fn run_program<'a>(services: &'a Services, host: &'a Host) -> Exit<'a> {
 
 /// Runs the commands of `post_start`, and then the health checks. Compose runs the former when it starts a container, and the engine
 /// does not when it restarts one.
-async fn accompany(services: &Services, host: &Host, began: Instant) -> Infallible {
+async fn accompany(services: &Services, host: &Host, began: Instant) -> ! {
     let (service, finished) =
         (services.cluster.service_of(host), services.read_host(host.node, |host| host.finished_hooks));
     for hook in &service.post_start[finished..] {
@@ -112,7 +111,7 @@ async fn accompany(services: &Services, host: &Host, began: Instant) -> Infallib
                 &shape,
                 details.formerly(Category::Crash, property, "post_start"),
             );
-            match pending::<Infallible>().await {}
+            match pending::<!>().await {}
         }
         services.change_host(host.node, |state| state.finished_hooks += 1);
     }

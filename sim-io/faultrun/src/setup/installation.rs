@@ -114,10 +114,7 @@ async fn install(context: &Context) -> (FirstStartTimes, Outline) {
 }
 
 /// Notes for each host when its program has begun, and when it has first been healthy, has last opened a port, or has completed.
-async fn time_starts(
-    services: &Services,
-    starts: &mut BTreeMap<NodeId, Range<Duration>>,
-) -> std::convert::Infallible {
+async fn time_starts(services: &Services, starts: &mut BTreeMap<NodeId, Range<Duration>>) -> ! {
     let mut seen = BTreeMap::new();
     loop {
         for &Host { node, .. } in &services.cluster.hosts {

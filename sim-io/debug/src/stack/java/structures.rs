@@ -32,7 +32,7 @@ pub(super) fn text(address: u64, len: u64, read: ReadWord) -> Option<String> {
     let words = (0..).step_by(8).map_while(|at| read(address.wrapping_add(at)));
     let bytes = words.flat_map(u64::to_le_bytes).take(len.min(MAX_NAME_BYTES) as usize);
     let bytes: Vec<u8> = bytes.take_while(|byte| *byte != 0).collect();
-    (!bytes.is_empty()).then(|| String::from_utf8_lossy(&bytes).into_owned())
+    (!bytes.is_empty()).then(|| String::from_utf8_lossy_owned(bytes))
 }
 
 /// Reads the encoding UNSIGNED5.

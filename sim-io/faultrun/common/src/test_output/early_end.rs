@@ -29,7 +29,7 @@ fn plan_of(line: &&str) -> Option<usize> {
 
 /// Go prints a tab after the `ok` of a package.
 fn is_result(line: &&&str) -> bool {
-    line.strip_prefix("not ").unwrap_or(line).split(' ').next() == Some("ok") && !line.starts_with("ok  \t")
+    line.trim_prefix("not ").split(' ').next() == Some("ok") && !line.starts_with("ok  \t")
 }
 
 fn lacks_planned_tests(lines: &[&str]) -> bool {

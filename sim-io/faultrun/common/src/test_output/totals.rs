@@ -119,7 +119,7 @@ fn tap(output: &Output<'_>, at: usize) -> Option<TestTotals> {
     if tap_plan(line) == Some(0) {
         return Some(NONE);
     }
-    let result = line.strip_prefix("not ").unwrap_or(line);
+    let result = line.trim_prefix("not ");
     result.strip_prefix("ok ").filter(|_| output.has_tap_plan)?.split(' ').next()?.parse::<u64>().ok()?;
 
     let is_skipped = ["# skip", "# todo"].iter().any(|directive| line.to_lowercase().contains(directive));

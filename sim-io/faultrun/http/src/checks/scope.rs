@@ -56,7 +56,7 @@ pub fn awaited_check(context: &Context) -> Option<String> {
 
 /// The name of a `collection` without the usual method.
 pub(crate) fn short_name(collection: &str) -> &str {
-    collection.strip_prefix("POST ").unwrap_or(collection)
+    collection.trim_prefix("POST ")
 }
 
 pub(crate) fn name_of_data(collection: &str) -> String {

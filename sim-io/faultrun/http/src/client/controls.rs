@@ -274,7 +274,7 @@ impl<'a> Reader<'a> {
             Kind::Submit => (Vec::new(), own("")),
             Kind::File => (Vec::new(), Vec::new()),
             Kind::TextArea if !element.is_custom() => {
-                (vec![element.content.strip_prefix('\n').unwrap_or(&element.content).to_owned()], Vec::new())
+                (vec![element.content.trim_prefix('\n').to_owned()], Vec::new())
             }
             _ => (own(""), Vec::new()),
         }

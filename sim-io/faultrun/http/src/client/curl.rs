@@ -22,7 +22,7 @@ pub(crate) fn command(request: &Request) -> String {
         command += &format!(" -X {}", method.name());
     }
 
-    let path = wire::escaped(path.strip_prefix('/').unwrap_or(path));
+    let path = wire::escaped(path.trim_prefix('/'));
     command += &format!(" {}", quoted(&format!("http://{authority}/{path}")));
     if path.contains(['[', ']']) {
         command += " --globoff";

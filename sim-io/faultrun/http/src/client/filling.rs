@@ -55,7 +55,7 @@ impl Filling {
     pub(crate) fn request(&self, page: &str, form: &Form) -> Option<Request> {
         let action =
             form.buttons().nth(self.button).and_then(|it| it.action.as_ref()).unwrap_or(&form.action);
-        let (_, path) = resolve(page, action.strip_prefix("https:").unwrap_or(action))?;
+        let (_, path) = resolve(page, action.trim_prefix("https:"))?;
 
         let body = Body::Form { fields: self.fields(form), is_multipart: form.is_multipart };
         let request = Request::new(form.scripted_method.unwrap_or(Method::Post), &path, body);

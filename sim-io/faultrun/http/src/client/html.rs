@@ -92,7 +92,7 @@ pub(crate) fn resolve<'a>(from: &str, link: &'a str) -> Option<(Option<&'a str>,
     let link = link.trim().split('#').next().unwrap_or_default();
     if let Some(rest) = link.strip_prefix("http://").or(link.strip_prefix("//")) {
         let (authority, path) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
-        return Some((Some(authority), format!("/{}", path.strip_prefix('/').unwrap_or(path))));
+        return Some((Some(authority), format!("/{}", path.trim_prefix('/'))));
     }
     let (path, query) = link.split_at(link.find('?').unwrap_or(link.len()));
     let here = without_query(from);

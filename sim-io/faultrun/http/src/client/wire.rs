@@ -71,7 +71,7 @@ pub(crate) async fn exchange(address: SocketAddr, request: &Request) -> Result<A
         _ => Vec::new(),
     };
     let body = decoded(&head, body)?;
-    Ok(Answer::new(&request.path, head, String::from_utf8_lossy(&body).into_owned()))
+    Ok(Answer::new(&request.path, head, String::from_utf8_lossy_owned(body)))
 }
 
 /// Some servers compress although they are asked not to.

@@ -141,7 +141,7 @@ fn collect(json: &Value, field: Option<&str>, complaints: &mut Complaints) {
         Value::String(message) => {
             if let Some(name) = field.or_else(|| named_in(message)) {
                 // The name must not count as a word of the message.
-                let message = message.strip_prefix(name).unwrap_or(message);
+                let message = message.trim_prefix(name);
                 complaints.entry(name.to_owned()).or_default().extend([message, "\n"]);
             }
         }

@@ -54,7 +54,7 @@ pub(super) fn may_stop_server(kind: &str) -> bool {
 
 /// The path of `link` at this server, which may expect a proxy with TLS in front of it.
 pub(super) fn local(session: &Session<'_>, page: &Answer, link: &str) -> Option<String> {
-    session.local(page, link.strip_prefix("https:").unwrap_or(link))
+    session.local(page, link.trim_prefix("https:"))
 }
 
 impl Offer {

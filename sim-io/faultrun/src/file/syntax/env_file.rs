@@ -101,7 +101,7 @@ const ASSIGNMENT: &str = "write NAME=value";
 
 fn raw_statement(text: &str) -> Statement<'_> {
     let (line, rest) = split_line(text);
-    let line = line.strip_suffix('\r').unwrap_or(line);
+    let line = line.trim_suffix('\r');
     let (name, value) = line
         .split_once('=')
         .map_or((line, Written::Nothing), |(name, value)| (name, Written::Literal(value.into())));

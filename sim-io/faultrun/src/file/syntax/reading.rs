@@ -91,7 +91,7 @@ impl Reading {
 
     /// For a file whose reader has limits of its own.
     pub(crate) fn large_text(&self, file: &Path, named_at: &dyn Display, max_bytes: usize) -> Result<String> {
-        Ok(String::from_utf8_lossy(&self.read(file, Some(named_at), max_bytes)?).into_owned())
+        Ok(String::from_utf8_lossy_owned(self.read(file, Some(named_at), max_bytes)?))
     }
 
     fn read(&self, file: &Path, named_at: Option<&dyn Display>, max_bytes: usize) -> Result<Vec<u8>> {

@@ -21,7 +21,7 @@ fn has_underscores_between_digits(text: &str) -> bool {
 }
 
 fn integer(text: &str) -> Option<String> {
-    let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text).to_lowercase();
+    let unsigned = text.trim_prefix(['+', '-']).to_lowercase();
     let prefixes = [("0x", 16), ("0o", 8), ("0b", 2), ("0", 8), ("", 10)];
     let (digits, radix) =
         prefixes.into_iter().find_map(|(prefix, radix)| Some((unsigned.strip_prefix(prefix)?, radix)))?;

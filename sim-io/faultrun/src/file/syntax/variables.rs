@@ -95,7 +95,7 @@ impl Variables {
                 ((name, rest), modifier) = (split_name(after), "");
                 if name.is_empty() {
                     expanded.push('$');
-                    rest = after.strip_prefix('$').unwrap_or(after);
+                    rest = after.trim_prefix('$');
                     continue;
                 }
             }

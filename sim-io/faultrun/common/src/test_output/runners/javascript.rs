@@ -20,7 +20,7 @@ static UNINDENTED: Landmark = Landmark::Any(|line| !line.starts_with("    "));
 
 /// With colours, the first word has a space on either side.
 fn without_padding(line: &str) -> &str {
-    line.strip_prefix(' ').unwrap_or(line)
+    line.trim_prefix(' ')
 }
 
 /// `  ● pool › gets`, below `FAIL pool.test.js`.

@@ -34,7 +34,7 @@ pub(super) fn passed(line: &str) -> Option<(&str, bool)> {
 
 /// The number and the name of a test with any result.
 pub(super) fn numbered_name(line: &str) -> Option<(u64, &str)> {
-    let rest = line.strip_prefix("not ").unwrap_or(line).strip_prefix("ok ")?;
+    let rest = line.trim_prefix("not ").strip_prefix("ok ")?;
     let (name, _) = test(rest).filter(|(name, _)| !name.is_empty())?;
     Some((rest.split(' ').next()?.parse().ok()?, name))
 }

@@ -127,7 +127,7 @@ impl Session {
         }
 
         let output = pipes.output.take();
-        let errors = String::from_utf8_lossy(&pipes.errors.take()).into_owned();
+        let errors = String::from_utf8_lossy_owned(pipes.errors.take());
         // Clients also print warnings there, and the statement that has failed.
         let is_error =
             |line: &&str| line.split([' ', ':']).take(4).any(|it| it.eq_ignore_ascii_case("error"));

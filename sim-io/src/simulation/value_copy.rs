@@ -31,8 +31,8 @@ const MOST_WEAK_REFERENCES: usize = 16;
 const LARGEST_TABLE_ENTRY: usize = 256;
 /// A larger block that is no collection is not read.
 const LARGEST_UNKNOWN_BYTES: usize = 1 << 20;
-/// Of one block, so that an old address of a large buffer does not use up the budget.
-const MOST_FOLLOWED_BYTES: usize = 64 << 10;
+/// One block gets at most this part of the budget, so that an old address of a large buffer does not use it up.
+const BLOCKS_PER_BUDGET: usize = 8;
 
 /// The memory of the process with this id.
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -198,14 +198,18 @@ pub struct PossibleCounts {
     pub addresses: Vec<usize>,
     /// Whether the search has left out some memory.
     pub is_partial: bool,
+    /// Whether it has, and would also with a larger budget.
+    pub is_at_limit: bool,
 }
 
 /// Looks for the `Rc`s and `Arc`s in the value at `range`. It also finds some that are no part of it.
 pub fn possible_counts(memory: Memory, range: Range<usize>, search: Search<'_>) -> PossibleCounts {
-    let mut finder = Finder { follows_all: true, ..Finder::new(memory, search) };
+    let most_bytes = search.budget / BLOCKS_PER_BUDGET;
+    let mut finder = Finder { most_followed_bytes: Some(most_bytes), ..Finder::new(memory, search) };
     let blocks = finder.blocks_of(range);
 
-    let has_large_block = blocks.iter().any(|block| block.bytes.len() == MOST_FOLLOWED_BYTES);
+    let has_large_block = blocks.iter().any(|block| block.bytes.len() == most_bytes);
+    let is_at_limit = !knows_allocator() && blocks.len() > 1;
     PossibleCounts {
         addresses: blocks
             .iter()
@@ -213,7 +217,8 @@ pub fn possible_counts(memory: Memory, range: Range<usize>, search: Search<'_>) 
             .filter(|block| block.has_counts())
             .map(|block| block.address)
             .collect(),
-        is_partial: finder.search.budget == 0 || has_large_block || !knows_allocator(),
+        is_partial: finder.search.budget == 0 || has_large_block || is_at_limit,
+        is_at_limit,
     }
 }
 
@@ -222,14 +227,14 @@ struct Finder<'a> {
     /// With the budget that is left.
     search: Search<'a>,
     seen: OrderedSet<usize>,
-    /// Whether it also follows the addresses that may be old, as those in a `Box` or a `BTreeMap` have no form.
-    follows_all: bool,
+    /// Of one block. With it, the search also follows the addresses that may be old, as those in a `Box` or a `BTreeMap` have no form.
+    most_followed_bytes: Option<usize>,
 }
 
 impl<'a> Finder<'a> {
     fn new(memory: Memory, search: Search<'a>) -> Self {
         let seen = OrderedSet::from_iter(search.foreign.iter().map(|it| it.wrapping_sub(COUNTS_BYTES)));
-        Self { memory, search, seen, follows_all: false }
+        Self { memory, search, seen, most_followed_bytes: None }
     }
 
     /// The nearest come first.
@@ -265,7 +270,7 @@ impl<'a> Finder<'a> {
             }
             let before = index.checked_sub(1);
             let around = [before.map_or(0, word), word(index + 1)];
-            if self.follows_all {
+            if self.most_followed_bytes.is_some() {
                 self.seen.insert(address);
                 found.extend(self.block_at(address, around));
                 continue;
@@ -303,10 +308,9 @@ impl<'a> Finder<'a> {
             self.hash_table(address, after)?
         };
 
-        if self.follows_all {
-            range.end = range.end.min(range.start + MOST_FOLLOWED_BYTES);
-        }
-        if range.len() > LARGEST_UNKNOWN_BYTES && form == Form::Unknown {
+        if let Some(most_bytes) = self.most_followed_bytes {
+            range.end = range.end.min(range.start + most_bytes);
+        } else if range.len() > LARGEST_UNKNOWN_BYTES && form == Form::Unknown {
             return None;
         }
         self.spend(range.len() + BYTES_PER_CALL)?;

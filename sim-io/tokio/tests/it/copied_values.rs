@@ -96,6 +96,37 @@ fn an_arc_in_a_tree_of_any_size_is_a_part_of_the_value() {
 }
 
 #[sim_tokio::test]
+fn an_arc_beyond_the_search_of_both_sides_is_no_pass() {
+    /// The `Arc` is the last of the addresses.
+    type Padded = (Vec<Box<u64>>, Vec<Vec<Arc<AtomicU32>>>);
+    let padded = |len, count: &Arc<AtomicU32>| -> Padded {
+        (Vec::from_iter((0..len).map(Box::new)), vec![vec![count.clone()]])
+    };
+
+    for (len, relation) in [(1_000, "has only a copy of"), (40_000, "may have a copy of")] {
+        let simulation = Simulation::new("large").workloads(1, move |me: Node| {
+            let count = Arc::default();
+            me.shared::<OnceCell<Padded>>().get_or_init(|| padded(len, &count));
+            let own = padded(len, &count);
+            process(move || _ = (own.0.len(), own.1[0][0].fetch_add(1, SeqCst)))
+        });
+        assert_refused(&simulation, &[relation, "`on_tokio_task`"]);
+    }
+}
+
+#[sim_tokio::test(seeds = 2)]
+fn a_large_value_that_only_the_test_uses_passes() -> Simulation {
+    Simulation::new("log").workloads(1, |me: Node| {
+        me.shared::<RefCell<Vec<Arc<u64>>>>().borrow_mut().extend((0..40_000).map(Arc::new));
+        on_tokio(sleep_briefly())
+    })
+}
+
+async fn sleep_briefly() {
+    sleep(MS).await;
+}
+
+#[sim_tokio::test]
 fn an_old_address_in_a_value_is_no_part_of_it() {
     struct Guard;
     impl Drop for Guard {

@@ -20,6 +20,8 @@ pub struct StartedProgram {
     pub status: Option<u8>,
     /// The last bytes of its standard output and error, wherever those have led. Empty for the first program.
     pub printed: Vec<u8>,
+    /// The same for the text that it has written to files through other descriptors.
+    pub written: Vec<u8>,
 }
 
 /// The programs of a command, in the order of their starts.

@@ -2,7 +2,8 @@
 //! another command has failed too, or the script has left out its later commands.
 //!
 //! A *runner* is a program that has printed a failed test itself. Its own children may fail. Each program above a runner is a
-//! *script*. So is a program that only repeats what a descendant has printed, as a build tool does. Two rules apply to a script:
+//! *script*. So is a program that only repeats what a descendant has printed or written to a file, as a build tool
+//! does. Two rules apply to a script:
 //!
 //! 1. Each other command of it that has failed is a failure of the run, unless the script expects that.
 //! 2. It may have left out commands, unless it is certain that it had none left. That a script starts a further program proves nothing,
@@ -236,7 +237,8 @@ impl Search<'_> {
             let is_for_one_test = other.words.first() == program.words.first()
                 && other.words.iter().any(|word| names.contains(word));
             let is_printer = COPIERS.contains(&tool(other)) || PRINTERS.contains(&tool(other));
-            !is_for_one_test && !is_printer && has_printed_failure(other, &names)
+            let has_reported = || has_printed_failure(other, &names) || has_written_failure(other, &names);
+            !is_for_one_test && !is_printer && has_reported()
         };
         self.descendants(index).into_iter().any(|other| is_source(&self.programs[other]))
     }
@@ -346,6 +348,32 @@ fn has_printed_failure(program: &StartedProgram, names: &BTreeSet<String>) -> bo
     let lines = Vec::from_iter(String::from_utf8_lossy(&program.printed).lines().filter_map(plain_line));
     let lines = Vec::from_iter(lines.iter().map(String::as_str));
     failed_tests(&lines).iter().any(|test| names.contains(&test.name))
+}
+
+/// The same for a report of any format, such as XML or JSON. It has the last part of such a name, and either has a word for a failure, or
+/// its writer has failed. A child of the test may write the like, which then costs a pass but hides nothing.
+fn has_written_failure(program: &StartedProgram, names: &BTreeSet<String>) -> bool {
+    const FAILURE_WORDS: [&str; 3] = ["fail", "error", "not ok"];
+
+    let has_name = |text: &str, name: &String| {
+        let last = name.rsplit([':', '.', '/', '>']).map(str::trim).find(|it| !it.is_empty()).unwrap_or(name);
+        let is_of_word = |letter: char| letter.is_alphanumeric() || letter == '_';
+        let is_whole =
+            |at: usize| !text[..at].ends_with(is_of_word) && !text[at + last.len()..].starts_with(is_of_word);
+        text.match_indices(last).any(|(at, _)| is_whole(at))
+    };
+    let is_report = |bytes: &[u8]| {
+        let text = String::from_utf8_lossy(bytes);
+        let has_failure_word = || {
+            let lower = text.to_lowercase();
+            FAILURE_WORDS.iter().any(|word| lower.contains(word))
+        };
+        names.iter().any(|name| has_name(&text, name)) && (program.status != Some(0) || has_failure_word())
+    };
+
+    // The standard output may be the file. That of a server which a test has stopped is none.
+    let has_exited = program.status.is_some_and(|status| status < 128);
+    has_exited && (is_report(&program.written) || is_report(&program.printed))
 }
 
 fn is_maven(program: &StartedProgram) -> bool {

@@ -22,6 +22,7 @@ impl Process {
             parent,
             status: None,
             printed: Vec::new(),
+            written: Vec::new(),
         });
         self.note_running();
     }
@@ -34,18 +35,28 @@ impl Process {
     }
 
     /// The process has written to a standard stream. It uses up the `transfer`.
-    pub(crate) fn note_printed(&self, mut transfer: Transfer) {
+    pub(crate) fn note_printed(&self, transfer: Transfer) {
+        self.note_output(transfer, |program, bytes| keep_last(&mut program.printed, bytes));
+    }
+
+    /// The same for a file, which may be a report of tests.
+    pub(crate) fn note_written(&self, transfer: Transfer) {
+        self.note_output(transfer, |program, bytes| {
+            if !bytes.contains(&0) {
+                keep_last(&mut program.written, bytes);
+            }
+        });
+    }
+
+    fn note_output(&self, mut transfer: Transfer, keep: impl FnOnce(&mut StartedProgram, &[u8])) {
         let Some(tree) = &self.launch.program_tree else { return };
         let Some(index) = self.program_index.get().filter(|index| *index > 0) else { return };
-        let printed = &mut tree.programs.borrow_mut()[index].printed;
 
         let len = transfer.done();
         transfer.rewind();
         transfer.advance(len.saturating_sub(KEPT_BYTES));
-        printed.extend(transfer.peek(len.min(KEPT_BYTES)).unwrap_or_default());
-        if printed.len() > 2 * KEPT_BYTES {
-            printed.drain(..printed.len() - KEPT_BYTES);
-        }
+        let bytes = transfer.peek(len.min(KEPT_BYTES)).unwrap_or_default();
+        keep(&mut tree.programs.borrow_mut()[index], &bytes);
     }
 
     /// The process has ended. Its status is that of all programs that it has started by `execve`.
@@ -58,5 +69,12 @@ impl Process {
             programs[index].status = self.shell_status();
             next = programs[index].parent;
         }
+    }
+}
+
+fn keep_last(kept: &mut Vec<u8>, bytes: &[u8]) {
+    kept.extend(bytes);
+    if kept.len() > 2 * KEPT_BYTES {
+        kept.drain(..kept.len() - KEPT_BYTES);
     }
 }

@@ -119,6 +119,8 @@ async fn write_to(ctx: &Context, Fd(number): Fd, file: &OpenFile, mut transfer: 
     let result = write_from(ctx, file, &mut transfer).await;
     if matches!(number, libc::STDOUT_FILENO | libc::STDERR_FILENO) {
         ctx.process.note_printed(transfer);
+    } else if file.object.is_seekable() {
+        ctx.process.note_written(transfer);
     }
     result
 }

@@ -396,6 +396,22 @@ sys.exit(1)";
     run_script(&project.with("runner.py", runner), "exec python3 runner.py").expect(0, &["known: broken"]);
 }
 
+#[needs(python3)]
+#[test]
+fn a_program_that_prints_the_report_file_of_its_child_is_a_script() {
+    let child = "import json
+json.dump({'steady': 'passed', 'broken': 'failed'}, open('report.json', 'w'))";
+    let driver = "import json, subprocess, sys
+subprocess.run([sys.executable, 'child.py'])
+print('1..2')
+for number, (name, result) in enumerate(json.load(open('report.json')).items(), 1):
+    print('ok' if result == 'passed' else 'not ok', number, '-', name)
+    if result != 'passed': sys.exit(1)
+subprocess.run('./lint', check=True)";
+    let project = with_commands().with("child.py", child).with("driver.py", driver);
+    run_script(&project, "exec python3 driver.py").expect(3, &["may have left out commands"]);
+}
+
 /// Maven needs plugins from the internet, so a program of C stands for it.
 #[test]
 fn maven_must_have_skipped_no_module_and_no_phase() {

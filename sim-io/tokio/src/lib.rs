@@ -140,7 +140,7 @@ pub fn keep_task_order() {
 /// Lets the test change the real file or folder `path` and everything below it, or connect to a Unix socket there.
 ///
 /// That holds for the code of the test itself, with its scripts, invariants, threads and programs. It never holds for a node or its closure.
-/// Without [`#[sim_tokio::test]`](macro@test), nothing is denied, so the call does nothing.
+/// Without [`#[sim_tokio::test]`](macro@test), only a thread that was started within a run needs it.
 ///
 /// ```no_run
 /// sim_tokio::allow_path("reports");

@@ -37,6 +37,7 @@ static OUTSIDE_RUNS: Starts = Starts::new();
 
 thread_local! {
     static IS_UNLISTED: Cell<bool> = const { Cell::new(false) };
+    pub(crate) static PARENT: Cell<Option<Parent>> = const { Cell::new(None) };
 }
 
 impl Starts {
@@ -61,6 +62,18 @@ pub fn unlisted<R>(start: impl FnOnce() -> R) -> R {
     IS_UNLISTED.set(true);
     let result = start();
     IS_UNLISTED.set(false);
+    result
+}
+
+/// Calls its argument on another thread, and returns when that has.
+pub type Parent = fn(&mut dyn FnMut());
+
+/// The same as [`unlisted`], but the thread of `parent` makes the call of `pthread_create`. The new thread inherits the seccomp filter of
+/// that one. What std passes on, such as the capture of a test's output, still comes from the caller.
+pub fn unlisted_from<R>(parent: Option<Parent>, start: impl FnOnce() -> R) -> R {
+    PARENT.set(parent);
+    let result = unlisted(start);
+    PARENT.set(None);
     result
 }
 

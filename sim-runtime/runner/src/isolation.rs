@@ -20,7 +20,6 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
-use sim_runtime::ambient::real_threads::unlisted;
 use sim_runtime::monitor::RunMonitor;
 use sim_runtime::observer::RunContext;
 use sim_runtime::words::printable;
@@ -28,7 +27,7 @@ use sim_runtime::words::printable;
 use crate::fork_gate::{self, Running};
 pub use crate::fork_gate::{awaiting_other_runs, exclusively, outside};
 use crate::overrun::{self, Limit};
-use crate::{interruption, variables};
+use crate::{confined, interruption, variables};
 
 /// The stack of a thread that runs a simulation.
 pub(crate) const STACK_BYTES: usize = 8 << 20;
@@ -128,11 +127,12 @@ fn run_on_new_thread(
                 Running::begin_on_this_thread(progress.clone());
                 IS_REPEAT.set(is_repeat);
                 IS_OF_RUN.set(true);
+                confined::enter();
                 run(RunContext::default().with_progress(progress.clone()))
             };
             let builder = thread::Builder::new().name("simulation".to_owned()).stack_size(STACK_BYTES);
             let thread =
-                unlisted(|| builder.spawn_scoped(scope, work)).expect("the system can start a thread");
+                confined::start(|| builder.spawn_scoped(scope, work)).expect("the system can start a thread");
             drop(starting);
             watch(end);
             thread.join().unwrap_or_else(|payload| resume_unwind(payload))

@@ -19,6 +19,7 @@
 //! | [`isolation`] | a new thread for each run |
 //! | `fork_gate` | no run is under way while the process forks |
 //! | [`alone`] | tests in processes of their own |
+//! | `confined` | lets the threads of runs inherit a seccomp filter |
 //! | `unconfined` | the thread of a confined test that starts processes |
 //! | `nested` | tests that run under `faultrun test` |
 //! | `workers` | threads that make runs, and their watchdog |
@@ -55,6 +56,7 @@ pub mod overrun;
 pub mod isolation;
 mod fork_gate;
 pub mod alone;
+pub mod confined;
 pub mod unconfined;
 pub mod nested;
 mod workers;

@@ -16,7 +16,7 @@
 //! | `SIM_STRACE=n1,n3` | print the system calls of these node processes, or of `all` |
 //! | `SIM_DEBUG="--host n1 --gdb"` | with `SIM_SEED`: a shell, stacks, a core file or gdb, with the options of `faultrun debug` |
 //! | `SIM_TOKIO=process` | run the body of each `async fn` with `#[sim_tokio::test]` in a process, with `task` in a task node, or with `native` as under `#[tokio::test]` |
-//! | `SIM_UNCONFINED=1` | let a test with `#[sim_tokio::test]` change real files and reach real servers outside its nodes |
+//! | `SIM_UNCONFINED=1` | let a test with `sim-tokio` change real files and reach real servers outside its nodes |
 //! | `SIM_HUNG_AFTER=60` | the seconds of real time after which a task that never yields is reported (20) |
 //! | `SIM_WORK_LIMIT=100000` | the units of work after which the body of a tokio test is undecided (20,000) |
 

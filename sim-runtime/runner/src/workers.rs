@@ -16,10 +16,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use sim_runtime::ambient::real_threads::unlisted;
 use sim_runtime::monitor::RunMonitor;
 use sim_runtime::words::panic_message;
 
+use crate::confined;
 use crate::fork_gate::{self, Running};
 use crate::isolation::STACK_BYTES;
 use crate::overrun::{Cutoff, Limit};
@@ -137,6 +137,7 @@ impl<T: Send + 'static> Workers<T> {
         let starting = Running::begin_at_once();
         let work = move || {
             drop(starting);
+            confined::enter();
             while let Some(number) = shared.take(place, &progress) {
                 let result = catch_unwind(AssertUnwindSafe(|| (shared.work.run)(number, &progress)));
                 if !shared.done(place, &progress) {
@@ -157,7 +158,7 @@ impl<T: Send + 'static> Workers<T> {
             let _ = tell.send(None);
             Running::begin_on_this_thread(progress);
         };
-        unlisted(|| builder.spawn(work)).expect("the system can start a thread");
+        confined::start(|| builder.spawn(work)).expect("the system can start a thread");
     }
 }
 

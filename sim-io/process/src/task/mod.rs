@@ -83,6 +83,10 @@ pub async fn run(
     main: Box<dyn FnOnce()>,
 ) {
     refuse_in_task("starts another task node");
+    if let Some(obstacle) = crate::native::confinement::runs::obstacle() {
+        end_run_undecided(UNFIT_MACHINE, obstacle);
+        return pending().await;
+    }
     LazyLock::force(&watcher::REPLACED);
     // Only the body of a test is alone in its process, so that all later ids are those of its tasks.
     crate::tokio_tasks::memory::offer_task_node(test.as_ref().and(next_task_id));

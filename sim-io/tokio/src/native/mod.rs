@@ -122,6 +122,10 @@ static BEFORE_MAIN: extern "C" fn() = {
 };
 
 inventory::submit! {
+    sim_runner::confined::Confinement(confinement::parent_of_runs)
+}
+
+inventory::submit! {
     ForkHooks { before_fork, after_fork }
 }
 

@@ -153,6 +153,23 @@ fn a_test_reaches_the_real_machine_if_it_asks_for_that() {
 }
 
 #[test]
+fn without_the_attribute_the_nodes_are_confined_and_the_test_is_free() {
+    for test in [
+        "argument_in_a_plain_test",
+        "argument_with_the_attribute_of_sim_io",
+        "thread_of_a_closure_in_a_plain_test",
+    ] {
+        assert_denied(test, &[], &["outside/keep\n", &line_of("removes")]);
+    }
+    assert!(run_with("argument_in_a_plain_test", &[("SIM_UNCONFINED", "1")], true).has_changed_files);
+
+    let outcome = run("own_code_of_a_plain_test", true);
+    assert!(outcome.has_changed_files && outcome.has_reached_server, "{}", outcome.text);
+    // The harness has captured it.
+    assert_has(&outcome.text, &["stdout ----\nfrom the script"]);
+}
+
+#[test]
 fn the_closure_of_a_node_is_denied_with_its_line_and_the_remedy() {
     let parts = [
         "`unlink",
@@ -266,6 +283,7 @@ fn a_test_is_confined_without_landlock_and_refused_without_seccomp() {
         for test in ["argument_of_a_task_node", "denial_as_the_expected_panic", "calls_sim_io"] {
             assert_has(&run(test, false).assert_no_effect().text, &["set `SIM_UNCONFINED=1`"]);
         }
+        assert_has(&run("in_a_plain_test", false).assert_no_effect().text, &["set `SIM_UNCONFINED=1`"]);
         run_with("calls_sim_io", &[("SIM_UNCONFINED", "1")], true).assert_no_effect();
     };
     thread::spawn(on_old_kernel).join().unwrap();
@@ -290,16 +308,27 @@ fn remove_call(number: libc::c_long) {
 
 #[test]
 fn a_guard_that_removes_a_path_of_its_node_has_no_effect() {
-    for test in
-        ["returns_temporary_files", "sent_to_a_script", "kept_beside_the_simulation", "in_a_plain_test"]
-    {
+    for test in [
+        "returns_temporary_files",
+        "sent_to_a_script",
+        "kept_beside_the_simulation",
+        "in_a_plain_test",
+        "kept_by_a_plain_test",
+    ] {
         run(test, true).assert_no_effect();
     }
 }
 
 #[test]
 fn any_other_change_by_a_guard_is_denied() {
-    for test in ["returned", "shared", "dropped_by_a_script", "captured", "saves_in_the_build_folder"] {
+    for test in [
+        "returned",
+        "shared",
+        "dropped_by_a_script",
+        "captured",
+        "saves_in_the_build_folder",
+        "saves_in_a_plain_test",
+    ] {
         assert_denied(test, &[], &["`drop` at "]);
     }
     assert_denied("removes_a_path_of_a_node", &[], &["would remove "]);

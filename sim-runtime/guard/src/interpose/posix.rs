@@ -40,6 +40,12 @@ pub unsafe extern "C" fn pthread_create(
     let real = unsafe {
         REAL.get::<unsafe extern "C" fn(*mut pthread_t, *const pthread_attr_t, Start, *mut c_void) -> c_int>()
     };
+    if let Some(parent) = crate::real_threads::PARENT.take() {
+        let mut result = 0;
+        // SAFETY: the caller keeps the contract of the C function, and waits for its result.
+        parent(&mut || result = unsafe { real(thread, attributes, start, argument) });
+        return result;
+    }
     if !has_thread_hook() {
         // SAFETY: the caller keeps the contract of the C function.
         let result = unsafe { real(thread, attributes, start, argument) };

@@ -44,13 +44,15 @@ pub(super) enum Access {
 
 /// The real paths and servers that a test may reach. The paths have no links.
 pub(super) struct Places {
+    /// Without the attribute, the code of the test may reach everything. The temporary folder is then that of the machine.
+    is_test_free: bool,
     temporary_folder: PathBuf,
     build_folders: Vec<PathBuf>,
     named_paths: Vec<PathBuf>,
     named_servers: Vec<SocketAddr>,
 }
 
-/// `None` until the test begins.
+/// `None` until the test or the first run begins, or a place is named.
 static PLACES: Mutex<Option<Places>> = Mutex::new(None);
 
 pub(super) fn places() -> MutexGuard<'static, Option<Places>> {
@@ -61,15 +63,17 @@ pub(super) fn enforce(own: Places) {
     *places() = Some(own);
 }
 
-/// Does nothing in a process that is not confined.
+/// Until [`enforce`], the places are those of a test without the attribute.
 pub(super) fn change(change: impl FnOnce(&mut Places)) {
-    places().as_mut().map(change);
+    let of_free_test = || Places { is_test_free: true, ..Places::new(&std::env::temp_dir(), &[]) };
+    change(places().get_or_insert_with(of_free_test));
 }
 
 impl Places {
     pub(super) fn new(temporary_folder: &Path, build_folders: &[PathBuf]) -> Self {
         Self {
-            temporary_folder: resolve_own(temporary_folder).expect("it is absolute"),
+            is_test_free: false,
+            temporary_folder: resolve_own(temporary_folder).unwrap_or_else(|| temporary_folder.to_owned()),
             build_folders: Vec::from_iter(build_folders.iter().filter_map(|folder| resolve_own(folder))),
             named_paths: Vec::new(),
             named_servers: Vec::new(),
@@ -90,6 +94,11 @@ impl Places {
     }
 
     pub(super) fn access_to(&self, target: &Target) -> Access {
+        let access = self.usual_access_to(target);
+        if self.is_test_free { access.min(Access::Test) } else { access }
+    }
+
+    fn usual_access_to(&self, target: &Target) -> Access {
         let is_named = |address| self.named_servers.contains(address);
         match target {
             Target::File(path, Change::Contents) if is_within(&path.named, &STANDARD_STREAMS) => {
@@ -140,7 +149,8 @@ impl Places {
     }
 
     fn access_to_folder_of(&self, path: &Path) -> Access {
-        if path.starts_with(&self.temporary_folder) || is_within(path, &self.named_paths) {
+        let is_own = !self.is_test_free && path.starts_with(&self.temporary_folder);
+        if is_own || is_within(path, &self.named_paths) {
             Access::AllButNodes
         } else if is_within(path, &self.build_folders) {
             Access::Test

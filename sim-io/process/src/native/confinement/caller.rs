@@ -21,11 +21,12 @@ use std::{fs, process};
 use serde::{Deserialize, Serialize};
 use sim_guard::unwatched;
 use sim_guard::watch::is_exempt;
-use sim_runner::{callers, isolation};
+use sim_runner::{callers, confined, isolation};
 use sim_runtime::external::without_watchdog;
 use sim_runtime::{Handle, NodeId};
 
 use super::access::Access;
+use super::runs;
 use crate::native::fiber::is_fiber;
 use crate::native::signal_mask;
 
@@ -86,6 +87,7 @@ impl Role {
                 Self::Node { node: world.owner().node, seed: world.seed() }
             }
             _ if IS_OF_TEST.get() || isolation::is_thread_of_run() => Self::Test,
+            _ if confined::is_for_runs() && runs::are_confined_alone() => Self::Test,
             _ => Self::of_real_thread(std::thread::current().name().unwrap_or_default()),
         }
     }

@@ -1,4 +1,4 @@
-//! Keeps the process of a test from changing the real machine. For the attribute of `sim-tokio`.
+//! Keeps the process of a test from changing the real machine. For executables with `sim-tokio`.
 //!
 //! ```text
 //!   any thread or program of the test ──system call──► seccomp filter ──► supervisor ──► Linux runs it, or the test ends
@@ -14,11 +14,13 @@
 //! | `programs` | the programs that the test has started |
 //! | `supervisor` | decides each call |
 //! | `report` | the text of a denial |
+//! | `runs` | confines only the runs, for code without the attribute |
 //!
 //! Landlock could refuse the same changes. But it tells nobody of a refusal, so a test that ignores the error would pass. It also cannot
 //! tell a node from a script on the same thread, or allow a further path later.
 //!
-//! Invariants: a denied call ends the test; no code of the user runs on a thread without the filter, except in a node process.
+//! Invariants: a denied call ends the test; under the attribute, no code of the user runs on a thread without the filter, except in a node
+//! process.
 //! Not here: the calls of nodes, which the simulation answers; and defence against hostile code, which could change a path after its check.
 #![allow(unsafe_code, reason = "these are the kernel's own interfaces")]
 
@@ -30,6 +32,7 @@ mod caller;
 mod programs;
 mod supervisor;
 mod report;
+pub(crate) mod runs;
 
 use std::io;
 use std::net::ToSocketAddrs;
@@ -44,6 +47,7 @@ use self::access::Places;
 pub(super) use self::calls::UNCHECKED_MODE;
 pub use self::node_paths::answer_guard;
 pub use self::programs::start_program;
+pub use self::runs::parent_of_runs;
 use super::fiber::is_fiber;
 use super::seccomp::{self, Listener};
 
@@ -90,7 +94,7 @@ fn explain(error: io::Error) -> String {
 }
 
 extern "C" fn at_exit() {
-    if is_confined() {
+    if is_confined() && !runs::are_confined_alone() {
         // The supervisor takes calls in their order. So a test cannot pass while the call of a program or a thread is being denied.
         supervisor::is_present();
         programs::kill_all();

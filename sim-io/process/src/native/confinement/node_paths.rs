@@ -8,13 +8,14 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use sim_guard::unwatched;
 use sim_ordered::OrderedSet;
+use sim_runner::confined;
 use sim_runtime::export::is_exporting;
 use sim_runtime::rng::hash_name;
 
 use super::caller::Stack;
 use super::calls::{self, Change, Target};
-use super::is_confined;
 use super::paths::RealPath;
+use super::{is_confined, runs};
 use crate::native::fiber::is_fiber;
 use crate::native::memory::Memory;
 use crate::native::seccomp::SystemCall;
@@ -55,14 +56,15 @@ pub(super) fn contains(path: &RealPath, change: Change, temporary_folder: &Path)
     })
 }
 
-/// A plain `#[test]` can have task nodes too, but no filter, since it shares its process. There, this answers a function of libc in place
-/// of Linux if a destructor calls it for a path of a node. An error is its negated number.
+/// The own thread of a plain `#[test]` has no filter, and can drop a value of a node after the run. There, this answers a function of libc
+/// in place of Linux if a destructor calls it for a path of a node. An error is its negated number.
 pub fn answer_guard(number: c_long, arguments: [u64; 6]) -> Option<i64> {
     // In this order, since a fork can find the lock held.
-    if !calls::changes_named_file(number, arguments) || is_exporting() || is_fiber() || is_confined() {
+    if !calls::changes_named_file(number, arguments) || is_exporting() || is_fiber() {
         return None;
     }
-    if paths().is_empty() {
+    let has_filter = if runs::are_confined_alone() { confined::is_for_runs() } else { is_confined() };
+    if has_filter || paths().is_empty() {
         return None;
     }
 

@@ -4,6 +4,7 @@ use sim_runtime::words::{escaped, printable};
 
 use super::caller::{Caller, Role};
 use super::calls::{Change, Target};
+use super::runs;
 use crate::native::seccomp::SystemCall;
 
 const DENIED: &str = "not a pass: a call to the real machine is denied";
@@ -20,6 +21,10 @@ pub(super) fn of_denial(call: &SystemCall, target: &Target, caller: &Caller) -> 
 
     if matches!(caller.role, Role::Node { .. }) {
         lines.push(format!("  help: {INTO_THE_FUTURE}"));
+        if runs::are_confined_alone() {
+            lines
+                .push("  help: if a task of `sim-io` is meant to do this, set `SIM_UNCONFINED=1`".to_owned());
+        }
     } else {
         if caller.stack.as_ref().is_some_and(|stack| stack.has_destructor) {
             lines.push(
@@ -29,7 +34,7 @@ pub(super) fn of_denial(call: &SystemCall, target: &Target, caller: &Caller) -> 
         if matches!(caller.role, Role::Thread(_)) {
             lines.push(
                 "  help: if this thread works for a node, start it within the future of that node. Once a run has begun, a real \
- thread can write only to the temporary folder and to named paths".to_owned(),
+ thread can write only to named paths, and to the temporary folder of `#[sim_tokio::test]`".to_owned(),
             );
         }
         lines.push(format!("  help: {}", permission(target)));
@@ -72,6 +77,12 @@ fn name_of(role: &Role) -> String {
 fn permission(target: &Target) -> String {
     const IF_MEANT: &str = "if the test is meant to do this, first call";
     match target {
+        Target::File(path, _) if runs::are_confined_alone() => {
+            format!(
+                "{IF_MEANT} `sim_tokio::allow_path({:?})`, or name a folder above that path",
+                path.resolved
+            )
+        }
         Target::File(path, _) => format!(
             "{IF_MEANT} `sim_tokio::allow_path({:?})`, or name a folder above that path. `std::env::temp_dir()` needs no name",
             path.resolved

@@ -273,6 +273,41 @@ fn argument_of_a_task_node() -> Simulation {
     with_fresh_store()
 }
 
+#[test]
+#[ignore = "its caller runs it"]
+fn argument_in_a_plain_test() {
+    with_fresh_store().run_seed(1);
+}
+
+#[sim_io::test(seeds = 2)]
+#[ignore = "its caller runs it"]
+fn argument_with_the_attribute_of_sim_io() -> Simulation {
+    with_fresh_store()
+}
+
+#[test]
+#[ignore = "its caller runs it"]
+fn thread_of_a_closure_in_a_plain_test() {
+    let node = |_| {
+        thread::spawn(remove_keep).join().unwrap();
+        on_tokio_task(async {})
+    };
+    Simulation::new("thread").workloads(1, node).run_seed(1);
+}
+
+#[test]
+#[ignore = "its caller runs it"]
+fn own_code_of_a_plain_test() {
+    let simulation = Simulation::new("free").workloads(1, |_| on_tokio_task(async {})).script(|_| async {
+        println!("from the script");
+        remove_keep();
+        assert!(Command::new("rm").arg("keep").status().unwrap().success());
+    });
+    assert_eq!(simulation.run_seed(1).findings.first(), None);
+
+    thread::spawn(connect).join().unwrap();
+}
+
 #[sim_tokio::test(seeds = 2)]
 #[ignore = "its caller runs it"]
 fn argument_of_a_process() -> Simulation {
@@ -735,8 +770,30 @@ fn saves_in_the_build_folder() -> Simulation {
 
 #[test]
 #[ignore = "its caller runs it"]
+fn saves_in_a_plain_test() {
+    let node = || on_tokio_task(async { Journal::create() });
+    Simulation::new("guard").workloads(1, move |_| async move { drop(node().await) }).run_seed(1);
+}
+
+#[test]
+#[ignore = "its caller runs it"]
+fn kept_by_a_plain_test() {
+    let guards = Arc::new(Mutex::new(Vec::new()));
+    let of_node = guards.clone();
+    let simulation = Simulation::new("guard").workloads(1, move |_| {
+        let guards = of_node.clone();
+        on_tokio_task(async move {
+            guards.lock().unwrap().push((LockFile::create(), Journal::create(), Workspace::create()))
+        })
+    });
+    simulation.run_seed(1);
+    drop(guards.lock().unwrap().pop().unwrap());
+}
+
+#[test]
+#[ignore = "its caller runs it"]
 fn in_a_plain_test() {
-    let node = || on_tokio_task(async { (LockFile::create(), Journal::create(), Workspace::create()) });
+    let node = || on_tokio_task(async { LockFile::create() });
     let report =
         Simulation::new("guard").workloads(1, move |_| async move { drop(node().await) }).run_seed(1);
     assert_eq!(report.findings.first(), None);

@@ -1,6 +1,6 @@
 //! Rust code in the manual's pages on protocols is part of a test file, and the failure that they show is the one that occurs.
 //!
-//! Not here: the README and the tutorial for tokio (`tests/services/tests/guide.rs`).
+//! Not here: the README (`tests/tests/manual`), and the tutorial for tokio (`tests/services/tests/guide.rs`).
 
 const UNIQUE_IDS: &str = include_str!("../unique_ids.rs");
 const OWN_PROTOCOL: &str = include_str!("../own_protocol.rs");

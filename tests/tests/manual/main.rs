@@ -1,11 +1,13 @@
-//! The programs of the manual's pages on async Rust and on scripted faults. This crate has debug information, so explanations
-//! name lines.
+//! The programs of the README, and of the manual's pages on async Rust and on scripted faults. This crate has debug information, so
+//! explanations name lines.
 
 mod async_rust;
 mod connections;
+mod election;
 mod figure_8;
 mod names;
 
+const README: &str = include_str!("../../../README.md");
 const ASYNC_RUST: &str = include_str!("../../../sim-io/docs/guides/async_rust.md");
 const SCRIPTED_FAULTS: &str = include_str!("../../../sim-io/docs/guides/scripted_faults.md");
 
@@ -20,7 +22,12 @@ fn blocks<'a>(page: &'a str, language: &str) -> Vec<&'a str> {
 #[test]
 fn the_code_of_the_pages_is_tested() {
     let of_async_rust = concat!(include_str!("async_rust.rs"), include_str!("connections.rs"));
-    for (page, source) in [(ASYNC_RUST, of_async_rust), (SCRIPTED_FAULTS, include_str!("figure_8.rs"))] {
+    let pages = [
+        (README, include_str!("election.rs")),
+        (ASYNC_RUST, of_async_rust),
+        (SCRIPTED_FAULTS, include_str!("figure_8.rs")),
+    ];
+    for (page, source) in pages {
         // The pages leave out the attribute with which these tests pass in spite of their bugs.
         let source =
             Vec::from_iter(source.lines().filter(|line| !line.starts_with("#[should_panic"))).join("\n");

@@ -7,7 +7,6 @@ use crate::manual::{assert_prints, blocks, edit};
 use crate::project::{Ended, Project};
 
 const TUTORIAL: &str = include_str!("../../../../../docs/start/tokio.md");
-const README: &str = include_str!("../../../../../../README.md");
 const BROKEN: &str = include_str!("broken.rs.txt");
 const HANGS: &str = include_str!("hangs.rs.txt");
 
@@ -515,14 +514,13 @@ fn slow_the_tutorial_leads_from_the_command_to_a_checked_fix() {
     let mut project = project("price", source);
 
     let mut ran: Vec<Ended> = Vec::new();
-    let of_readme = blocks(README).filter(|(_, block)| block.starts_with("$ faultrun test"));
-    for (language, block) in of_readme.chain(blocks(part)) {
+    for (language, block) in blocks(part) {
         match language {
             "diff" => project = edit(project, block),
             "console" => {
                 let (line, shown) = block.strip_prefix("$ ").unwrap().split_once('\n').unwrap();
                 let line = match line.split_once(".faultrun/") {
-                    Some((command, _)) => format!("{command}{} --nearby", timeline(&ran[1])),
+                    Some((command, _)) => format!("{command}{} --nearby", timeline(&ran[0])),
                     None => line.to_owned(),
                 };
                 ran.push(shell(&project, &line));
@@ -531,7 +529,7 @@ fn slow_the_tutorial_leads_from_the_command_to_a_checked_fix() {
             _ => {}
         }
     }
-    assert_eq!(ran.len(), 3);
+    assert_eq!(ran.len(), 2);
     ran.pop().unwrap().expect(0, &[]);
 }
 

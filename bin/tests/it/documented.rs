@@ -1,11 +1,11 @@
-//! Commands in the documentation are accepted by the command line, and the README shows what its command prints.
+//! Commands in the documentation are accepted by the command line, and the guide to the Raft shows what its command prints.
 
 use crate::common::{bin, stderr};
 
-const README: &str = include_str!("../../../README.md");
+const RAFT_GUIDE: &str = include_str!("../../../sim-io/docs/guides/raft.md");
 
 const DOCUMENTS: [(&str, &str); 11] = [
-    ("README.md", README),
+    ("README.md", include_str!("../../../README.md")),
     ("bin/README.md", include_str!("../../README.md")),
     (
         "sim-io/docs/guides/reading_a_failure.md",
@@ -13,7 +13,7 @@ const DOCUMENTS: [(&str, &str); 11] = [
     ),
     ("sim-io/docs/design/run.md", include_str!("../../../sim-io/docs/design/run.md")),
     ("sim-io/docs/guides/sweep.md", include_str!("../../../sim-io/docs/guides/sweep.md")),
-    ("sim-io/docs/guides/raft.md", include_str!("../../../sim-io/docs/guides/raft.md")),
+    ("sim-io/docs/guides/raft.md", RAFT_GUIDE),
     ("sim-io/docs/guides/paxos.md", include_str!("../../../sim-io/docs/guides/paxos.md")),
     ("sim-io/docs/guides/hotstuff.md", include_str!("../../../sim-io/docs/guides/hotstuff.md")),
     ("results/defects.md", include_str!("../../../results/defects.md")),
@@ -57,15 +57,15 @@ fn documented_commands_are_accepted() {
 
 #[cfg(feature = "mutants")]
 #[test]
-fn the_readme_shows_the_output_of_its_command() {
+fn the_raft_guide_shows_the_output_of_its_command() {
     use crate::common::{command, folder, stdout};
 
-    let (_, block) = README.split_once("```console\n$ cargo run -p bin -- ").expect("an example");
+    let (_, block) = RAFT_GUIDE.split_once("```console\n$ cargo run -p bin -- ").expect("an example");
     let (block, _) = block.split_once("\n```").expect("the block ends");
     let (arguments, shown) = block.split_once('\n').expect("an output");
 
     let arguments: Vec<&str> = arguments.split(' ').collect();
-    let output = command(&arguments).current_dir(folder("readme")).output().expect("it starts");
+    let output = command(&arguments).current_dir(folder("raft_guide")).output().expect("it starts");
     assert_eq!(output.status.code(), Some(1), "{}", stderr(&output));
 
     // `..` stands for any text. All other text is printed to the letter, and in this order.

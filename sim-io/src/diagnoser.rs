@@ -23,6 +23,7 @@ use crate::story::TimelineEntries;
 pub use crate::story::description::without_middle;
 pub use crate::story::diagnosis::{Case, without_ids};
 pub use crate::story::files::FileChange;
+use crate::story::frames::Frame;
 pub use crate::story::gist::{Decoded, Gist, GistPart, PartKind, SEPARATOR, Transaction};
 pub use crate::story::side_by_side::{Row, SideBySide};
 pub use crate::story::traffic::Message;
@@ -42,6 +43,10 @@ pub struct Diagnoser {
     pub new_thread_check: fn() -> Arc<dyn ThreadCheck>,
     /// Returns the decoders of the requests and of the answers, if it knows the protocol of a connection.
     pub decode_session: DecodeSession,
+    /// Returns the messages of one direction of a connection, if it knows their protocol.
+    pub split_stream: fn(&[u8]) -> Option<Vec<Frame>>,
+    /// Returns such a message in words.
+    pub describe_message: fn(&[u8]) -> Option<String>,
     /// Finds two requests whose overlap explains the failure.
     pub find_overlap: fn(&Case<'_>) -> Option<SideBySide>,
     /// Shrinks the holds of a timeline whose faults have been shrunk.

@@ -6,7 +6,7 @@
 //! | module | contents |
 //! |---|---|
 //! | [`pools`] | threads that task nodes share: through a static or a shared value, or as real ones |
-//! | `databases` | the sessions of PostgreSQL and MySQL, in words |
+//! | `databases` | the sessions of PostgreSQL, MySQL and Redis, in words |
 //! | `overlap` | two HTTP requests at once, with the statements of each |
 //! | `fewer_holds` | shrinks the holds of threads |
 //! | `race` | held threads, and what the others did meanwhile |
@@ -29,6 +29,8 @@ inventory::submit! {
     Diagnoser {
         new_thread_check: || Arc::new(pools::Pools::default()),
         decode_session: databases::decode_session,
+        split_stream: databases::resp::values,
+        describe_message: databases::resp::describe,
         find_overlap: overlap::find_overlap,
         shrink_holds: fewer_holds::shrink_holds,
         explain_race: race::explain_race,

@@ -49,9 +49,9 @@ const MOST_TRIED: usize = 4;
 const ABOUT_RECOVERY: [&str; 2] = ["settling", "liveness"];
 
 impl<P: Parameters> Simulation<P> {
-    /// What its messages say in words, for stories: datagrams, and the messages of streams. Text, HTTP/1, RESP and frames that begin with
+    /// What its messages say in words, for stories: datagrams, and the messages of streams. Text, HTTP/1 and frames that begin with
     /// their length are recognised in a stream without help; a message is given without that length. With `sim-tokio` or `sim-process`,
-    /// so are the protocols of PostgreSQL and MySQL.
+    /// so are the protocols of PostgreSQL, MySQL and Redis.
     #[must_use]
     pub fn reading(mut self, message: Reads) -> Self {
         self.core.reads = Some(message);

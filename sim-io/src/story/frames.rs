@@ -1,7 +1,7 @@
 //! Frames: the messages in a byte stream of a program that does not say where they begin.
 //!
 //! ```text
-//!   one direction of a connection ──► HTTP/1, RESP, lines of text, length-prefixed frames, or none ──► [`Frame`]s
+//!   one direction of a connection ──► HTTP/1, a protocol of the `Diagnoser`, lines of text, length-prefixed frames, or none ──► [`Frame`]s
 //! ```
 //!
 //! Invariants: frames do not overlap and are in the order of the stream; a format is accepted for a whole stream or not at
@@ -11,7 +11,7 @@ use std::ops::Range;
 
 use sim_runtime::words::counted;
 
-use super::resp;
+use crate::diagnoser::Diagnoser;
 
 /// A message in a stream, as places of bytes from 0.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -31,7 +31,8 @@ impl Frame {
 
 /// The messages of a stream, or `None` where no format fits.
 pub(crate) fn detect(stream: &[u8]) -> Option<Vec<Frame>> {
-    http(stream).or_else(|| resp::values(stream)).or_else(|| lines(stream)).or_else(|| {
+    let of_diagnoser = || (Diagnoser::linked()?.split_stream)(stream);
+    http(stream).or_else(of_diagnoser).or_else(|| lines(stream)).or_else(|| {
         let prefixes = [(8, true), (8, false), (4, true), (4, false), (2, true), (2, false)];
         prefixes.into_iter().find_map(|(width, is_big_endian)| prefixed(stream, width, is_big_endian))
     })
@@ -100,7 +101,8 @@ fn prefixed(stream: &[u8], width: usize, is_big_endian: bool) -> Option<Vec<Fram
 const METHODS: [&[u8]; 9] =
     [b"GET ", b"PUT ", b"POST ", b"HEAD ", b"PATCH ", b"TRACE ", b"DELETE ", b"OPTIONS ", b"CONNECT "];
 
-pub(super) fn find(bytes: &[u8], what: &[u8]) -> Option<usize> {
+/// The place at which `what` first occurs in `bytes`.
+pub fn find(bytes: &[u8], what: &[u8]) -> Option<usize> {
     bytes.windows(what.len()).position(|window| window == what)
 }
 
@@ -147,7 +149,7 @@ pub fn describe(bytes: &[u8]) -> String {
     if let Some(head) = find(bytes, b"\r\n\r\n").filter(|_| begins_http(bytes)) {
         return describe_http(&String::from_utf8_lossy(&bytes[..head]), &bytes[head + 4..]);
     }
-    let value = resp::describe(bytes);
+    let value = Diagnoser::linked().and_then(|diagnoser| (diagnoser.describe_message)(bytes));
     let Some(text) = value.as_deref().or_else(|| as_text(bytes)) else {
         let texts = texts_in(bytes);
         if !texts.is_empty() {

@@ -11,7 +11,7 @@
 // | `description` | what a record says in words; what a program adds to that (`Program`) |
 // | `labels` | the labels and tracks that stories interpret |
 // | `cited` | sentences that cite records and moments, in full and in brief |
-// | `frames` | messages in byte streams: HTTP/1, lines of text, length-prefixed frames; `resp`: those of Redis; `gist`: those of databases in brief |
+// | `frames` | messages in byte streams: HTTP/1, lines of text, length-prefixed frames; `gist`: those of databases in brief |
 // | `plain` | the words for a program that says nothing of itself |
 // | `output`, `operations` | the words for printed lines, and for operations of clients |
 // | `devices`, `files`, `connections` | the words for what runtime, network, disks and nemesis record |
@@ -46,7 +46,6 @@ mod labels;
 mod cited;
 #[doc(hidden)]
 pub mod frames;
-mod resp;
 pub(crate) mod gist;
 mod plain;
 #[doc(hidden)]

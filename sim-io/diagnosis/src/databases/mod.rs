@@ -5,10 +5,12 @@
 //! | `postgres` | the protocol of PostgreSQL, and the messages that both protocols are read into |
 //! | `mysql` | the protocol of MySQL and MariaDB |
 //! | `sql` | their statements, shortened |
+//! | `resp` | the protocol of Redis |
 
 mod postgres;
 mod mysql;
 pub(crate) mod sql;
+pub(crate) mod resp;
 
 use sim_io::diagnoser::StreamDecoder;
 

@@ -2,10 +2,10 @@
 //!
 //! Not here: values that only version 3 of the protocol has. A stream with one of these is read as lines of text.
 
-use super::frames::{Frame, describe as describe_bytes, find, split};
+use sim_io::story::frames::{Frame, describe as describe_bytes, find, split};
 
 /// The values in a stream, or `None` if it is another protocol. The last value may be incomplete.
-pub(super) fn values(stream: &[u8]) -> Option<Vec<Frame>> {
+pub(crate) fn values(stream: &[u8]) -> Option<Vec<Frame>> {
     let values = split(stream, length);
     let end = values.last()?.whole.end;
     // Lines of another protocol may begin with a sign, too.
@@ -15,7 +15,7 @@ pub(super) fn values(stream: &[u8]) -> Option<Vec<Frame>> {
 }
 
 /// A whole value in words, or `None` if `bytes` are something else.
-pub(super) fn describe(bytes: &[u8]) -> Option<String> {
+pub(crate) fn describe(bytes: &[u8]) -> Option<String> {
     (length(bytes)? == bytes.len()).then(|| in_words(bytes))
 }
 

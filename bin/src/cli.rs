@@ -18,7 +18,7 @@ use sim_io::byzantine::{Behaviour, Traitors};
 
 use crate::mutants::{self, example};
 use crate::protocols::{Example, ExampleFlags, HotStuff, Paxos, Premises};
-use crate::raft::{Parameters, Raft, format_1};
+use crate::raft::{Parameters, Raft, stored};
 
 /// Flags of Raft.
 #[derive(Args, Clone, Debug)]
@@ -144,7 +144,7 @@ fn named(name: &'static str, help: &'static str) -> Selector {
 }
 
 fn raft() -> Subject {
-    let program = Program::new(RaftFlags::simulation).with_migration(format_1::migrate);
+    let program = Program::new(RaftFlags::simulation).with_migration(stored::migrate);
     Subject::new("Raft", named("raft", "Raft, with sessions and a key-value store"), Box::new(program))
         .command(mutants::of_raft())
 }

@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use oracles::internal::Recorder;
-use raft_sim::raft::format_1::migrate;
+use raft_sim::raft::stored::migrate;
 use raft_sim::raft::{Raft, check};
 use serde_json::{Value, json};
 use sim_cli::internal::files::TimelineFile;

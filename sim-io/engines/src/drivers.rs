@@ -177,10 +177,10 @@ impl KnownEngine {
             return Ok(driver);
         }
         // Another process may compile it at the same time.
-        let folder = driver.with_extension(std::process::id().to_string());
-        let compiled = self.compile(version, &folder);
-        let moved = compiled.and_then(|driver_there| fs::rename(driver_there, &driver));
-        let _ = fs::remove_dir_all(&folder);
+        let moved = tempfile::tempdir().and_then(|temporary| {
+            let compiled = self.compile(version, &temporary.path().join("build"))?;
+            fs::rename(compiled, &driver)
+        });
         match moved {
             Ok(()) => Ok(driver),
             Err(error) => Err(DriverError(format!("cannot compile the driver of {}: {error}", self.name))),
@@ -190,8 +190,6 @@ impl KnownEngine {
     /// Compiles the driver in `folder`, and returns where it is.
     #[expect(clippy::disallowed_methods, reason = "compilers read real files")]
     fn compile(&self, version: &str, folder: &Path) -> io::Result<PathBuf> {
-        // A killed process with the same id may have left it.
-        _ = fs::remove_dir_all(folder);
         let trusted = TrustedFolder::create(folder)?;
         let folder = trusted.path();
 

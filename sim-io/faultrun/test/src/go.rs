@@ -98,8 +98,12 @@ impl GoBuild {
             return Ok(());
         }
 
+        // A folder, since `cp` keeps the mode of a file that exists.
+        let temporary = tempfile::tempdir_in(program.with_file_name(""))
+            .map_err(|error| format!("cannot write {}: {error}", program.display()))?;
+        let unfinished = temporary.path().join("program");
+
         // `go test -c` would link another program, with symbols.
-        let unfinished = program.with_extension(std::process::id().to_string());
         let mut command = Tool::on_path("go");
         command.args(["test", "-count=1", "-vet=off", "-exec", r#"sh -c 'cp "$0" "$FAULTRUN_PROGRAM"'"#]);
         command.args(&self.0).env("FAULTRUN_PROGRAM", &unfinished);

@@ -227,9 +227,9 @@ impl Recording {
             });
             fs::create_dir_all(&build)?;
             // A replay may be running an earlier copy.
-            let unfinished = build.join(std::process::id().to_string());
+            let unfinished = tempfile::NamedTempFile::new_in(&build)?.into_temp_path();
             fs::copy(real, &unfinished)?;
-            fs::rename(unfinished, build.join(name))?;
+            unfinished.persist(build.join(name))?;
             go::note_as_current(&build.join(name));
         }
         Ok(())

@@ -26,22 +26,19 @@ pub(super) fn note(
     mut take: impl FnMut(Step, &Path) -> io::Result<()>,
 ) -> Result<(), String> {
     let saved = create_saved(folder).map_err(|error| unwritable(&error))?;
-    let starts = saved.join(format!("starts-{}", std::process::id()));
-    fs::create_dir_all(&starts).map_err(|error| unwritable(&error))?;
+    let starts = tempfile::tempdir_in(saved).map_err(|error| unwritable(&error))?;
 
-    let result = run(command.env(STARTS, &starts).env(NOTE, SCRIPT), folder).and_then(|_| {
-        let mut all = Vec::new();
-        for noted in fs::read_dir(&starts).map_err(|error| unwritable(&error))?.flatten() {
-            all.push((read(&noted.path()).map_err(|error| unwritable(&error))?, noted.path()));
-        }
+    run(command.env(STARTS, starts.path()).env(NOTE, SCRIPT), folder)?;
 
-        all.sort_by_key(|(step, _)| {
-            (step.folder.clone(), Path::new(&step.words[0]).file_name().map(ToOwned::to_owned))
-        });
-        all.into_iter().try_for_each(|(step, noted)| take(step, &noted)).map_err(|error| unwritable(&error))
+    let mut all = Vec::new();
+    for noted in fs::read_dir(starts.path()).map_err(|error| unwritable(&error))?.flatten() {
+        all.push((read(&noted.path()).map_err(|error| unwritable(&error))?, noted.path()));
+    }
+
+    all.sort_by_key(|(step, _)| {
+        (step.folder.clone(), Path::new(&step.words[0]).file_name().map(ToOwned::to_owned))
     });
-    _ = fs::remove_dir_all(starts);
-    result
+    all.into_iter().try_for_each(|(step, noted)| take(step, &noted)).map_err(|error| unwritable(&error))
 }
 
 fn read(noted: &Path) -> io::Result<Step> {

@@ -14,14 +14,14 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use linearizability::models::kv::{Input, Kv, Output, Value};
-use linearizability::{History, OpId, Options, Verdict, Violation, check};
+use linearizability::models::kv::{Input, Output, Value};
+use linearizability::{History, OpId, Options, Verdict, check};
 use raft_async::types as raft;
 use raft_async::types::{Key, Op, OpReply, Sequence, SessionId};
 use sim_ordered::OrderedMap;
 use sim_runtime::{Handle, trace};
 
-use crate::operation_names;
+use crate::operation_names::NamedKv;
 use crate::records::{Acknowledged, Invoked, Unknown};
 
 /// A history of the key-value store, by key.
@@ -124,13 +124,8 @@ impl Recorder {
 
     /// Checks the history, key by key.
     pub fn judge(&self, options: &Options) -> Verdict<u64> {
-        check(&Kv, &self.0.borrow().history, options)
-    }
-
-    /// The explanation of a violation, with the names that stories have for operations and values.
-    pub(crate) fn explain(&self, violation: &Violation<u64>) -> String {
-        let explanation = operation_names::renamed(&violation.explanation, &self.0.borrow().calls);
-        format!("key k{}: {explanation}", violation.key)
+        let log = self.0.borrow();
+        check(&NamedKv(&log.calls), &log.history, options)
     }
 }
 
@@ -244,6 +239,19 @@ mod tests {
                 }
             }
         }
+    }
+
+    #[test]
+    fn an_explanation_has_the_names_of_operations_and_values() {
+        let mut store = FakeStore::new();
+        store.call(Op::Append { key: KEY, item: 4 << 32 | 1 });
+        let stale = store.begin(Op::Get { key: KEY });
+        store.recorder.answered(stale, &OpReply::Value(None));
+
+        let verdict = store.verdict();
+        let explanation = &verdict.violation().expect("the read is stale").explanation;
+        assert!(explanation.starts_with(&format!("1#1 append k{KEY} v4.1, begun")), "{explanation}");
+        assert!(explanation.contains("1#1 was done before 1#2 began"), "{explanation}");
     }
 
     #[test]

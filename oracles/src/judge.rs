@@ -270,7 +270,7 @@ impl Checkers {
         match clients.judge(&self.options) {
             Verdict::Linearizable(_) => self.judged.add(Topic::Linearizability, self.acknowledged),
             Verdict::Violation(violation) => {
-                let evidence = || clients.explain(&violation);
+                let evidence = || format!("key k{}: {}", violation.key, violation.explanation);
                 let shape = "no order of the operations explains the answers";
                 report.failure(Category::Linearizability, Property::Linearizability, shape, evidence);
             }

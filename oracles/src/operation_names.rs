@@ -7,6 +7,9 @@
 //! | client 3 in bits 32 and up, its life in bits 20 to 31, the number of its session below | `c3`; its second session `c3s2`; in its second life `c3l2s1` |
 //! | any other | the number |
 
+use linearizability::models::kv::{Input, Kv, Output};
+use linearizability::spec::{Call, Footprint, Phrase, Shape, Whole};
+use linearizability::{OpId, Spec};
 use raft_async::types::{Op, SessionId};
 
 /// The sessions of probes lie above those of the clients.
@@ -78,63 +81,56 @@ pub fn op(op: &Op) -> String {
     }
 }
 
-/// An explanation of crate `linearizability` with these names. That has `put#7(5)` for the operation at place 7 of `calls`.
-pub(crate) fn renamed(explanation: &str, calls: &[((u64, u64), Op)]) -> String {
-    let mut parts = explanation.split('#');
-    let mut text = with_values(parts.next().unwrap_or_default());
-    for part in parts {
-        let (place, rest) = split_number(part);
-        let Some((id, asked)) = place.and_then(|place| calls.get(place as usize)) else {
-            text += &format!("#{part}");
-            continue;
-        };
-        let rest = rest.strip_prefix('(').and_then(|it| it.split_once(')')).map_or(rest, |(_, rest)| rest);
+/// The specification [`Kv`], whose explanations have these names. It has session, sequence number and content of each operation.
+pub(crate) struct NamedKv<'a>(pub(crate) &'a [((u64, u64), Op)]);
 
-        text.truncate(text.trim_end_matches(|c: char| c.is_ascii_lowercase()).len());
-        text += &call(*id);
-        if rest.starts_with(", begun") {
-            text += &format!(" {}", op(asked));
-        }
-        text += &with_values(rest);
+impl Spec for NamedKv<'_> {
+    type Input = Input;
+    type Output = Output;
+    type State = <Kv as Spec>::State;
+    type Machine<'h>
+        = <Kv as Spec>::Machine<'h>
+    where
+        Self: 'h;
+
+    fn initial(&self) -> Self::State {
+        Kv.initial()
     }
-    text
-}
 
-/// No time or count reaches the size of a value with a name.
-fn with_values(mut text: &str) -> String {
-    let mut result = String::new();
-    while let Some(start) = text.find(|c: char| c.is_ascii_digit()) {
-        let (number, rest) = split_number(&text[start..]);
-        match number.filter(|number| number >> 32 > 0) {
-            Some(number) => result += &format!("{}{}", &text[..start], value(number)),
-            None => result += &text[..text.len() - rest.len()],
-        }
-        text = rest;
+    fn step(&self, state: &Self::State, input: &Input, output: Option<&Output>) -> Option<Self::State> {
+        Kv.step(state, input, output)
     }
-    result + text
-}
 
-fn split_number(text: &str) -> (Option<u64>, &str) {
-    let rest = text.trim_start_matches(|c: char| c.is_ascii_digit());
-    (text[..text.len() - rest.len()].parse().ok(), rest)
-}
+    fn footprint<'a>(&self, input: &'a Input, output: Option<&'a Output>) -> Footprint<'a> {
+        Kv.footprint(input, output)
+    }
 
-#[cfg(test)]
-mod tests {
-    use raft_async::types::Key;
+    fn compile<'h>(&'h self, calls: Vec<Call<'h, Input, Output>>) -> Self::Machine<'h> {
+        Kv.compile(calls)
+    }
 
-    use super::*;
+    fn shape<'a>(&self, input: &'a Input, output: Option<&'a Output>) -> Shape<'a> {
+        Kv.shape(input, output)
+    }
 
-    #[test]
-    fn an_explanation_gets_the_names_of_stories() {
-        let put = Op::Put { key: Key(1), value: 4 << 32 | 1 };
-        let calls = [((4 << 32 | 1, 1), put), ((1 << 32 | 1, 3), Op::Get { key: Key(1) })];
-        let explanation = "put#0(17179869185), begun at 10.05 ms, was done. \
-            get#1, begun at 30 ms after put#0 was done, saw [17179869185, 2].";
-        assert_eq!(
-            renamed(explanation, &calls),
-            "c4#1 put k1=v4.1, begun at 10.05 ms, was done. \
-             c1#3 get k1, begun at 30 ms after c4#1 was done, saw [v4.1, 2]."
-        );
+    fn first_value(&self) -> Whole<'static> {
+        Kv.first_value()
+    }
+
+    fn phrase(&self, input: &Input, output: Option<&Output>) -> Phrase {
+        Kv::phrase_with_names(input, output, value)
+    }
+
+    fn operation_name(&self, id: OpId, _: &Phrase) -> String {
+        call(self.0[id.0 as usize].0)
+    }
+
+    fn introduction(&self, id: OpId, _: &Phrase) -> String {
+        let (call_id, asked) = &self.0[id.0 as usize];
+        format!("{} {}", call(*call_id), op(asked))
+    }
+
+    fn value_name(&self, number: u64) -> String {
+        value(number)
     }
 }

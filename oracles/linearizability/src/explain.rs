@@ -6,7 +6,7 @@
 //!   replaced it, but it was written only once.
 //! ```
 //!
-//! Invariants: names are `verb#id`, ids are positions in the history; times are the recorder's, else event indices.
+//! Invariants: names come from the specification, ids are positions in the history; times are the recorder's, else event indices.
 //! Not here: which operations matter (`evidence.rs`), reasons (`reason.rs`).
 
 use crate::case::{Atom, CaseOp, atoms};
@@ -95,8 +95,6 @@ pub fn conditions<K: PartialEq, S: Spec>(
         let id = order[*at];
         let operation = explainer.operation(id);
         let phrase = spec.phrase(&operation.input, None);
-        let argument =
-            if phrase.argument.is_empty() { String::new() } else { format!("({})", phrase.argument) };
         let (from, until) =
             if is_forced { (operation.invoked, explainer.shown_at(id)) } else { explainer.room(order, *at) };
         let when = match until {
@@ -104,7 +102,7 @@ pub fn conditions<K: PartialEq, S: Spec>(
             None => format!("after {}", time(from)),
         };
         let how = if is_forced { "linearizable only if" } else { "in the order found," };
-        format!("{how} unknown {}{id}{argument} took effect {when}", phrase.verb)
+        format!("{how} unknown {} took effect {when}", spec.introduction(id, &phrase))
     };
     Conditions { sentences: told.iter().map(sentence).collect(), more: unknown.len() - told.len() }
 }
@@ -116,9 +114,9 @@ pub(crate) fn label<K, S: Spec>(spec: &S, id: OpId, operation: &Operation<K, S::
         Outcome::Failed | Outcome::Unknown => None,
     };
     let phrase = spec.phrase(&operation.input, output);
-    let argument = if phrase.argument.is_empty() { String::new() } else { format!("({})", phrase.argument) };
+    let introduction = spec.introduction(id, &phrase);
     let saw = phrase.saw.map_or_else(String::new, |saw| format!(" saw {saw}"));
-    format!("{}{id}{argument}{saw}", phrase.verb)
+    format!("{introduction}{saw}")
 }
 
 pub(crate) struct Explainer<'a, K, S: Spec> {
@@ -135,7 +133,7 @@ impl<K, S: Spec> Explainer<'_, K, S> {
 
     pub fn name(&self, id: OpId) -> String {
         let phrase = self.spec.phrase(&self.operation(id).input, None);
-        format!("{}{id}", phrase.verb)
+        self.spec.operation_name(id, &phrase)
     }
 
     /// Describes operation `told[at]`, and the last of the others that ended before it.
@@ -147,10 +145,7 @@ impl<K, S: Spec> Explainer<'_, K, S> {
             Outcome::Failed | Outcome::Unknown => None,
         };
         let phrase = self.spec.phrase(&operation.input, output);
-        let argument = match phrase.argument.as_str() {
-            "" => String::new(),
-            argument => format!("({argument})"),
-        };
+        let introduction = self.spec.introduction(id, &phrase);
         let done_before = told.iter().filter(|other| self.precedes(**other, id));
         let after = done_before.max_by_key(|other| self.operation(**other).returned.map(|at| at.event));
         let after = after.map_or_else(String::new, |other| format!(" after {} was done", self.name(*other)));
@@ -166,7 +161,7 @@ impl<K, S: Spec> Explainer<'_, K, S> {
                 None => "never answered".to_owned(),
             },
         };
-        format!("{}{id}{argument}, begun {}{after}, {outcome}.", phrase.verb, at_time(operation.invoked))
+        format!("{introduction}, begun {}{after}, {outcome}.", at_time(operation.invoked))
     }
 
     /// The first operation to return that saw the written value.

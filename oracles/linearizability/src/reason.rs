@@ -24,7 +24,7 @@ impl<K: PartialEq, S: Spec> Explainer<'_, K, S> {
                 format!("{x} was done before {y} began, and yet saw what {y} wrote.")
             }
             (Reason::OrderViolated | Reason::Overwritten, Some((x, y))) => {
-                let missing = self.missing_element(x, y);
+                let missing = self.missing_element(x, y).map(|element| self.spec.value_name(element));
                 let (x, after) = (self.name(x), self.name(y));
                 if let Some(element) = missing {
                     format!("{x} was done before {after} began, and yet {after} did not see its {element}.")
@@ -43,7 +43,8 @@ impl<K: PartialEq, S: Spec> Explainer<'_, K, S> {
             (Reason::NeverWritten, _) => self.never_written(parties),
             (Reason::ReplacedTwice, _) => {
                 let found = parties.iter().find_map(|id| self.values_seen(*id).first().copied());
-                let found = found.map_or_else(|| "the same value".to_owned(), |value| value.to_string());
+                let found =
+                    found.map_or_else(|| "the same value".to_owned(), |value| self.spec.value_name(value));
                 format!(
                     "Both found {found} and replaced it, but it was there only once: one of them should have failed."
                 )
@@ -68,7 +69,9 @@ impl<K: PartialEq, S: Spec> Explainer<'_, K, S> {
         let mut values: Vec<u64> = parties.iter().flat_map(|id| self.touched(*id)).collect();
         values.compact_sort();
         values.dedup();
-        let seen = self.values_seen(last);
+        let names = |values: Vec<u64>| Vec::from_iter(values.into_iter().map(|it| self.spec.value_name(it)));
+        let values = names(values);
+        let seen = names(self.values_seen(last));
         match (&values[..], &seen[..]) {
             ([a, b], [again]) if a == again || b == again => {
                 let other = if a == again { b } else { a };
@@ -108,8 +111,9 @@ impl<K: PartialEq, S: Spec> Explainer<'_, K, S> {
             return "Nobody had begun to write what was seen.".to_owned();
         };
         let (Atom::Value(value) | Atom::Element(value)) = atom;
+        let value = self.spec.value_name(*value);
         match writers(atom).min_by_key(|id| (self.has_failed(*id), *id)) {
-            None => never_written(value),
+            None => never_written(&value),
             Some(writer) if self.has_failed(writer) => {
                 format!(
                     "Only {} would have written {value}, and it failed, so it did not happen.",

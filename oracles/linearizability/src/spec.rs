@@ -12,6 +12,8 @@
 
 use std::fmt::Debug;
 
+use crate::history::OpId;
+
 /// A sequential object.
 pub trait Spec {
     /// Input of a call. Unknown operations with equal inputs are interchangeable.
@@ -59,6 +61,22 @@ pub trait Spec {
 
     /// The description of the call for explanations.
     fn phrase(&self, input: &Self::Input, output: Option<&Self::Output>) -> Phrase;
+
+    /// The name of an operation in explanations: `put#7`.
+    fn operation_name(&self, id: OpId, phrase: &Phrase) -> String {
+        format!("{}{id}", phrase.verb)
+    }
+
+    /// Its name with its argument, where an explanation introduces it: `put#7(5)`.
+    fn introduction(&self, id: OpId, phrase: &Phrase) -> String {
+        let name = self.operation_name(id, phrase);
+        if phrase.argument.is_empty() { name } else { format!("{name}({})", phrase.argument) }
+    }
+
+    /// The name of a value of a [`Footprint`] in explanations.
+    fn value_name(&self, value: u64) -> String {
+        value.to_string()
+    }
 }
 
 /// One operation as a specification sees it.

@@ -129,10 +129,18 @@ impl Spec for Kv {
     }
 
     fn phrase(&self, input: &Input, output: Option<&Output>) -> Phrase {
+        Self::phrase_with_names(input, output, |value| value.to_string())
+    }
+}
+
+impl Kv {
+    /// Like [`Spec::phrase`], with a `name` for each value.
+    pub fn phrase_with_names(input: &Input, output: Option<&Output>, name: fn(u64) -> String) -> Phrase {
+        let shown = |value: Option<&Value>| shown(value, name);
         let (verb, argument) = match input {
             Input::Get => ("get", String::new()),
             Input::Put(value) => ("put", shown(Some(value))),
-            Input::Append(element) => ("append", element.to_string()),
+            Input::Append(element) => ("append", name(*element)),
             Input::CompareAndSwap { expected, new } => {
                 ("cas", format!("{} to {}", shown(expected.as_ref()), shown(Some(new))))
             }
@@ -198,12 +206,12 @@ fn store<'a>(sees: Touch<'a>, value: &'a Value) -> Footprint<'a> {
 }
 
 /// A value in words; of a long list, the ends.
-fn shown(value: Option<&Value>) -> String {
+fn shown(value: Option<&Value>, name: fn(u64) -> String) -> String {
     const ENDS: usize = 3;
-    let joined = |part: &[u64]| part.iter().map(u64::to_string).collect::<Vec<_>>().join(", ");
+    let joined = |part: &[u64]| part.iter().copied().map(name).collect::<Vec<_>>().join(", ");
     match value {
         None => "nothing".to_owned(),
-        Some(Value::Register(number)) => number.to_string(),
+        Some(Value::Register(number)) => name(*number),
         Some(Value::List(list)) if list.len() <= 4 * ENDS => format!("[{}]", joined(list)),
         Some(Value::List(list)) => {
             let (first, last) = (&list[..ENDS], &list[list.len() - ENDS..]);

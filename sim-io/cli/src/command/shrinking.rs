@@ -34,7 +34,7 @@ use crate::files::{self, Kind};
 use crate::invocation::{command_line, reproduce_file};
 use crate::out::{Out, escaped, escaped_lines, print_error};
 use crate::progress::Progress;
-use crate::report::evidence::folded;
+use crate::report::evidence::folded_with_harm;
 use crate::report::failures::print_further;
 use crate::say;
 use crate::seed_or_file::SeedOrFile;
@@ -57,6 +57,8 @@ pub(super) struct Explained {
     pub(super) runs: u64,
     /// The evidence of the failure, after that of the rule that was broken first.
     evidence: String,
+    /// Where the evidence of the failure itself begins, if a rule precedes it.
+    harm_start: Option<usize>,
     /// The other failures of the shrunk run, or else of the original one.
     also: Vec<String>,
     /// The holds of threads before and after.
@@ -249,6 +251,7 @@ pub(super) fn shrink_to(
         [watch.first_report(), report.as_ref()].map(|it| it.map_or(0, |it| it.coverage.get(holds::COUNTER)));
     let Failure { property, evidence, .. } = &shrunk.failure;
     let first_rule = report.as_ref().and_then(|report| FirstRule::of(&report.findings));
+    let harm_start = first_rule.as_ref().and_then(|rule| rule.harm_start(property));
     let evidence = first_rule.map_or_else(|| evidence.clone(), |rule| rule.before(property, evidence));
     let mut also = report.map(|report| further_failures(&report.findings)).unwrap_or_default();
     if let Some(first) = watch.first_report().filter(|_| also.is_empty()) {
@@ -264,6 +267,7 @@ pub(super) fn shrink_to(
         file: file.clone(),
         runs,
         evidence,
+        harm_start,
         also,
         holds,
         causes,
@@ -325,14 +329,24 @@ fn save_shortened(
         file,
         runs,
         also,
+        harm_start: None,
         holds: [0; 2],
         causes: Vec::new(),
     })
 }
 
 fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mut Out) {
-    let Explained { shrunk, story, file, runs, evidence, also, holds: [holds_before, holds], causes } =
-        result;
+    let Explained {
+        shrunk,
+        story,
+        file,
+        runs,
+        evidence,
+        harm_start,
+        also,
+        holds: [holds_before, holds],
+        causes,
+    } = result;
     say!(out, "seed {}: {}: {}", start.seed, shrunk.failure.category, escaped(&shrunk.failure.property));
     for cause in causes {
         say!(out, "  cause: the test {}", escaped(&cause.words));
@@ -343,7 +357,7 @@ fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mu
     if causes.is_empty() && Circumstances::of(&start.overrides).start.is_some() {
         say!(out, "  cause: unknown");
     }
-    say!(out, "  {}", escaped_lines(&folded(evidence)));
+    say!(out, "  {}", escaped_lines(&folded_with_harm(evidence, *harm_start)));
     for line in story.iter().flat_map(Story::code_lines) {
         // A path that is broken cannot be opened.
         out.verbatim(format!("  {}", escaped(&line)));

@@ -92,9 +92,6 @@ pub(crate) struct FirstRule {
     pub(crate) has_harm: bool,
 }
 
-/// Begins the line of evidence that tells to what a broken rule has led.
-pub(crate) const BEFORE_HARM: &str = "then ";
-
 impl FirstRule {
     pub(crate) fn of(findings: &Findings) -> Option<Self> {
         let origin = findings.origin()?;
@@ -111,7 +108,16 @@ impl FirstRule {
         if self.rule == property {
             return evidence.to_owned();
         }
-        format!("{}: {}\n{BEFORE_HARM}{property}: {evidence}", self.rule, self.evidence)
+        format!("{}then {property}: {evidence}", self.lines())
+    }
+
+    /// Where the violation of `property` begins in the text of [`before`](Self::before), unless it is this rule.
+    pub(crate) fn harm_start(&self, property: &str) -> Option<usize> {
+        (self.rule != property).then(|| self.lines().len())
+    }
+
+    fn lines(&self) -> String {
+        format!("{}: {}\n", self.rule, self.evidence)
     }
 }
 

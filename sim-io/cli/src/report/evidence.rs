@@ -5,8 +5,6 @@
 
 use sim_runtime::marks;
 
-use crate::files::failed::BEFORE_HARM;
-
 /// A longer sentence is broken into lines. Shorter ones stay whole, so that they can be searched for.
 const LONGEST_SENTENCE: usize = 320;
 /// The lines of a broken sentence have at most this length.
@@ -14,15 +12,17 @@ const WIDTH: usize = 200;
 /// The executor lists up to forty tasks, the oldest first.
 const MOST_LINES: usize = 8;
 
+/// Like [`folded`]. After a broken rule, the harm has a first line of its own, which begins at `harm_start`.
+pub(crate) fn folded_with_harm(evidence: &str, harm_start: Option<usize>) -> String {
+    let parts = harm_start.and_then(|start| evidence.split_at_checked(start));
+    let (first, harm) = parts.unwrap_or((evidence, ""));
+    folded(first) + &folded(harm)
+}
+
 /// `evidence`, with its first line broken between clauses if it is long. The other lines are quotations, or have commands.
 pub(crate) fn folded(evidence: &str) -> String {
     let end = evidence.find('\n').unwrap_or(evidence.len());
     let (sentence, rest) = evidence.split_at(end);
-    // After a broken rule, the harm has a sentence of its own.
-    let rest = match rest.strip_prefix('\n') {
-        Some(harm) if harm.trim_start().starts_with(BEFORE_HARM) => format!("\n{}", folded(harm)),
-        _ => rest.to_owned(),
-    };
     if sentence.chars().count() <= LONGEST_SENTENCE {
         return format!("{sentence}{rest}");
     }
@@ -44,7 +44,7 @@ pub(crate) fn folded(evidence: &str) -> String {
         let more = lines.split_off(MOST_LINES).len();
         lines.push(format!("({more} more lines, which `--json` has)"));
     }
-    lines.join("\n") + &rest
+    lines.join("\n") + rest
 }
 
 #[cfg(test)]
@@ -63,6 +63,13 @@ mod tests {
         assert_eq!(quotation, long);
         assert_eq!(sentence.replace('\n', " "), long);
         assert!(sentence.lines().all(|line| line.starts_with("a task") && line.len() <= WIDTH), "{text}");
+    }
+
+    #[test]
+    fn the_harm_is_broken_only_where_a_rule_precedes_it() {
+        let text = format!("a rule\nthen {}", "word ".repeat(80));
+        assert_eq!(folded_with_harm(&text, None), text);
+        assert_eq!(folded_with_harm(&text, Some("a rule\n".len())).lines().count(), 4);
     }
 
     #[test]

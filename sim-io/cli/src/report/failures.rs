@@ -13,7 +13,7 @@
 use sim_runner::known;
 use sim_runtime::verdict::Category;
 
-use super::evidence::folded;
+use super::evidence::{folded, folded_with_harm};
 use super::kinds::{self, KindOfFailure};
 use crate::files::outcome::Outcome;
 use crate::files::stored;
@@ -51,10 +51,11 @@ fn print_failure(kind: &KindOfFailure<'_>, out: &mut Out) {
     out.labelled("FAIL", Colour::Red, &format!("  {}: {}", runs_in_words(kind), escaped(&kind.title)));
 
     let (sentence, notes) = run.sentence_and_notes();
+    let sentence = folded_with_harm(sentence, run.harm_start);
     // The title is not printed twice. Both are the program's words, and stored as text.
-    let sentence = sentence.strip_prefix(&format!("{}; ", kind.title)).unwrap_or(sentence);
+    let sentence = sentence.strip_prefix(&format!("{}; ", kind.title)).unwrap_or(&sentence);
     if !sentence.is_empty() {
-        say!(out, "  {}", escaped_lines(&folded(sentence)));
+        say!(out, "  {}", escaped_lines(sentence));
     }
     print_notes(&notes, out);
     // The evidence of nondeterminism quotes the failure of the first run.
@@ -85,7 +86,7 @@ fn print_briefly(kind: &KindOfFailure<'_>, out: &mut Out) {
         "  {}: {}: {}",
         runs_in_words(kind),
         escaped(kind.property),
-        escaped_lines(&folded(sentence))
+        escaped_lines(&folded_with_harm(sentence, kind.first.harm_start))
     );
     out.labelled(label, Colour::Yellow, &text);
     print_notes(&notes, out);

@@ -7,7 +7,7 @@ use sim_io::story::Outline;
 use sim_runtime::verdict::{Category, NOTE};
 use sim_runtime::words::seconds;
 
-use super::evidence::folded;
+use super::evidence::{folded, folded_with_harm};
 use crate::files::corpus::FailedFile;
 use crate::files::outcome::{Failed, Outcome, ShrunkRun};
 use crate::files::stored;
@@ -56,6 +56,8 @@ pub(super) struct Run<'a> {
     pub(super) evidence: String,
     /// The offsets of its notes. Empty for a shrunk run, whose evidence is shown whole.
     note_starts: Vec<usize>,
+    /// The offset of the violation to which a broken rule has led.
+    pub(super) harm_start: Option<usize>,
     /// Its other failures.
     pub(super) also: &'a [String],
     outline: Option<&'a Outline>,
@@ -102,7 +104,8 @@ impl Run<'_> {
 
     /// The evidence with the other failures.
     pub(super) fn all_evidence(&self) -> String {
-        self.also.iter().fold(folded(&self.evidence), |text, other| text + "\nalso: " + &folded(other))
+        let evidence = folded_with_harm(&self.evidence, self.harm_start);
+        self.also.iter().fold(evidence, |text, other| text + "\nalso: " + &folded(other))
     }
 
     /// A line for each event of its outline, and one for the cause.
@@ -247,6 +250,7 @@ fn whole_run<'a>(outcome: &'a Outcome, failed: &'a Failed) -> Run<'a> {
         name: format!("seed {seed}"),
         evidence: shortened(&evidence),
         note_starts: note_starts.iter().map(|start| start.saturating_add(origin_bytes)).collect(),
+        harm_start: failed.origin.as_ref().and_then(|rule| rule.harm_start(&failed.property)),
         also: &failed.also,
         outline: failed.outline.as_ref(),
         commands: commands(outcome, explain, &line),

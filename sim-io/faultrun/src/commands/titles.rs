@@ -49,15 +49,13 @@ const ANOMALIES: [(&str, &str); 12] = [
 
 pub(super) fn of(failure: &Failure) -> Option<String> {
     let Failure { category, property, shape, .. } = failure;
-    let look_up = |table: &[(&str, &str)], key: &str| {
-        table.iter().find(|(other, _)| *other == key).map(|(_, title)| (*title).to_owned())
-    };
-    let anomaly = shape.trim_suffix(dead_calls::SHAPE);
+    let of_property = PROPERTIES.iter().find(|(other, _)| other == property);
+    let of_anomaly = ANOMALIES.iter().find(|(name, _)| name == shape || dead_calls::shape_of(name) == *shape);
 
     match category {
         Category::Invariant if NAMED_BY_SHAPE.contains(&property.as_str()) => Some(shape.clone()),
         Category::Invariant | Category::Linearizability | Category::Stuck => {
-            look_up(&PROPERTIES, property).or_else(|| look_up(&ANOMALIES, anomaly))
+            of_property.or(of_anomaly).map(|(_, title)| (*title).to_owned())
         }
         Category::Crash if CRASHES_WITHOUT_TITLE.contains(&property.as_str()) || shape == MALFORMED => None,
         Category::Crash => Some(property.clone()),

@@ -6,8 +6,10 @@ use sim_runtime::Handle;
 
 use super::state::Services;
 
-/// The addition to the shape of a failure.
-pub(crate) const SHAPE: &str = " on a dead connection";
+/// The shape of a failure with this `anomaly`, if a host has such a connection.
+pub(crate) fn shape_of(anomaly: &str) -> String {
+    format!("{anomaly} on a dead connection")
+}
 
 /// A note for the evidence of a failure, if a host has such a connection now.
 pub(crate) fn note(services: &Services) -> Option<String> {

@@ -71,7 +71,7 @@ impl<I: Invariant> Invariant for Check<I> {
                     self.context.state.read(|state| (state.overdue.clone(), state.dead_call.clone()));
                 let dead_call = dead_call.filter(|_| shape != Anomaly::LOST);
                 if dead_call.is_some() {
-                    *shape += dead_calls::SHAPE;
+                    *shape = dead_calls::shape_of(shape);
                 }
                 failure.amend(|details| details.notes(overdue).notes(dead_call));
             }

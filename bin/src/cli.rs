@@ -75,7 +75,7 @@ const EXAMPLES: Examples = &[
     ),
     (
         "sweep",
-        "# Try one fault in each run, at 500 moments of seed 1\n\
+        "# Try one fault in each run, at 500 points of seed 1\n\
          raft-sim sweep 1 --no-planned-faults --runs 500",
     ),
     ("explore", "# Search for one defect\nraft-sim explore --mutant double_vote --fail-fast"),

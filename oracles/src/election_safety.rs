@@ -61,7 +61,7 @@ impl ElectionSafety {
             let say = |owner: Owner, evidence| {
                 let action =
                     if evidence == Evidence::Elected { "was elected" } else { "sends AppendEntries" };
-                format!("{} (life {}) {action}", owner.node, owner.incarnation)
+                format!("{} (incarnation {}) {action}", owner.node, owner.incarnation)
             };
             format!("in term {term}, {} and {}", say(first, first_evidence), say(owner, evidence))
         });

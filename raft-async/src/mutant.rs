@@ -280,7 +280,7 @@ registry! {
         "A candidate counts votes by the latest committed configuration."
         from "CCF (NSDI'25)" needs "an election during a change";
     ReaddSameSession readd_same_session F [LC DUR]
-        "A follower is removed and added again within one term, and acknowledgements of its earlier life count."
+        "A follower is removed and added again within one term, and acknowledgements of its earlier membership count."
         from "10 of 15 implementations in a survey of 2025" needs "the loss of a disk, late replies";
     RemovedServerDisrupts removed_server_disrupts F [LIVE]
         "A removed server keeps deposing leaders."

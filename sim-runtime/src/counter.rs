@@ -40,7 +40,7 @@ impl Section {
     pub fn title(self) -> &'static str {
         match self {
             Self::SystemCalls => "system calls",
-            Self::Moments => "moments",
+            Self::Moments => "marks",
             Self::FaultPlan => "fault plan",
             Self::Faults => "faults",
             Self::Datagrams | Self::Streams => "network",

@@ -69,7 +69,7 @@ pub fn warnings(coverage: &Coverage) -> Vec<String> {
         ),
         (
             has(UNAVAILABLE),
-            "switches of threads between two instructions: they need an x86-64 processor, so threads were held only \
+            "switches of threads between two instructions: they need an x86-64 processor, so threads were preempted only \
              at system calls",
         ),
     ];

@@ -23,12 +23,16 @@ const NEW_SETTINGS: FaultName = FaultName::new("new settings");
 const CHOICE: &str = "choice";
 const CHOICES: u64 = 1 << 16;
 
+/// A fault that always lasts this long is told without a duration.
+const INSTANT: Duration = Duration::from_millis(1);
+
 #[derive(Default)]
 struct Choices(RefCell<BTreeMap<NodeId, u64>>);
 
 pub(super) fn definition() -> CustomFault<Parameters> {
     CustomFault::new(NEW_SETTINGS)
         .weight(0)
+        .lasts(INSTANT..=INSTANT)
         .parameter(CHOICE, 0..=CHOICES - 1)
         .only_on(|run: &Run<Parameters>, node| {
             // A server that can lose its disk halts if its first start is interrupted.
@@ -40,7 +44,7 @@ pub(super) fn definition() -> CustomFault<Parameters> {
             Handle::current().kill(fault.node, fault.id);
             Handle::current().boot(fault.node);
         })
-        .describe(|_| "restarts, and gets other sizes and delays at each start".to_owned())
+        .describe(|_| "restarts, and from now on gets new settings (segment size, snapshot chunk size, apply delay) at each start".to_owned())
 }
 
 /// Changes the settings on which servers need not agree, if the fault has struck this one.
@@ -61,13 +65,8 @@ pub(super) fn draw(draws: &Draws, timeline: &mut RaftTimeline) {
     // During repeated elections, few entries are written and applied.
     let fits = Pursuit::of(draws) != Some(Pursuit::Elections) && !calm::is_drawn(draws);
     if fits && stream.chance(200_000) {
-        PlannedCustomFault::new(
-            NEW_SETTINGS,
-            When::At { at_ns: 0 },
-            Target::AllServers,
-            Duration::from_millis(1),
-        )
-        .with(CHOICE, stream.below(CHOICES))
-        .add_to(timeline);
+        PlannedCustomFault::new(NEW_SETTINGS, When::At { at_ns: 0 }, Target::AllServers, INSTANT)
+            .with(CHOICE, stream.below(CHOICES))
+            .add_to(timeline);
     }
 }

@@ -13,13 +13,13 @@ use crate::catalogue::Entry;
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct HotStuff {
-    /// Number of replicas (1 to 63) [default: 4 or 7; with 2 or more traitors, enough to tolerate them]
+    /// Number of replicas (1 to 63) [default: 4 or 7; with 2 or more Byzantine replicas, enough to tolerate them]
     #[arg(long, value_parser = value_parser!(u16).range(1..=i64::from(MOST_REPLICAS)))]
     nodes: Option<u16>,
     /// Number of replicas that may lie [default: as many as the protocol tolerates]
     #[arg(long)]
     traitors: Option<u16>,
-    /// Behaviours of the traitors [default: all]
+    /// Behaviours of the Byzantine replicas [default: all]
     #[arg(long, value_delimiter = ',', value_parser = behaviour_parser())]
     behaviours: Vec<Behaviour>,
     /// Virtual time with faults, in milliseconds (1 to 3,600,000) [default: 1200]
@@ -83,10 +83,10 @@ impl Example for HotStuff {
             (Some(traitors), Some(nodes)) if traitors > nodes => {
                 Err(format!("invalid `--traitors {traitors}`: must be at most the number of nodes, {nodes}"))
             }
-            (Some(0), _) | (None, Some(..4)) if !self.behaviours.is_empty() => {
-                Err("`--behaviours` has no effect without traitors: expected `--traitors 1` or more"
-                    .to_owned())
-            }
+            (Some(0), _) | (None, Some(..4)) if !self.behaviours.is_empty() => Err(
+                "`--behaviours` has no effect without Byzantine replicas: expected `--traitors 1` or more"
+                    .to_owned(),
+            ),
             _ => Ok(()),
         }
     }

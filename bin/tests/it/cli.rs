@@ -64,7 +64,7 @@ fn a_campaign_is_summarised_for_a_pull_request() {
     let file = folder("summary").join("summary.md");
     for (mutant, verdict) in [
         ("canary", "3 of 3 runs failed: 1 kind"),
-        ("control_late_reply", "no failure in 3 runs; 1 check judged nothing"),
+        ("control_late_reply", "no failure in 3 runs; 1 check had nothing to judge"),
     ] {
         bin(&["campaign", "--seeds", "3", "--mutant", mutant, "--summary", text(&file)]);
         let summary = fs::read_to_string(&file).expect("written");

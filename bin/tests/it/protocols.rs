@@ -39,7 +39,7 @@ fn contradictory_flags_are_refused() {
         ("--nodes 4 --traitors 5", "must be at most the number of nodes, 4"),
         ("--traitors 65535", "more than 63 nodes"),
         ("--nodes 0", "from 1 to 63"),
-        ("--traitors 0 --behaviours twins", "no effect without traitors"),
+        ("--traitors 0 --behaviours twins", "no effect without Byzantine replicas"),
         ("--behaviours flattery", "possible values: twins"),
     ] {
         for command in ["campaign", "replay 1", "mutants"] {

@@ -45,7 +45,7 @@ pub fn kill_process<P>() -> CustomFault<P> {
 pub fn hold_threads<P>() -> CustomFault<P> {
     CustomFault::new(HOLD_THREADS)
         .parameter(LONGEST_US, 1..=200_000)
-        .describe(|_| "has threads held".to_owned())
+        .describe(|_| "has threads preempted".to_owned())
         .on_begin(|_, fault| {
             let longest = Duration::from_micros(fault.value(LONGEST_US));
             Machine::shared_state().hold_faults.borrow_mut().insert(fault.node, (fault.id, longest));

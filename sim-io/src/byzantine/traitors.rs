@@ -25,7 +25,7 @@ pub const fn tolerated(processes: u16) -> u16 {
 /// let simulation = Simulation::new("store").processes(3, |_| async {}).traitors(amnesia);
 /// ```
 #[derive(Clone, Debug)]
-#[must_use = "traitors take effect when they are given to `Simulation::traitors`"]
+#[must_use = "`Traitors` take effect when they are given to `Simulation::traitors`"]
 pub struct Traitors {
     count: Option<u16>,
     behaviours: Vec<Behaviour>,
@@ -95,7 +95,10 @@ impl Traitors {
 
 /// The traitors of a seed. A smaller count gives a prefix.
 pub(super) fn drawn(draws: &Draws, processes: u16, count: u16) -> Vec<NodeId> {
-    assert!(count <= processes, "invalid number of traitors {count}: there are only {processes} processes");
+    assert!(
+        count <= processes,
+        "invalid number of Byzantine servers {count}: there are only {processes} processes"
+    );
     let mut nodes: Vec<_> = (1..=processes).map(NodeId).collect();
     draws.stream("traitors").shuffle(&mut nodes);
     nodes.truncate(count.into());

@@ -511,12 +511,16 @@ impl Director {
 
     async fn settle(&self, distance: &Distance) {
         const LOOK_EVERY: Duration = Duration::from_millis(20);
+        // Stored fingerprints and `known` patterns have these words.
+        const SHAPE: &str = "left and none fewer for";
         let grace = Duration::from_millis(self.run.config().grace_ms);
         let ((mut least, mut steps), mut since) = (distance(&self.run), Instant::now());
         while least > 0 {
             if since.elapsed() >= grace {
-                let evidence = format!("{least} left, and none fewer for {grace:?}");
-                return Handle::current().fail(Category::Stuck, "settling", "", evidence);
+                let evidence = format!(
+                    "the servers do not catch up after the workload has ended: their lag has stayed at {least} for {grace:?}"
+                );
+                return Handle::current().fail(Category::Stuck, "settling", SHAPE, evidence);
             }
             sleep(LOOK_EVERY).await;
             let (left, steps_now) = distance(&self.run);

@@ -118,7 +118,7 @@ impl Core {
                 check.held(1, "fault");
             } else {
                 check.not_applicable(
-                    "its moment did not come before the end of the faults, or it found nothing to do",
+                    "its time or mark was not reached before the end of the faults, or it found nothing to do",
                 );
             }
         }

@@ -34,7 +34,7 @@ pub(super) fn sentences(certainty: &Certainty, entries: &TimelineEntries) -> Vec
         sentences.extend(events.last.iter().map(of_run));
     }
     if !events.missing.is_empty() {
-        sentences.push(format!("Only in continuations without the failure, up to {until}:"));
+        sentences.push(format!("Only in reruns without the failure, up to {until}:"));
         let of_other = |event: &Event| format!("  {}", event_in_words(event, entries, Run::Passing));
         sentences.extend(events.missing.iter().map(of_other));
     }
@@ -75,7 +75,7 @@ fn headline(certainty: &Certainty) -> String {
 }
 
 fn continuations(point: Point) -> String {
-    format!("{} of {} continuations", point.failed, point.runs)
+    format!("{} of {} reruns", point.failed, point.runs)
 }
 
 fn shares(rise: Rise) -> String {
@@ -105,7 +105,7 @@ fn event_in_words(event: &Event, entries: &TimelineEntries, run: Run) -> String 
             format!("{} (#{ordinal})", shortened(sentence.trim(), LONGEST_RECORD))
         }
         Action::Record(_) => format!("{actor} runs"),
-        Action::Condition(name) => format!("{actor} draws its {name}"),
+        Action::Condition(name) => format!("{actor} gets a random value for \"{name}\""),
         Action::Number => format!("{actor} draws a random number"),
         Action::Wake(name) => format!("{actor} wakes {}", task(name)),
         Action::Wait(reason) => format!("{actor} waits for {reason}"),

@@ -60,7 +60,7 @@ pub(super) fn svg(certainty: &Certainty) -> Option<String> {
         ));
     }
 
-    let description = "The share of failing continuations, by the time at which they leave the run";
+    let description = "The share of failing reruns, by the step from which they make new random choices";
     Some(format!(
         r#"<svg viewBox="0 0 900 130" role="img" aria-label="{description}">{}</svg>"#,
         parts.concat()

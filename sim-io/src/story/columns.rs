@@ -120,7 +120,7 @@ pub(super) fn draw(
             let is_counted = |span: &&Span| !matches!(span, Span::Begins(_, name) if is_steering(name));
             let faults = counted(faults.into_iter().filter(is_counted).count() as u64, "fault");
             let line = format!(
-                "{faults} struck before the failure, which is too many to test each. Shrinking removes those that it can."
+                "{faults} took effect before the failure, which is too many to test each. Shrinking removes those that it can."
             );
             lines.extend(wrap(&line, style.width));
         }

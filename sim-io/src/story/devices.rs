@@ -76,7 +76,7 @@ impl<'a> Devices<'a> {
     fn of_nodes(&mut self, ordinal: u64, record: &Record) -> Option<Description> {
         if record.get::<NodeUp>().is_some() {
             let life = record.incarnation;
-            let text = if life == 1 { "boots".to_owned() } else { format!("up again (life {life})") };
+            let text = if life == 1 { "boots".to_owned() } else { format!("up again (incarnation {life})") };
             let weight = if life == 1 { Weight::Detail } else { Weight::Turn };
             let crashed = self.crashed.remove(&record.node);
             if crashed.is_some() {
@@ -84,7 +84,7 @@ impl<'a> Devices<'a> {
             }
             let causes = self.down.get(&record.node).copied().into_iter().chain(crashed.unwrap_or_default());
             let description = Description::new(weight, text).marked('^').after(causes);
-            let span = Span::Begins(Track::Life.name().to_owned(), format!("life {life}"));
+            let span = Span::Begins(Track::Life.name().to_owned(), format!("incarnation {life}"));
             Some(Description { line: Some('│'), span, ..description })
         } else if let Some(NodeDown { how, fault }) = record.get() {
             self.down.insert(record.node, ordinal);
@@ -206,7 +206,7 @@ pub(super) fn lost(why: io::Lost) -> &'static str {
         io::Lost::Cut => "lost, the link is cut",
         io::Lost::NoReceiver => "lost, nobody is there",
         io::Lost::BufferFull => "lost, the receiver's buffer is full",
-        io::Lost::Frozen => "lost at a frozen machine",
+        io::Lost::Frozen => "dropped while its receiver was frozen",
     }
 }
 

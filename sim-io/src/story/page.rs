@@ -151,7 +151,7 @@ fn certainty_section(story: &Story) -> String {
     let paragraph = |sentence: &String| format!("<p>{}</p>", linked(sentence.trim()));
     let text = String::from_iter(certainty::sentences(found, &story.entries).iter().map(paragraph));
 
-    let summary = "<summary>Share of continuations that fail</summary>";
+    let summary = "<summary>Share of reruns that fail</summary>";
     format!(r#"<details id="certainty" open>{summary}<div>{plot}<section>{text}</section></div></details>"#)
 }
 

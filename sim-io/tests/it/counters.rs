@@ -36,7 +36,7 @@ fn stored_names_have_their_section_without_a_run() {
         ("custom fault: stale", "faults"),
         ("aimed faults fired", "fault plan"),
         ("probing: reads answered", "fault plan"),
-        ("window hit: fsync in flight", "moments"),
+        ("window hit: fsync in flight", "marks"),
         ("datagrams lost", "network"),
         ("flights sent", "network"),
         ("sectors: shorn", "disks"),

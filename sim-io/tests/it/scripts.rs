@@ -404,7 +404,7 @@ fn a_call_that_never_finds_a_target_is_no_pass() -> Simulation {
 }
 
 #[sim_io::test(seeds = 3)]
-#[should_panic(expected = "no messages were held in that direction")]
+#[should_panic(expected = "no messages were held back in that direction")]
 fn a_release_of_the_wrong_direction_is_no_pass() -> Simulation {
     with_client(|_| async {
         script::hold("client", "server");

@@ -194,7 +194,7 @@ fn the_page_plots_operations_and_a_click_selects_one() {
         document.body.dataset.found = byId("key").textContent + " | " + document.querySelector("#record p").textContent;
     "##;
     let found = crate::page::used(&page, script);
-    assert_says(&found, &[" ok0 fail3 info● add■ read", "info (timeout)"]);
+    assert_says(&found, &[" succeeded0 failed3 with unknown outcome● add■ read", "info (timeout)"]);
 }
 
 #[test]

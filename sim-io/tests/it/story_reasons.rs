@@ -212,7 +212,7 @@ fn which_of_many_faults_matter_is_left_to_shrinking() {
     let story = told(&with_faults(faults));
     assert_says(
         &story,
-        &["n1 powered off", "99 faults struck before the failure, which is too many to test each"],
+        &["n1 powered off", "99 faults took effect before the failure, which is too many to test each"],
     );
     assert!(!story.contains("without it"), "{story}");
 }

@@ -40,8 +40,8 @@ pub fn exercised(scenario: &impl Scenario, summary: &Summary) -> Vec<String> {
     for (section, counters) in sections {
         add(section, list(counters.into_iter()));
     }
-    add("moments", list(moments_opened(summary).filter(|(_, count)| *count > 0)));
-    add("moments in which a node went down", list(moments_hit(summary).filter(|(_, count)| *count > 0)));
+    add("marks", list(moments_opened(summary).filter(|(_, count)| *count > 0)));
+    add("marks at which a node went down", list(moments_hit(summary).filter(|(_, count)| *count > 0)));
     lines.extend(not_covered(scenario, summary));
     lines
 }

@@ -59,7 +59,7 @@ pub(crate) enum Command {
         about = "Find the smallest run with the same failure as a seed or timeline file, and explain it"
     )]
     Shrink(ShrinkOptions),
-    #[command(about = "Try every single fault at every moment of one seed or timeline file")]
+    #[command(about = "Try every single fault at every point of one seed or timeline file")]
     Sweep(SweepOptions),
     #[command(about = "Search for failures from states that earlier runs have reached")]
     Explore(ExploreOptions),

@@ -134,7 +134,7 @@ impl Stored<'_> {
             Some(format!("{} passed without judging {check}", counted(without_test.len() as u64, "run")))
         } else if search.lacks_place() {
             Some(
-                "the timeline does not say which holds of threads matter; it may not have been shrunk"
+                "the timeline does not say which preemptions of threads matter; it may not have been shrunk"
                     .to_owned(),
             )
         } else {

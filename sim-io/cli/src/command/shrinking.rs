@@ -176,7 +176,7 @@ pub(super) fn shrink_to(
     let mut has_ended = shrinking.wait_while(|| {
         if let Some((best, report)) = watch.best() {
             let size = || match (best.timeline.config.processes, best.timeline.config.operations) {
-                (0, 0) => counted(report.coverage.get(holds::COUNTER), "hold"),
+                (0, 0) => counted(report.coverage.get(holds::COUNTER), "preemption"),
                 _ => Size::of(&best.timeline).to_string(),
             };
             let line = || format!("shrinking: {}, {}", counted(best.tried, "run"), size());
@@ -367,7 +367,7 @@ fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mu
     let size = Size::of(&shrunk.timeline);
     let struck = story.as_ref().map(|story| story.faults().len()).filter(|struck| *struck < size.faults);
     let struck =
-        struck.map(|struck| format!("; {} struck before the failure", counted(struck as u64, "fault")));
+        struck.map(|struck| format!("; {} took effect before the failure", counted(struck as u64, "fault")));
     let conditions = story.as_ref().map(Story::needed_conditions).filter(|conditions| *conditions > 0);
     let conditions = conditions.map(|conditions| {
         format!("; the failure needs {} of the whole run", counted(conditions as u64, "condition"))
@@ -378,7 +378,7 @@ fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mu
         say!(out, "  to   {size}{}{}", struck.unwrap_or_default(), conditions.unwrap_or_default());
     }
     if *holds_before > 0 {
-        say!(out, "  from {} of threads to {holds}", counted(*holds_before, "hold"));
+        say!(out, "  from {} of threads to {holds}", counted(*holds_before, "preemption"));
     }
     crate::report::run::print_reproduction(&SeedOrFile::File(file.clone()), &[], out);
     if shrunk.interrupted {
@@ -435,8 +435,11 @@ impl fmt::Display for Size {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}, ", counted(self.nodes.into(), "server"))?;
         if self.clients > 0 {
-            let operations = self.operations.map(|count| counted(count, "operation"));
-            let operations = operations.as_deref().unwrap_or("any number of operations");
+            let operations = match self.operations {
+                Some(0) if self.final_reads => "only the final reads".to_owned(),
+                Some(count) => counted(count, "operation"),
+                None => "any number of operations".to_owned(),
+            };
             write!(f, "{}, {operations}, ", counted(self.clients.into(), "client"))?;
         }
         f.write_str(&counted(self.faults as u64, "fault"))?;

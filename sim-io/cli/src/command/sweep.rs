@@ -57,13 +57,13 @@ pub(crate) struct SweepOptions {
     /// longest fault of the plan]
     #[arg(long, value_name = "DURATION", value_parser = fault_duration, help_heading = FAULTS)]
     strike_for: Option<Duration>,
-    /// Skip the moments before this virtual time, for example 500ms.
+    /// Skip the points before this virtual time, for example 500ms.
     #[arg(long, value_name = "DURATION", value_parser = start_time, help_heading = FAULTS)]
     strike_from: Option<Duration>,
     /// Remove the faults that the run has by itself, so that each run has one fault.
     #[arg(long, help_heading = FAULTS)]
     no_planned_faults: bool,
-    /// Make only the first RUNS runs, of all shards together; they begin with the rarest classes of moments.
+    /// Make only the first RUNS runs, of all shards together; they begin with the rarest classes of points.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..), help_heading = heading::SEARCH)]
     runs: Option<u64>,
     /// End the whole command after about this time, for example 10m; an unfinished sweep has the exit status 3.

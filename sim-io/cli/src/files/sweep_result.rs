@@ -161,7 +161,8 @@ impl SweepResult {
         let mut evidence = total.evidence(&self.checks);
         if let Some(pilot) = &self.pilot_failure {
             evidence.has_failure = pilot.verdict.is_failure() && pilot.known.is_none();
-            let verdict = "nothing was tried: the run does not pass without a strike".to_owned();
+            let verdict =
+                "nothing was tried: the base run does not pass, even before a fault is added".to_owned();
             return (Status::of(evidence.conclude().ending), verdict);
         }
 
@@ -204,7 +205,7 @@ impl Part for SweepResult {
 
     fn stopped_after(&self) -> Option<String> {
         self.interrupted
-            .then(|| format!("{} of {}", grouped(self.runs()), counted(self.total.possible, "strike")))
+            .then(|| format!("{} of {}", grouped(self.runs()), counted(self.total.possible, "injection")))
     }
 
     fn conflict(&self, other: &Self, name: &str, builds: Builds) -> Option<String> {
@@ -238,7 +239,7 @@ impl Part for SweepResult {
     fn failure_missing_in(&self, later: &Self) -> Option<String> {
         let is_lost =
             |finding: &&Finding| later.findings.iter().all(|other| !other.failure.is_like(&finding.failure));
-        self.findings.iter().find(is_lost).map(|lost| format!("strike {} failed", lost.strike))
+        self.findings.iter().find(is_lost).map(|lost| format!("injection {} failed", lost.strike))
     }
 
     fn add(&mut self, other: Self) {

@@ -93,7 +93,7 @@ impl Outcome {
     fn remarks(&self, status: Status) -> Vec<String> {
         let mut remarks = Vec::new();
         if status == Status::Clean && !self.not_checked.is_empty() {
-            remarks.push(format!("{} judged nothing", counted(self.not_checked.len() as u64, "check")));
+            remarks.push(format!("{} had nothing to judge", counted(self.not_checked.len() as u64, "check")));
         }
         if self.known() > 0 {
             let cut_short = match known::cut_short(&self.coverage) {
@@ -119,7 +119,7 @@ impl Outcome {
             remarks.push(format!("{} refused", counted(self.refused_calls.values().sum(), "system call")));
         }
         if status == Status::Clean && self.none_struck() {
-            remarks.push("faults were enabled, but none struck".to_owned());
+            remarks.push("faults were enabled, but none took effect".to_owned());
         }
         remarks
     }
@@ -169,7 +169,7 @@ impl Outcome {
         } else if !overdue.is_empty() {
             gaps.push(format!("{} did not end within `--time`", seed_list(&overdue)));
         } else if self.lacks_faults() {
-            gaps.push(format!("faults were enabled, but none struck in {runs}"));
+            gaps.push(format!("faults were enabled, but none took effect in {runs}"));
         }
         gaps.extend(self.gap_in_tests.clone());
         if let Some(corpus) = &self.corpus {

@@ -195,21 +195,26 @@ fn strikes(saved: &CoreFile, struck: &Struck) -> Vec<String> {
     let mut lines = Vec::new();
 
     if struck.faults.len() <= SHOWN {
-        let verb = |has_struck| if has_struck { "struck" } else { "did not strike" };
+        let verb = |has_struck| if has_struck { "injected" } else { "not injected" };
         lines
             .extend(struck.faults.iter().map(|fault| format!("{}: {}", verb(fault.has_struck), fault.words)));
     } else {
         let count = struck.faults.iter().filter(|fault| fault.has_struck).count();
-        lines.push(format!("struck: {count} of {} faults", struck.faults.len()));
+        lines.push(format!("injected: {count} of {} faults", struck.faults.len()));
     }
 
     if let Some(held_lines) = saved.held_lines.as_ref().filter(|lines| (1..=SHOWN).contains(&lines.len())) {
         for line in held_lines {
             let has_struck = struck.lines.iter().any(|now| now.site.function == line.site.function);
-            lines.push(format!("{}: a hold in {line}", if has_struck { "struck" } else { "did not strike" }));
+            lines.push(format!(
+                "{}: a preemption in {line}",
+                if has_struck { "injected" } else { "not injected" }
+            ));
         }
     } else {
-        lines.extend(struck.holds.map(|holds| format!("struck: {} of threads", counted(holds, "hold"))));
+        lines.extend(
+            struck.holds.map(|holds| format!("injected: {} of threads", counted(holds, "preemption"))),
+        );
     }
     lines
 }

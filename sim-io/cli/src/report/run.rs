@@ -43,7 +43,11 @@ pub fn print(what: &SeedOrFile, report: &RunReport, out: &mut Out) {
         say!(out, "  protocol rule broken {times} (not a failure): {property}: {}", escaped_lines(evidence));
     }
     let RunReport { behaviour, draws, .. } = report;
-    say!(out, "  digest {:016x} (behaviour {behaviour:016x}, draws {draws:016x})", report.digest());
+    say!(
+        out,
+        "  digest {:016x} (a hash of the run; of its events {behaviour:016x}, of its random choices {draws:016x})",
+        report.digest()
+    );
     let (records, steps) = (counted(report.records, "record"), counted(report.steps, "step"));
     say!(out, "  {} of virtual time, {records}, {steps}", seconds(report.virtual_ns));
 

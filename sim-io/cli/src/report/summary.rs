@@ -194,7 +194,7 @@ pub(super) fn totals(outcome: &Outcome) -> Vec<String> {
 fn further_totals(outcome: &Outcome) -> Vec<String> {
     let mut lines = notes::faults_by_service(&outcome.coverage);
     if !lines.is_empty() {
-        lines.insert(0, "hosts struck, by service (one fault can strike several):".to_owned());
+        lines.insert(0, "hosts hit, by service (one fault can hit several):".to_owned());
     }
 
     let operations = outcome.coverage.get(OPERATIONS_OK);
@@ -280,7 +280,7 @@ fn print_not_covered(outcome: &Outcome, out: &mut Out) {
         if gaps.len() > 2 * GAPS {
             say!(out, "not covered: {} more; `--coverage` lists them", gaps.len() - 2 * GAPS);
         } else if gaps.is_empty() && !enabled.is_empty() && outcome.runs > 0 {
-            say!(out, "all enabled faults struck");
+            say!(out, "all enabled faults took effect");
         }
     } else if gaps.len() > GAPS {
         // The program's own assertions come first among them.

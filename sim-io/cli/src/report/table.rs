@@ -86,8 +86,8 @@ pub(crate) fn not_covered(outcome: &Outcome) -> Vec<String> {
         counters.retain(|name| *name != sim_world::holds::COUNTER);
         let unstruck = outcome.fault_counts().into_iter().filter(|(_, count)| *count == 0);
         let names: Vec<_> = unstruck.map(|(name, _)| name).collect();
-        faults =
-            (!names.is_empty()).then(|| format!("{} (enabled, never struck in {runs})", names.join(", ")));
+        faults = (!names.is_empty())
+            .then(|| format!("{} (enabled, never took effect in {runs})", names.join(", ")));
     }
     let counters = counters.into_iter().map(|name| in_words(name).into_owned());
     let restarts = services_never_stopped(outcome);

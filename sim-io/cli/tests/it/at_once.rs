@@ -216,7 +216,7 @@ fn slow_the_time_covers_the_whole_command() {
             ("campaign --seeds 2 --slow", "2/1", 0, "begun, but not finished: seed 2"),
             ("shrink 3", "3/1", 3, "seed 3 is not shrunk"),
             ("shrink 3", "3/2", 1, "(time limit reached)"),
-            ("sweep 1 --strike kill", "1/2", 3, "begun, but not finished: strike 0, kill at "),
+            ("sweep 1 --strike kill", "1/2", 3, "begun, but not finished: injection 0, kill at "),
             ("explore --roots 1", "1/1", 3, "time limit reached"),
         ] {
             scope.spawn(move || {

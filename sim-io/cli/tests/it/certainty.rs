@@ -90,7 +90,7 @@ fn a_stall_is_certain_at_the_draw_that_loses_its_wake() {
 
     let headline = "The failure became certain at 300.000 ms, 1700.000 ms before its symptom: 24 of 24";
     assert!(text.starts_with(headline), "{text}");
-    let (of_run, of_others) = text.split_once("Only in continuations without the failure").expect(&text);
+    let (of_run, of_others) = text.split_once("Only in reruns without the failure").expect(&text);
     assert!(of_run.contains("draws a random number") && of_run.contains("draws_bad_lot`"), "{text}");
     assert!(of_others.contains("wakes task `worker`") && of_others.contains("hand_over`"), "{text}");
 
@@ -180,7 +180,7 @@ fn a_story_says_if_there_is_no_such_moment() {
         let lot = before_the_moment().await.below(8);
         assert!(lot > 8, "no lot wins");
     });
-    assert_eq!(section_of(&doomed), "The failure is certain from the start: 24 of 24 continuations fail.");
+    assert_eq!(section_of(&doomed), "The failure is certain from the start: 24 of 24 reruns fail.");
 
     let text = section_of(&lottery(Duration::ZERO));
     assert!(text.starts_with("The failure is not certain before its symptom: at 300.000 ms"), "{text}");

@@ -189,6 +189,6 @@ fn a_pattern_must_not_be_empty() {
 fn many_runs_without_an_enabled_fault_are_no_pass() {
     for (seeds, status) in [(2, 0), (100, 3)] {
         let line = format!("campaign --seeds {seeds} --forgets --quiet");
-        expect(tempdir().unwrap().path(), &line, status, &["faults were enabled, but none struck"]);
+        expect(tempdir().unwrap().path(), &line, status, &["faults were enabled, but none took effect"]);
     }
 }

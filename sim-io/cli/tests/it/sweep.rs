@@ -62,7 +62,7 @@ fn a_failure_is_saved_as_a_timeline_that_replays_and_shrinks() {
     assert!(run(&format!("replay {file}"), 1).contains("the state is never empty"));
     run(&format!("replay {}", file.replace(".json", "-shrunk.json")), 1);
 
-    assert!(run(&format!("sweep {file}"), 1).contains("does not pass without a strike"));
+    assert!(run(&format!("sweep {file}"), 1).contains("the base run does not pass"));
     assert!(run(&format!("sweep {file} --no-planned-faults"), 1).contains("4 of 4 tried, 2 fail"));
     assert_eq!(fs::read_dir(folder.path().join("swept")).unwrap().count(), 2, "equal files are saved once");
     assert!(run("replay result.json", 2).contains("the result of `sweep`"));
@@ -95,7 +95,7 @@ fn merged_shards_are_the_sweep_of_one_process() {
         ("--in-place", 1, "in 2 runs; reproduce: "),
         ("--runs 5", 0, "5 of 6 tried, 0 fail"),
         ("--strike lose", 3, "0 of 0 tried"),
-        ("--broken", 1, "does not pass without a strike"),
+        ("--broken", 1, "the base run does not pass"),
     ] {
         run(&format!("sweep 1 {options} --json result.json"), status);
         let mut whole = result(folder.path());
@@ -167,7 +167,7 @@ fn a_stopped_shard_is_no_pass_until_it_has_run_again() {
     (stopped["interrupted"], stopped["setup"]["runs"]) = (json!(true), Value::Null);
     fs::write(folder.path().join("stopped.json"), stopped.to_string()).unwrap();
     let text = run("merge 1.json stopped.json", 3);
-    for part in ["shard 2/2 was stopped after 1 of 3 strikes", "4 of 6 tried, 0 fail; interrupted"] {
+    for part in ["shard 2/2 was stopped after 1 of 3 injections", "4 of 6 tried, 0 fail; interrupted"] {
         assert!(text.contains(part), "{part} in {text}");
     }
     run("merge 1.json stopped.json 2.json", 0);

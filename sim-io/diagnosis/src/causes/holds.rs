@@ -139,11 +139,11 @@ pub(super) fn cause_in_holds(core: &Core, shrunk: &CoreTimeline) -> Cause {
             format!("needs a delay of {all:.1?} in one thread{at}, while the others go on")
         }
         count @ ..=FEW_HOLDS => {
-            format!("needs {} of threads{at}, {all:.1?} in all", counted(count as u64, "hold"))
+            format!("needs {} of threads{at}, {all:.1?} in all", counted(count as u64, "preemption"))
         }
         count if lines.is_empty() => {
-            format!("depends on the timing of its threads; {count} holds are left")
+            format!("depends on the timing of its threads; {count} preemptions are left")
         }
-        count => format!("depends on the timing of its threads; {count} holds are left, the last{at}"),
+        count => format!("depends on the timing of its threads; {count} preemptions are left, the last{at}"),
     })
 }

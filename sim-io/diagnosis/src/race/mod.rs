@@ -280,13 +280,13 @@ impl Race {
     }
 
     fn opening(&self) -> String {
-        let (shown, all) = (self.shown_holds().count(), counted(self.holds as u64, "hold"));
+        let (shown, all) = (self.shown_holds().count(), counted(self.holds as u64, "preemption"));
         match self.long_hold().filter(|_| self.needs_long_hold) {
             Some(lasts) => format!(
                 "The failure depends on timing: it occurs if a thread is {lasts:.1?} late, and not with half that delay."
             ),
             None if self.holds == 0 => {
-                "The failure needs no hold. The last calls of the threads, in the order that the seed chose:"
+                "The failure needs no preemption. The last calls of the threads, in the order that the seed chose:"
                     .to_owned()
             }
             None if shown < self.holds => {

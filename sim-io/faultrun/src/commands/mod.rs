@@ -132,7 +132,7 @@ const EXAMPLES: Examples = &[
     ("shrink", "# Save the smallest run with the failure of seed 6 as shrunk-6.json\nfaultrun shrink 6"),
     (
         "sweep",
-        "# Try one fault in each run, at 500 moments of seed 1\n\
+        "# Try one fault in each run, at 500 points of seed 1\n\
          faultrun sweep 1 --no-planned-faults --runs 500\n\
          # Interrupt a migration at each of its statements and syncs\n\
          faultrun sweep 1 --upgrade web=shop:2",
@@ -167,7 +167,7 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
         ("`prepare`", "running the `prepare` commands"),
         ("first start", "starting the services on empty disks"),
         ("first start of the new version", "starting the new version on empty disks"),
-        ("pilot run", "trying the services without faults"),
+        ("calibration run", "trying the services without faults"),
     ]);
     app().run(&args.into_iter().collect::<Vec<_>>())
 }
@@ -249,7 +249,7 @@ fn with_defaults_for_servers(command: Command) -> Command {
         "seeds" if is_campaign => arg.default_value("200"),
         _ => arg,
     });
-    let stop = "Run many seeds, and report failures.\n\nWithout --seeds, --time and --shard, it stops at the first failure, or after 200 seeds. With several services, it first goes on until it has struck each of them. A failure of a first start does not stop it.";
+    let stop = "Run many seeds, and report failures.\n\nWithout --seeds, --time and --shard, it stops at the first failure, or after 200 seeds. With several services, it first goes on until a fault has hit each of them. A failure of a first start does not stop it.";
     if is_campaign { command.long_about(stop) } else { command }
 }
 

@@ -413,7 +413,9 @@ mod tests {
         } else if first == Choice::Strategy(STEPS) {
             Some("other faults would keep the load from making the writes")
         } else if has_deploy && is_of_start(second) || lacks_deploy && is_of_deploy(second) {
-            Some("a cluster with a new version has only deploys, and these begin with the saved installation")
+            Some(
+                "a cluster with a new version has only deploys, and these begin with the disks after the first start",
+            )
         } else if lacks_mixed_faults && is_of_mixed_faults(second) {
             Some("other faults would hide the effect of this strategy's own")
         } else if (first, second) == (Choice::Part(InterruptedUpgrade), InterruptedRollback) {

@@ -60,8 +60,7 @@ fn command(cluster: &Arc<Prepared>, index: usize) -> CustomFault {
         services.state.change_quietly(|state| state.has_had_command = true);
         let task = async move {
             let (cluster, command) = (&services.cluster, &services.cluster.test.operator[index]);
-            let process =
-                on_host(cluster, cluster.host(node).expect("only hosts are struck"), &command.command);
+            let process = on_host(cluster, cluster.host(node).expect("only hosts are hit"), &command.command);
             let has_succeeded = matches!(timeout(cluster.test.recovery_timeout, process).await, Ok(Ok(())));
             tracing::info!(name, has_succeeded, "operator command ends");
             Handle::current().count(if has_succeeded { succeeded } else { failed }, 1);

@@ -28,7 +28,7 @@ pub(crate) const WATCH_CALLS: u64 = 4_000;
 const CALLS_OF_THOROUGH_SEED: u64 = 8 * WATCH_CALLS;
 
 const SHORT_WATCH: Counter<'_> =
-    Counter::Note("busy services were watched for less than a minute after they had recovered");
+    Counter::Note("busy services were observed for less than a minute after they had recovered");
 
 /// Returns when a host is not healthy at any time after `limit`. One that waits for its restart then gets a last start.
 pub(crate) async fn overdue(services: &Services, limit: Duration) -> Obstacle {

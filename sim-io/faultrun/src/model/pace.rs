@@ -177,7 +177,7 @@ impl Pace {
     /// What the pilot run has shown, if the user should know that before the first seed.
     pub(crate) fn warning(&self) -> Option<String> {
         self.has_stalled.then(|| {
-            "warning: in the pilot run, no write was acknowledged after a kill of all hosts".to_owned()
+            "warning: in the calibration run, no write was acknowledged after a kill of all hosts".to_owned()
         })
     }
 

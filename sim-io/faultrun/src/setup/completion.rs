@@ -43,7 +43,7 @@ pub(super) fn run(main: Paced, explored: &Plan, steps: &Steps) -> Paced {
     let with = |plan| Arc::new(Prepared { plan, postponed: None, ..Prepared::clone(&main.cluster) });
 
     // A campaign may be under way, and must keep its own handling of signals.
-    let completed = steps.unwatched_result(&main.cluster, "pilot run with all collections", |runs| {
+    let completed = steps.unwatched_result(&main.cluster, "calibration run with all collections", |runs| {
         sim_cli::internal::watch::mention("trying the further collections without faults");
         pilot(&with(explored.clone()), runs)
     });

@@ -50,7 +50,7 @@ impl Subject {
 
     pub(crate) fn pace(&self) -> Result<Pace, String> {
         let measure = || {
-            self.steps.result(&self.cluster, "pilot run", |runs| {
+            self.steps.result(&self.cluster, "calibration run", |runs| {
                 Ok(Pilot::run(&self.cluster, runs).map_err(|failed| failed.evidence)?.pace)
             })
         };

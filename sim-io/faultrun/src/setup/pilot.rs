@@ -110,7 +110,7 @@ impl Pilot {
         runs.note(&report);
         if let Some(failure) = report.findings.failures.iter().find(|failure| failure.is_from_machine()) {
             print_error(&format!(
-                "warning: {} in the pilot run, so seeds may have other faults than usual",
+                "warning: {} in the calibration run, so seeds may have other faults than usual",
                 failure.property
             ));
         }

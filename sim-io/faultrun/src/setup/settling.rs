@@ -124,7 +124,7 @@ fn with_new_version(fresh: &Prepared, mut settled: Settled, runs: &mut Runs) -> 
 }
 
 fn pilot(cluster: Prepared, runs: &mut Runs) -> Result<Pilot, FailedStart> {
-    watch::during("pilot run", || Pilot::run(&cluster.into(), runs))
+    watch::during("calibration run", || Pilot::run(&cluster.into(), runs))
 }
 
 /// The error says how the second start differs from the first.
@@ -182,7 +182,7 @@ impl Settled {
     fn of(pilot: Result<Pilot, String>) -> Self {
         let mut lessons = pilot.as_ref().map(|pilot| pilot.lessons.clone()).unwrap_or_default();
         if !lessons.has_ended && !std::mem::take(&mut lessons.plan.sites).is_empty() {
-            let gap = Gap::new(Topic::Other, NO_REQUESTS, "a service has failed in the pilot run");
+            let gap = Gap::new(Topic::Other, NO_REQUESTS, "a service has failed in the calibration run");
             lessons.plan.gaps.push(gap.required_if(true, Reason::NothingToJudge));
         }
         let suite = pilot.as_ref().ok().and_then(|pilot| pilot.suite);

@@ -35,10 +35,10 @@ const KEEP_TASK_ORDER: &str = "--keep-task-order";
 
 #[derive(Args, Clone, Debug)]
 struct Settings {
-    /// With `none`, no thread is held or delayed, and tokio's tasks keep their order.
+    /// With `none`, no thread is preempted or delayed, and tokio's tasks keep their order.
     #[arg(long, value_name = "NAME", default_value = HOLDS, value_parser = [HOLDS, "none"])]
     faults: String,
-    /// The largest delay that counts, from 1ms to 200ms: holds and delays that follow each other closely take no longer in all.
+    /// The largest delay that counts, from 1ms to 200ms: preemptions and delays that follow each other closely take no longer in all.
     #[arg(long, value_name = "DURATION", value_parser = max_delay)]
     max_delay: Option<Duration>,
     /// Run tokio's tasks only in their usual order.

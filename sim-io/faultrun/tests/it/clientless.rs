@@ -168,7 +168,7 @@ fn a_run_without_a_running_service_or_a_fault_is_no_pass() {
     let project =
         compose("\n  s: {command: sleep 1d}\nx-faultrun: {operator: {add: {command: 'true', service: t}}}");
     let file = project.read("compose.yaml").replace("\nx-", "\n  t: {command: 'true'}\nx-");
-    project.with("compose.yaml", &file).run(&campaign("--faults add")).expect(3, &["none struck"]);
+    project.with("compose.yaml", &file).run(&campaign("--faults add")).expect(3, &["none took effect"]);
 }
 
 #[test]

@@ -105,7 +105,7 @@ fn slow_a_costly_run_with_many_faults_is_not_repeated_and_a_shrunk_one_shows_the
         ["sleep 5", busy].map(|client| explanation(&project(5, client), "replay timeline.json --trace"));
     assert_eq!(cheap.matches("without it, the run passes").count(), 5, "{cheap}");
     assert!(
-        costly.contains("5 faults struck before the failure") && !costly.contains("without it"),
+        costly.contains("5 faults took effect before the failure") && !costly.contains("without it"),
         "{costly}"
     );
 

@@ -86,7 +86,7 @@ fn a_check_that_cannot_judge_is_explained_with_the_line_that_accepts_it() {
 
 #[test]
 fn counters_and_shares_of_the_processor_need_a_flag() {
-    let details = ["CPU time: ", "hosts struck, by service", "recovers within", "of virtual time\n"];
+    let details = ["CPU time: ", "hosts hit, by service", "recovers within", "of virtual time\n"];
     let project = shop("");
     project.run("campaign --seeds 1 --verbose").expect(0, &details);
 

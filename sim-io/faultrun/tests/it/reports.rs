@@ -72,18 +72,18 @@ fn only_enabled_faults_are_not_covered_and_they_have_their_names() {
     for option in ["", "--coverage"] {
         let ended = project.run(&format!("campaign --seeds 1 --faults none {option}")).expect(0, &[]);
         assert!(
-            !ended.stdout.contains("not covered") && !ended.stdout.contains("struck"),
+            !ended.stdout.contains("not covered") && !ended.stdout.contains("took effect"),
             "{}",
             ended.stdout
         );
     }
     project
         .run("campaign --seeds 2 --faults kill")
-        .expect(0, &["faults: kill ", "all enabled faults struck"]);
+        .expect(0, &["faults: kill ", "all enabled faults took effect"]);
     // The server has no child to kill.
-    let gap = "not covered: kill_process (enabled, never struck in 2 runs)\n";
+    let gap = "not covered: kill_process (enabled, never took effect in 2 runs)\n";
     project.run("campaign --seeds 2 --faults kill,kill_process").expect(0, &[gap]);
-    let ended = project.run("campaign --seeds 1").expect(0, &["(enabled, never struck in 1 run)"]);
+    let ended = project.run("campaign --seeds 1").expect(0, &["(enabled, never took effect in 1 run)"]);
     assert_eq!(ended.stdout.matches("not covered").count(), 1, "{}", ended.stdout);
 }
 
@@ -91,7 +91,7 @@ fn only_enabled_faults_are_not_covered_and_they_have_their_names() {
 fn a_campaign_in_which_no_fault_struck_is_not_a_pass() {
     let project =
         Project::new("services:\n  db: {command: sleep 1000}\nx-faultrun: {client: sleep 1, clients: 1}");
-    let verdict = "faults were enabled, but none struck in 2 runs";
+    let verdict = "faults were enabled, but none took effect in 2 runs";
     for fault in ["kill_process", "bridge"] {
         let campaign = format!("campaign --seeds 2 --faults {fault} --quiet --json 1.json");
         project.run(&campaign).expect(3, &[verdict, &format!("help: `{fault}` needs ")]);

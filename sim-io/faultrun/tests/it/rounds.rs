@@ -250,5 +250,5 @@ fn rounds_also_kill_child_processes_and_pause_clients() {
         .edited("{command: ", "{restart: always, command: timeout 1d ");
     project
         .run("campaign --seeds 1 --faults freeze,kill_process,pause_client")
-        .expect(0, &["all enabled faults struck"]);
+        .expect(0, &["all enabled faults took effect"]);
 }

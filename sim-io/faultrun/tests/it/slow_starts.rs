@@ -53,7 +53,7 @@ fn the_pilot_run_shows_what_each_host_waits_for() {
     let (status, text) = interrupted(&project, "campaign", "its health check ends with");
     assert_eq!(status.code(), Some(3), "{text}");
     assert_has(
-        &text[text.find("pilot run: interrupted after ").expect(&text)..],
+        &text[text.find("calibration run: interrupted after ").expect(&text)..],
         &[
             " s simulated)\n  db-1 waits for its health check: its health check ends with exit status 1\n",
             "): openat on /tmp/never\n",

@@ -184,5 +184,5 @@ fn a_replica_that_lags_is_no_failure_while_another_has_caught_up() {
 fn faults_that_can_strike_no_service_are_an_error() {
     let spared = "{command: sleep 1000, x-faultrun: {faults: [no_power_off]}}";
     let project = Project::scripted("workload: set", "ok").edited("{command: sleep 1000}", spared);
-    project.run("campaign --faults power_off").expect(2, &["the file spares every service from `--faults`"]);
+    project.run("campaign --faults power_off").expect(2, &["the file exempts every service from `--faults`"]);
 }

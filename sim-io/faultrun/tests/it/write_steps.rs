@@ -66,7 +66,7 @@ fn slow_a_search_moves_a_kill_whose_call_is_gone() {
     let stored = project.read("failures/bug.json");
 
     build(&project, BACKUP_THEN_RENAME);
-    let missed = "did not strike: store-1 is killed";
+    let missed = "not injected: store-1 is killed";
     project.run("replay failures/bug.json").expect(3, &[missed, "check: ", "bug.json --nearby"]);
     project.run("replay failures/bug.json --nearby").expect(1, &["still fails", "nearby-bug.json"]);
     project.run("replay nearby-bug.json").expect(1, &["lost"]);

@@ -42,8 +42,8 @@ impl<P: Parameters> SweepReport<P> {
              <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
              <title>{title}</title>\n<style>{STYLE}{TABLE_STYLE}</style>\n\
              <h1>{title}</h1>\n{summary}{heading}{findings}\
-             <h2>Classes of moments against faults</h2>\n<p class=\"none\">{LEGEND}</p>\n<table>\n\
-             <thead><tr><th>node</th><th>call</th><th>place</th><th>in flight</th><th class=\"count\">moments</th>{header}</tr></thead>\n\
+             <h2>Classes of points in the run against faults</h2>\n<p class=\"none\">{LEGEND}</p>\n<table>\n\
+             <thead><tr><th>node</th><th>call</th><th>place</th><th>in flight</th><th class=\"count\">points</th>{header}</tr></thead>\n\
              <tbody>\n{rows}</tbody>\n</table>\n</html>\n"
         )
     }

@@ -65,7 +65,7 @@ impl StrikeCounts {
             cut_short: self.cut_short,
             checks: checks.clone(),
             is_one_timeline: true,
-            unfinished: Vec::from_iter((self.tried == 0).then(|| "no fault struck".to_owned())),
+            unfinished: Vec::from_iter((self.tried == 0).then(|| "no fault took effect".to_owned())),
             ..Evidence::default()
         }
     }
@@ -201,7 +201,7 @@ impl SweepReport<AnyParameters> {
         let describe = |index: &u64| {
             let strike = strikes.order[*index as usize];
             format!(
-                "strike {index}, {} at {}",
+                "injection {index}, {} at {}",
                 strike.fault.name(),
                 pilot.classes[strikes.moment(strike).class]
             )

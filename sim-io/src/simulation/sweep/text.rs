@@ -15,7 +15,8 @@ use crate::simulation::Parameters;
 /// The rows that `Display` shows.
 const SHOWN_ROWS: usize = 30;
 
-pub(super) const LEGEND: &str = "cells: strikes tried/possible; !N: N runs fail; -: the fault does not apply";
+pub(super) const LEGEND: &str =
+    "cells: injections tried/possible; !N: N runs fail; -: the fault does not apply";
 
 impl<P: Parameters> SweepReport<P> {
     /// The table in at most `rows` rows. Classes with failures come first, then those that have not met every fault, then the
@@ -26,10 +27,8 @@ impl<P: Parameters> SweepReport<P> {
         }
         let (faults, all) = (self.columns(), self.rows());
         let header = faults.iter().map(|fault| fault.name().to_owned());
-        let mut table: Vec<(Vec<String>, String)> = vec![(
-            ["moments".to_owned()].into_iter().chain(header).collect(),
-            "class [in flight]".to_owned(),
-        )];
+        let mut table: Vec<(Vec<String>, String)> =
+            vec![(["points".to_owned()].into_iter().chain(header).collect(), "class [in flight]".to_owned())];
         for row in all.iter().take(rows) {
             let cells = faults.iter().map(|fault| cell(row.faults.get(fault)));
             table.push((
@@ -55,13 +54,15 @@ impl<P: Parameters> SweepReport<P> {
     pub fn summary(&self) -> Vec<String> {
         if let Some(pilot) = &self.pilot_failure {
             let failure = escaped(&format!("{}: {}: {}", pilot.category, pilot.property, pilot.evidence));
-            return vec![format!("nothing was tried: the run does not pass without a strike: {failure}")];
+            return vec![format!(
+                "nothing was tried: the base run does not pass, even before a fault is added: {failure}"
+            )];
         }
         let moments: u64 = self.classes.iter().map(|row| row.moments).sum();
         let classes = if self.classes.len() == 1 { "class" } else { "classes" };
         let plural = if moments == 1 { "" } else { "s" };
         let mut lines =
-            vec![format!("{} moment{plural} in {} {classes}", grouped(moments), self.classes.len())];
+            vec![format!("{} point{plural} in {} {classes}", grouped(moments), self.classes.len())];
         if !self.has_strikes {
             lines.push(
                 "nothing was tried: no fault applies to a call before the end of the faults".to_owned(),
@@ -109,7 +110,7 @@ impl fmt::Display for StrikeCounts {
         let verb = if failed == 1 { "fails" } else { "fail" };
         write!(f, "{} of {} tried, {} {verb}", grouped(tried), grouped(possible), grouped(failed))?;
         let others =
-            [(missed, "missed their moment"), (undecided, "undecided"), (known, "with a known failure")];
+            [(missed, "missed their point"), (undecided, "undecided"), (known, "with a known failure")];
         others.iter().filter(|(n, _)| *n > 0).try_for_each(|(n, what)| write!(f, ", {} {what}", grouped(*n)))
     }
 }

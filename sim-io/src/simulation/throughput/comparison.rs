@@ -151,7 +151,9 @@ impl Comparison {
     /// Called at the first step of a run. While the world is built, this would be taken to hold for every seed.
     pub(in crate::simulation) fn note_start(&self) {
         if self.fault.is_none() {
-            self.check.not_applicable("the seed has other faults, and no comparison");
+            self.check.not_applicable(
+                "it is measured only in seeds whose faults are confined to a minority of the servers",
+            );
         }
     }
 

@@ -429,8 +429,8 @@ impl<'a> Case<'a> {
         let has_dropped_futures = (0..self.end).any(|at| self.record(at).get::<FutureCancelled>().is_some());
         if self.faults().next().is_none() && !has_dropped_futures && self.failure.category.is_failure() {
             diagnosis.observe(match needs_conditions {
-                true => "No fault struck before the failure. It needs only the conditions below.",
-                false => "No fault is needed: none struck before the failure.",
+                true => "No fault took effect before the failure. It needs only the conditions below.",
+                false => "No fault is needed: none took effect before the failure.",
             });
         }
     }

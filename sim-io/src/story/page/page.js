@@ -124,7 +124,7 @@ const select = (at, keepsPath) => {
 const describe = (record) => {
   const panel = byId("record");
   const heading = document.createElement("h2");
-  heading.textContent = "#" + record.at + ", " + timeOf(record.time) + ", " + names.get(record.node) + (record.life ? ", life " + record.life : "");
+  heading.textContent = "#" + record.at + ", " + timeOf(record.time) + ", " + names.get(record.node) + (record.life ? ", incarnation " + record.life : "");
   const text = document.createElement("p");
   text.textContent = record.sentence + (record.way?.[3] ? " [" + record.way[3] + "]" : "");
   panel.replaceChildren(heading, text);

@@ -5,6 +5,7 @@
   if (!run.operations.length) return section.remove();
   const plot = section.querySelector("canvas");
   const RESULTS = { ok: "operation", fail: "bad", info: "part" };
+  const RESULT_NAMES = { ok: "succeeded", fail: "failed", info: "with unknown outcome" };
   const operations = run.operations.map(([name, kind, from, to, result, record]) => ({ name, kind, from, to, result, record, latency: (to ?? end) - from }));
   const kinds = [...new Set(operations.map((operation) => operation.kind))];
   const SHAPES = "●■▲◆▼";
@@ -15,7 +16,7 @@
     item.textContent = text;
     if (colour) item.style.color = "var(--" + colour + ")";
   };
-  for (const [result, colour] of Object.entries(RESULTS)) key(operations.filter((operation) => operation.result === result).length + " " + result, colour);
+  for (const [result, colour] of Object.entries(RESULTS)) key(operations.filter((operation) => operation.result === result).length + " " + RESULT_NAMES[result], colour);
   kinds.slice(0, SHAPES.length).forEach((kind, at) => key(SHAPES[at] + " " + (at === SHAPES.length - 1 && kinds.length > SHAPES.length ? "others" : kind)));
 
   // One or two long stretches without a fault's beginning or end, such as the wait for a recovery, are drawn shorter.

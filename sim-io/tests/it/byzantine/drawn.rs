@@ -29,7 +29,7 @@ fn any_process_can_be_a_traitor_but_fewer_than_a_third_are() {
 }
 
 #[test]
-#[should_panic(expected = "invalid number of traitors 5: there are only 4 processes")]
+#[should_panic(expected = "invalid number of Byzantine servers 5: there are only 4 processes")]
 fn more_traitors_than_processes_are_refused() {
     idle(Traitors::up_to(5)).timeline(1);
 }

@@ -61,7 +61,7 @@ fn expect_targets(config: &PlanConfig) {
         || config.incidents.iter().any(|incident| *incident != Incident::ClientGivesUp);
     assert!(
         !(has_only_spared_nodes && needs_machines),
-        "these faults spare workloads, and the simulation has no process: add `.strike_clients()` to its `PlanConfig`"
+        "workloads are exempt from these faults, and the simulation has no process: add `.strike_clients()` to its `PlanConfig`"
     );
 }
 
@@ -70,7 +70,7 @@ fn sequences(seed: u64, config: &PlanConfig, table: &Table) -> Vec<Entry> {
     if kinds.is_empty() {
         return faults;
     }
-    assert!(config.servers + config.clients > 0, "faults need a process or a workload to strike");
+    assert!(config.servers + config.clients > 0, "faults need a process or a workload to hit");
     assert!(config.every_min_ms > 0, "faults without any time between them would never end");
     if kinds.iter().any(|(kind, _)| kind.own_ids().is_none()) {
         faults = shared_sequence(seed, config);

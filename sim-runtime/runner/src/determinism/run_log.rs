@@ -169,8 +169,8 @@ impl RunLog {
         for failure in &report.findings.failures {
             self.end("failure", format!("{:?}", failure.without_stacks()));
         }
-        self.end("broken premises", format!("{:?}", report.findings.premise));
-        self.end("evidence of premises", format!("{:?}", report.findings.premise_evidence));
+        self.end("broken protocol rules", format!("{:?}", report.findings.premise));
+        self.end("evidence of protocol rules", format!("{:?}", report.findings.premise_evidence));
         self.end("steps", report.steps.to_string());
         self.end("virtual time in ns", report.virtual_ns.to_string());
         self.end("records", report.records.to_string());
@@ -403,7 +403,9 @@ impl Recording {
             What::Poll { .. } => "the scheduler runs it".to_owned(),
             What::Fire { kind, .. } => format!("a timer fires: {kind}"),
             What::Condition(ConditionRead { name, key, bucket, bits }) => {
-                format!("reads field {name:?} at key {key:x}, bucket {bucket}: {bits:016x}")
+                format!(
+                    "gets the random value {bits:016x} for {name:?} (subject {key:x}, time slot {bucket})"
+                )
             }
             What::Draw { stream, value } => {
                 let same =

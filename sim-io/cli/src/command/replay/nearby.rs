@@ -29,7 +29,7 @@ const HEADING: &str = "Checking a fix";
 /// Options of `replay` for nearby timelines.
 #[derive(Args, Clone, Default, Debug)]
 pub(crate) struct NearbyArgs {
-    /// Also search around the timeline, with its faults at other moments and other holds of threads; save a run that fails. Without
+    /// Also search around the timeline, with its faults at other times and other preemptions of threads; save a run that fails. Without
     /// N, the search ends with the first failure, or after 45 runs; for a race between requests, after enough attempts.
     #[arg(long, value_name = "N", conflicts_with = "plan", value_parser = clap::value_parser!(u64).range(1..=1_000_000_000), help_heading = HEADING)]
     #[allow(clippy::option_option, reason = "this is how clap spells an optional value")]

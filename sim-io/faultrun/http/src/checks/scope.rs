@@ -339,8 +339,7 @@ fn list_dropped(cluster: &Hosts, plan: &Plan, world: &Handle) {
     }
 
     if !names.is_empty() {
-        let why =
-            format!("a fresh installation of the new version lacks {}", Vec::from_iter(names).join(", "));
+        let why = format!("on empty disks, the new version lacks {}", Vec::from_iter(names).join(", "));
         leave_out(world, "dropped requests", why);
     }
 }

@@ -56,7 +56,9 @@ impl Session<'_> {
         let name = self.name();
         match self.dropped_port() {
             Some(NewPort::Closed) => {
-                check.not_applicable(format!("the new version lacks {name}, also on a fresh installation"));
+                check.not_applicable(format!(
+                    "the new version lacks {name}, also when it starts on empty disks"
+                ));
             }
             Some(_) => {
                 let text = format!("after the upgrade, nothing listens at {name}");

@@ -254,7 +254,9 @@ async fn review(store: &Store<'_>, process: u64) -> Reading<Review> {
     }
 
     match store.collection.new_create {
-        NewCreate::Dropped => Ok(Review::Excused("the new version lacks it, also on a fresh installation")),
+        NewCreate::Dropped => {
+            Ok(Review::Excused("the new version lacks it, also when it starts on empty disks"))
+        }
         NewCreate::Unknown => {
             let text = format!("after the upgrade, {}, and the items are gone", refusal.sentence());
             Ok(Review::Undecided(

@@ -135,7 +135,7 @@ fn fail(store: &Store<'_>, shape: &str, details: Details) {
 pub(crate) fn report_defect(defect: &Defect) {
     let world = Handle::current();
     let details = Details::new(format!("even without faults, {}", defect.sentence))
-        .notes(["these requests are from the pilot run, so no log of a seed has them".to_owned()])
+        .notes(["these requests are from the calibration run, so no log of a seed has them".to_owned()])
         .notes(defect.notes.clone());
 
     world.check(&scope::name_of_data(&defect.collection)).covers(&[PROPERTY]);

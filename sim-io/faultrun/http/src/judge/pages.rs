@@ -106,7 +106,7 @@ impl<'a> Pages<'a> {
                 let gives_up = !context.is_judged() && waiting.elapsed() > limit;
                 if has_started && !call.is_outage() && !call.is_preliminary || gives_up {
                     note(
-                        "a page was left out, since it answered otherwise than in the pilot run before any fault",
+                        "a page was left out, since it answered otherwise than in the calibration run before any fault",
                     );
                     left_out.push((page, call));
                     break;
@@ -355,7 +355,7 @@ impl<'a> Pages<'a> {
             session.is_upgraded() && matches!(page.new_answer, NewPage::Kept | NewPage::Moved(_));
         let details = Details::new(sentence)
             .notes([call.note()])
-            .notes(works_when_fresh.then(|| "a fresh installation of the new version serves it".to_owned()));
+            .notes(works_when_fresh.then(|| "on empty disks, the new version serves it".to_owned()));
         await_as(session, scope::PAGES, format!("{what} gets {cause}"), details);
         if !call.is_outage() {
             session.log_out();

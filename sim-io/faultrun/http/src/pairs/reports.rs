@@ -74,7 +74,7 @@ pub(super) fn add(context: &Context, pair: Option<FailedPair>, race: &Race, trie
         _ if !race.details.has::<Overlap>() => "no fault and no race is needed",
         false => "no fault is needed: the two requests only overlap",
         true => {
-            "no fault is needed: the two requests overlap, and threads may have been held for some milliseconds"
+            "no fault is needed: the two requests overlap, and threads may have been preempted for some milliseconds"
         }
     };
     let mut details = race.details.clone();

@@ -226,7 +226,7 @@ fn a_first_start_with_half_an_installation_is_repeated_without_it() {
     assert_eq!(
         starts.load(std::sync::atomic::Ordering::Relaxed),
         4,
-        "two first starts, the pilot run and a seed"
+        "two first starts, the calibration run and a seed"
     );
 }
 

@@ -79,7 +79,7 @@ impl Selection<'_> {
             word.split_once(':').map_or((word, None), |(name, service)| (name, Some(service)));
         let change = self.change(name, service.is_some())?;
         if let Some(service) = service.filter(|_| change.faults.is_empty()) {
-            return Err(format!("to spare that service, write `no_default:{service}`"));
+            return Err(format!("to exempt that service, write `no_default:{service}`"));
         }
         if !std::mem::replace(&mut self.has_begun, true) && change.removes {
             self.add(DEFAULT)?;
@@ -246,7 +246,7 @@ impl Reader<'_> {
         let faults = selection.into_faults(longest_outage);
         if has_asked && faults.is_empty() {
             let help = "name a service, as in `kill:SERVICE`, or use `--faults none`";
-            return Err(Problem::without_place("the file spares every service from `--faults`", help));
+            return Err(Problem::without_place("the file exempts every service from `--faults`", help));
         }
         Ok(faults)
     }

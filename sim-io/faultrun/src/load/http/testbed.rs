@@ -75,7 +75,7 @@ impl Context {
         {
             let name = &cluster.service_of(host).name;
             note(&format!(
-                "{name} answered with status {status} during the {deploy}, although no fault had struck"
+                "{name} answered with status {status} during the {deploy}, although no fault had been injected"
             ));
         }
     }

@@ -54,7 +54,7 @@ pub(crate) fn declare(cluster: &Prepared, world: &Handle) {
     let why = match cluster.suite {
         Some(suite) if suite.is_repeatable => return,
         Some(_) => "they do not pass twice in a row without faults",
-        None => "they have not passed in the pilot run",
+        None => "they have not passed in the calibration run",
     };
     leave_out(world, "tests during the faults", why);
 }
@@ -154,7 +154,8 @@ impl<'a> Tests<'a> {
     async fn learn(&self) -> Result<(), Details> {
         let cost = || work(self.context.run.processes().into_iter().chain([self.node]));
         let (began, before) = (Instant::now(), cost());
-        let first = self.run_once(self.limit()).await.map_err(|report| report.details("in the pilot run"))?;
+        let first =
+            self.run_once(self.limit()).await.map_err(|report| report.details("in the calibration run"))?;
         let rounds = (CALLS_OF_ROUNDS / cost().saturating_sub(before).max(1)).clamp(ROUNDS.0, ROUNDS.1);
         let time = began.elapsed();
 

@@ -483,7 +483,7 @@ fn print_totals(outcome: &Outcome, further_runs: u64, out: &mut Out) {
     let coverage = &outcome.coverage;
     let time = rounded(Duration::from_millis(outcome.wall_ms));
     report::print_checks(&outcome.checks, out);
-    let holds = counted(coverage.get(holds::COUNTER), "hold");
+    let holds = counted(coverage.get(holds::COUNTER), "preemption");
     let delays = counted(coverage.get(circumstances::COUNTER), "delay");
     say!(out, "{} in {time}, with {holds} of threads and {delays}", counted(outcome.runs, "run"));
     if further_runs > 0 {

@@ -20,7 +20,7 @@ fn explained(command: &str) -> (Project, String) {
 #[test]
 fn a_lost_update_names_both_lines() {
     let (project, text) = explained("./races update");
-    let held = ["is held for", "before a write", "races.c:7"];
+    let held = ["is preempted for", "before a write", "races.c:7"];
     let meanwhile = ["reads the same memory", "races.c:6", "writes the same memory", "races.c:7", "goes on"];
     assert_in_order(&text, &[&held[..], &meanwhile].concat());
     assert!(!text.contains("timing") && !text.contains("o─>"), "{text}");
@@ -39,7 +39,7 @@ fn an_order_of_threads_names_the_call_that_made_another_fail() {
     let (_, text) = explained("--faults none ./races close");
     assert_in_order(
         &text,
-        &["After thread", "needs no hold", "close(3", "races.c:10", "EBADF", "races.c:22"],
+        &["After thread", "needs no preemption", "close(3", "races.c:10", "EBADF", "races.c:22"],
     );
 }
 
@@ -48,7 +48,7 @@ fn an_order_of_threads_names_the_call_that_made_another_fail() {
 #[ignore = "slow"]
 fn slow_a_hold_in_python_lasts_until_the_thread_has_the_gil_again() {
     let (_, text) = explained("/usr/bin/python3 -S races.py");
-    assert_in_order(&text, &["is held for", "races.py:5", "uses the same `Counter` object", "goes on"]);
+    assert_in_order(&text, &["is preempted for", "races.py:5", "uses the same `Counter` object", "goes on"]);
     assert!(!text.contains("timing"), "{text}");
 }
 

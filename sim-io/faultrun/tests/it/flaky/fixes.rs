@@ -56,7 +56,7 @@ fn a_shrunk_race_survives_edits_until_it_is_fixed() {
     shell(&project, "faultrun replay failures/bug.json").expect(1, &["still occurs"]);
 
     let project = rebuilt(project, &RACE.replace(INCREMENT, &format!("puts(\"one more\"); {INCREMENT}")));
-    shell(&project, check).expect(1, &["a hold in `count` (race.c:7)", "still fails"]);
+    shell(&project, check).expect(1, &["a preemption in `count` (race.c:7)", "still fails"]);
 
     // The stored hold is counted from the end of its function.
     let longer = RACE
@@ -81,7 +81,7 @@ fn a_shrunk_race_survives_edits_until_it_is_fixed() {
     shell(&project, "faultrun replay old.json --nearby").expect(3, &["does not say which holds"]);
 
     let project = rebuilt(project, &RACE.replace(INCREMENT, ATOMIC).replace("count", "renamed"));
-    shell(&project, check).expect(3, &["did not strike: a hold", "only 0 reached", "undecided"]);
+    shell(&project, check).expect(3, &["not injected: a preemption", "only 0 reached", "undecided"]);
     shell(&project, "faultrun test --seeds 2 --corpus failures ./race")
         .expect(3, &["proves no fix", "0 fixed"]);
 }

@@ -46,7 +46,7 @@ fn timeline(ended: &Ended) -> &str {
 #[track_caller]
 fn assert_repeats(project: &Project, before: &str, file: &str) -> Ended {
     let saved: Value = serde_json::from_str(&project.read(file)).unwrap();
-    let digest = format!("(behaviour {}, ", saved["expected"]["behaviour"].as_str().unwrap());
+    let digest = format!("of its events {}, ", saved["expected"]["behaviour"].as_str().unwrap());
     shell(project, &format!("{before} faultrun replay {file}")).expect(1, &[&digest])
 }
 
@@ -62,8 +62,9 @@ fn races() -> Project {
 fn slow_a_race_needs_holds_and_its_timeline_serves_all_commands() {
     let project = races();
     let run = |line: &str| shell(&project, &format!("faultrun {line}"));
-    run("test --seeds 20 --faults none ./races count").expect(0, &["with 0 holds", "no failure in 20 runs"]);
-    run("test --seeds 17..18 ./races count").expect(0, &["with 0 holds"]);
+    run("test --seeds 20 --faults none ./races count")
+        .expect(0, &["with 0 preemptions", "no failure in 20 runs"]);
+    run("test --seeds 17..18 ./races count").expect(0, &["with 0 preemptions"]);
     let found =
         run("test --seeds 40 --json all.json ./races count").expect(1, &["of 40 runs failed", "lost"]);
     let (file, all) = (timeline(&found), serde_json::from_str::<Value>(&project.read("all.json")).unwrap());

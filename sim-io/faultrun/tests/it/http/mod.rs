@@ -114,7 +114,7 @@ fn outage(project: &Project, seed: u64, node: u16, seconds: Range<u64>) -> Value
     let plan = project.run(&format!("replay {seed} --plan")).expect(0, &[]);
     let mut timeline: Value = serde_json::from_str(&plan.stdout).unwrap();
     let config = &mut timeline["config"];
-    let from_ms = config["faults"]["first_ms"].as_u64().expect("the pilot run has passed");
+    let from_ms = config["faults"]["first_ms"].as_u64().expect("the calibration run has passed");
     let gap_us = 6_000_000 / config["operations"].as_u64().unwrap().max(1);
     config["parameters"].as_object_mut().unwrap().retain(|key, _| !["lasting", "rounds"].contains(&&**key));
     if let Some(requests) = config["parameters"].get_mut("requests") {

@@ -17,7 +17,7 @@ fn after_upgrade(options: &str) -> Ended {
 #[needs(python3)]
 #[test]
 fn a_new_version_must_answer_and_keep_the_data() {
-    let works_when_fresh = "a fresh installation of the new version serves it";
+    let works_when_fresh = "on empty disks, the new version serves it";
     after_upgrade("breaks:/about")
         .expect(1, &[CAUSE, works_when_fresh, "[broken] pages", "[broken] upgrade"]);
     after_upgrade("forgets")
@@ -59,6 +59,6 @@ fn errors_of_an_old_replica_during_the_upgrade_are_noted() {
     depends_on: {migrate: {condition: service_completed_successfully}}";
     let upgrade = "upgrade: {migrate: {command: touch /schema/2}, web: {command: SERVER}}";
     let keys = format!("shared_volumes: [schema], first_start: fresh, {upgrade}");
-    let note = "web answered with status 500 during the upgrade, although no fault had struck";
+    let note = "web answered with status 500 during the upgrade, although no fault had been injected";
     stack(services, &keys).run("campaign --seeds 1").expect(0, &[note]);
 }

@@ -92,7 +92,7 @@ pub(super) fn begin_hold(thread: &Thread, position: Position, lasts: Duration) {
     };
     // A job is late by some work of other threads, and not by a time.
     let length = if position == Position::Job { String::new() } else { format!(" for {lasts:.1?}") };
-    let text = format!("is held{length}{moment}");
+    let text = format!("is preempted{length}{moment}");
     world.remark(Topic::Hold, &|| {
         let caller = location.own_callers().next().or(location.callers.first());
         format!(

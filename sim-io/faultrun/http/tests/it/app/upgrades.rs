@@ -36,7 +36,7 @@ fn migrating(campaign: Campaign, keep: fn(&mut Value) -> bool) -> Campaign {
 
 #[test]
 fn a_new_version_may_drop_pages_and_collections() {
-    let dropped = "a fresh installation of the new version lacks /about";
+    let dropped = "on empty disks, the new version lacks /about";
     with_notes(drops("* /about")).run().expect(0, &[dropped, &checked("notes"), "[held] upgrade"]);
 
     let ended = with_notes(drops("* /api/notes")).run();
@@ -62,7 +62,7 @@ fn what_a_fresh_installation_has_must_work_after_the_upgrade() {
     let breaks = |process: &Process, request: &Request| {
         (process.is_restarted && request.path == "/about").then(|| error(404, "no such path"))
     };
-    only_pages(breaks).upgrade().run().expect(1, &["a fresh installation of the new version serves it"]);
+    only_pages(breaks).upgrade().run().expect(1, &["on empty disks, the new version serves it"]);
 
     // Without the book of the set-up, a create gets status 404.
     let mut book = post("/api/books", json!({"title": "first"}));

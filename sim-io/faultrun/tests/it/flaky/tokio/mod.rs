@@ -188,7 +188,7 @@ fn long_later_work_overtakes_a_job_that_nobody_awaits() {
     let file = named(&tests, "broken::size_and_copy")["timeline"].as_str().unwrap();
     assert_repeats(&project, TARGET, file);
     let shrunk = shell(&project, &format!("faultrun shrink --jobs 1 {file}")).expect(1, &[]);
-    assert_has(&shrunk.stdout, &["`tokio::fs` begins late", "is held before a job of `spawn_blocking`"]);
+    assert_has(&shrunk.stdout, &["`tokio::fs` begins late", "is preempted before a job of `spawn_blocking`"]);
 }
 
 #[test]
@@ -261,7 +261,7 @@ fn slow_only_one_seed_in_six_holds_tests_against_each_other() {
     let search =
         |flags: &str| shell(&project, &format!("faultrun test {flags} -- cargo test --offline shared"));
 
-    search("--seeds 5..10").expect(0, &["with 0 holds"]);
+    search("--seeds 5..10").expect(0, &["with 0 preemptions"]);
     search("--seeds 1").expect(0, &["ran only in their usual order", "2 tests"]);
     search("--seeds 300 --fail-fast").expect(1, &["another test uses it"]);
 }
@@ -304,7 +304,7 @@ fn slow_each_freedom_fails_its_test_and_a_panic_of_the_library_comes_first() {
         let shrunk =
             shell(&project, &format!("faultrun shrink {file}")).expect(1, &["order of its tokio tasks"]);
         assert_has(&shrunk.stdout, decision);
-        assert!(!shrunk.stdout.contains("needs no hold"), "{}", shrunk.stdout);
+        assert!(!shrunk.stdout.contains("needs no preemption"), "{}", shrunk.stdout);
     }
 }
 

@@ -231,7 +231,7 @@ impl Topic {
         }
     }
 
-    /// Whether the run has a failure or a broken premise of this topic.
+    /// Whether the run has a failure or a broken protocol rule of this topic.
     pub fn has_findings(self, found: &Findings) -> bool {
         let Row { rules, symptoms, .. } = self.row();
         let failed = found.failures.iter().map(|failure| failure.property.as_str());

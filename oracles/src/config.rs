@@ -25,10 +25,10 @@ pub struct JudgeConfig {
     pub halts_allowed: bool,
     /// Two servers whose link is never healed: they need not follow each other.
     pub cut_off: Option<(NodeId, NodeId)>,
-    /// Whether a leader must stay when nobody uses the cluster and no faults strike. The time between
+    /// Whether a leader must stay when nobody uses the cluster and no faults are injected. The time between
     /// [`Quiesced`](crate::records::Quiesced) and [`Settled`](crate::records::Settled) is then many election timeouts.
     pub leaders_stay: bool,
-    /// Names of disabled properties and premises.
+    /// Names of disabled properties and protocol rules.
     pub disabled: BTreeSet<&'static str>,
 }
 

@@ -122,7 +122,7 @@ impl Judge {
     }
 
     /// Also compares the beliefs of servers with the truth: configurations, leases and pre-votes. A wrong belief is a broken
-    /// premise. This needs the clocks of a world, so [`Judge::step`] leaves it out.
+    /// protocol rule. This needs the clocks of a world, so [`Judge::step`] leaves it out.
     #[must_use]
     pub fn comparing_beliefs(mut self, shortest_election_timeout: Duration) -> Self {
         self.beliefs = Some(Beliefs::new(self.checkers.cluster.servers().len(), shortest_election_timeout));

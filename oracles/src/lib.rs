@@ -4,7 +4,7 @@
 //!   state machine wrapper, clients ─┐
 //!   Raft's trace records ───────────┼─► Event ─► Judge ─► model of each server ─► oracles ─► Findings
 //!   disks ──────────────────────────┘                              │
-//!                                                                  └─► premises (reported apart)
+//!                                                                  └─► protocol rules (reported apart)
 //! ```
 //!
 //! | property | section of the paper | file |

@@ -111,7 +111,7 @@ names! {
 pub(crate) struct Names(u64);
 
 impl Names {
-    /// The properties and premises with these names.
+    /// The properties and protocol rules with these names.
     ///
     /// # Panics
     /// If a name is unknown.
@@ -145,7 +145,7 @@ pub(crate) struct Report<'a> {
 }
 
 impl<'a> Report<'a> {
-    /// A report into `found` without the disabled properties and premises.
+    /// A report into `found` without the disabled properties and protocol rules.
     pub fn new(found: &'a mut Findings, disabled: Names) -> Self {
         Self { found, disabled, record: None, earlier: Vec::new() }
     }
@@ -199,7 +199,7 @@ impl<'a> Report<'a> {
         !self.disabled.contains(property.name()) && !self.found.failures.iter().any(known)
     }
 
-    /// A premise is violated.
+    /// A protocol rule is violated.
     #[cold]
     pub fn premise(&mut self, premise: Premise, evidence: impl FnOnce() -> String) {
         self.premise_named(premise.name(), evidence);

@@ -189,7 +189,7 @@ impl Details {
         self
     }
 
-    /// For the story of a stuck run: the abridged sentence with its sequel.
+    /// For the explanation of a stuck run: the abridged sentence with its sequel.
     pub fn abridged(&self) -> Option<String> {
         let sentence = self.stuck.as_ref()?.abridged.clone();
         Some(Self { sequel: self.sequel.clone(), ..Self::new(sentence) }.to_string())

@@ -33,7 +33,7 @@ use crate::trace::NodeDown;
 pub struct Owner {
     /// The node.
     pub node: NodeId,
-    /// Which of its lives; 0 is none.
+    /// Which of its incarnations; 0 is none.
     pub incarnation: u32,
 }
 

@@ -48,7 +48,7 @@ pub trait RunObserver {
         ControlFlow::Continue(())
     }
 
-    /// The number of the continuation that begins after so many steps, if one does. Only an observer of steps is asked.
+    /// The number of the rerun that begins after so many steps, if one does. Only an observer of steps is asked.
     fn continuation(&self, steps: u64) -> Option<u64> {
         let _ = steps;
         None

@@ -34,7 +34,7 @@ use crate::rng::{hash_name, mix};
 use crate::sync::oneshot;
 use crate::trace::WindowHit;
 
-/// The point at which an invariant reports a [premise](crate::verdict::Findings::premise). Its node is the one that left the
+/// The point at which an invariant reports a [protocol rule](crate::verdict::Findings::premise). Its node is the one that left the
 /// latest record. A correct program never reaches it, so reports do not list it as missed.
 pub const PREMISE_BROKEN: Moment = Moment::new("premise broken");
 

@@ -119,9 +119,9 @@ impl fmt::Display for Category {
 pub struct Findings {
     /// In the order in which they were noticed.
     pub failures: Vec<Failure>,
-    /// Premise properties, and how often each was broken.
+    /// Protocol rules, and how often each was broken.
     pub premise: BTreeMap<&'static str, u64>,
-    /// The first evidence for each broken premise.
+    /// The first evidence for each broken protocol rule.
     pub premise_evidence: BTreeMap<&'static str, String>,
     /// The virtual time and the record at which each broken premise was first noticed.
     premise_noticed: BTreeMap<&'static str, (u64, u64)>,
@@ -165,7 +165,7 @@ impl Findings {
         (self.now_ns, self.record) = (now_ns, record);
     }
 
-    /// Names the records that the violation or broken premise found next is about, so that its story shows them.
+    /// Names the records that the violation or broken protocol rule found next is about, so that its explanation shows them.
     ///
     /// ```
     /// # use sim_runtime::{event::Event, verdict::Findings};

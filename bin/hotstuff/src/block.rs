@@ -63,7 +63,7 @@ impl Block {
     }
 }
 
-/// Stands for a cryptographic hash: simulated traitors do not search for collisions.
+/// Stands for a cryptographic hash: simulated Byzantine servers do not search for collisions.
 pub fn digest(value: &impl Serialize) -> u64 {
     hash_bytes(0, &encode(value))
 }

@@ -57,7 +57,7 @@ pub struct Justification {
     pub timeouts: Option<TimeoutCertificate>,
 }
 
-/// Whether `view` comes directly after `earlier`. A traitor may send any number.
+/// Whether `view` comes directly after `earlier`. A Byzantine server may send any number.
 pub fn follows(view: View, earlier: View) -> bool {
     earlier.checked_add(1) == Some(view)
 }

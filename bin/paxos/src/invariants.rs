@@ -156,7 +156,7 @@ impl Invariant for Persistence {
     }
 }
 
-/// Every server applies slot after slot from 1, in each of its lives, and finds there what others found.
+/// Every server applies slot after slot from 1, in each of its incarnations, and finds there what others found.
 #[derive(Default)]
 pub struct Prefixes {
     seen: Cursor,
@@ -188,7 +188,7 @@ impl Invariant for Prefixes {
     }
 }
 
-/// A request takes effect once, in one slot, in whichever life of a server; what is acknowledged has taken effect.
+/// A request takes effect once, in one slot, in whichever incarnation of a server; what is acknowledged has taken effect.
 #[derive(Default)]
 pub struct Clients {
     seen: Cursor,

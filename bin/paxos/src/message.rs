@@ -37,7 +37,7 @@ pub enum Message {
 }
 
 impl Message {
-    /// In words, for a story.
+    /// In words, for an explanation.
     pub fn read(bytes: &[u8]) -> Option<String> {
         /// A promise can list every slot of a run.
         const MOST_PROPOSALS: usize = 3;

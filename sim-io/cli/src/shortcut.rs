@@ -28,7 +28,7 @@ pub enum Shortened {
     Impossible,
 }
 
-/// One run with its file and its story.
+/// One run with its file and its explanation.
 pub struct ExplainedRun {
     pub(crate) saved: CoreFile,
     pub(crate) story: Story,

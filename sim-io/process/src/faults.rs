@@ -18,7 +18,7 @@ const SHELLS: [&str; 6] = ["ash", "bash", "busybox", "dash", "sh", "zsh"];
 
 /// The custom fault `kill_process`: one process of a node gets `SIGKILL`, as from the OOM killer. The others go on.
 ///
-/// It strikes a process whose parent could replace it, such as a worker of a pool. So it spares daemons, the commands of shell
+/// It hits a process whose parent could replace it, such as a worker of a pool. So it exempts daemons, the commands of shell
 /// scripts, and the program itself, whose end is the fault [`Kill`](sim_io::FaultKind::Kill).
 ///
 /// ```

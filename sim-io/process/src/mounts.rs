@@ -5,7 +5,7 @@
 
 use std::path::PathBuf;
 
-/// A file system in memory, for [`Process::tmpfs`](crate::Process::tmpfs). No fault strikes it, and syncs take no time.
+/// A file system in memory, for [`Process::tmpfs`](crate::Process::tmpfs). No fault hits it, and syncs take no time.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Tmpfs {
     pub(crate) size_bytes: Option<u64>,
@@ -52,7 +52,7 @@ impl Tmpfs {
 ///
 /// Its nodes behave as containers on one machine: each sees a write at once, and locks, mappings, inotify, named pipes and Unix
 /// sockets work between them. Unsynced data is at risk when the last of them loses its power. A node counts from its first
-/// program with the volume until its next power loss. The disk faults of a node strike the calls of that node.
+/// program with the volume until its next power loss. The disk faults of a node hit the calls of that node.
 ///
 /// ```no_run
 /// # use std::process::Command;

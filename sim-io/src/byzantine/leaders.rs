@@ -11,13 +11,13 @@ const DRAWN_VIEWS: usize = 32;
 
 /// A schedule of leaders. By default the processes lead in turn.
 ///
-/// Most attacks need a traitor that leads several views in a row, which a rotation never has. Keep a schedule in the
+/// Most attacks need a Byzantine server that leads several views in a row, which a rotation never has. Keep a schedule in the
 /// program's parameters, and draw it for each seed.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Leaders(Vec<NodeId>);
 
 impl Leaders {
-    /// Draws a schedule in which leaders tend to stay, and a traitor of this seed leads more often than the others.
+    /// Draws a schedule in which leaders tend to stay, and a Byzantine server of this seed leads more often than the others.
     ///
     /// Every schedule contains a full rotation, so a protocol that makes progress with leaders in turn also does with it.
     ///

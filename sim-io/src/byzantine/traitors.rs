@@ -10,12 +10,12 @@ use sim_world::byzantine::{Action, Adversary, Behaviour, Sockets};
 use super::machines::Machines;
 use crate::simulation::{AnyParameters, CustomFault, Draws, Parameters, Simulation};
 
-/// The largest f with 3f < `processes`: the number of traitors that most protocols tolerate.
+/// The largest f with 3f < `processes`: the number of Byzantine servers that most protocols tolerate.
 pub const fn tolerated(processes: u16) -> u16 {
     processes.saturating_sub(1) / 3
 }
 
-/// The traitors of a simulation. Each seed draws which processes they are, and what they do when.
+/// The Byzantine servers of a simulation. Each seed draws which processes they are, and what they do when.
 ///
 /// ```
 /// use sim_io::Simulation;
@@ -110,7 +110,7 @@ impl<P: Parameters> Simulation<P> {
     /// [the guide](crate::guide).
     ///
     /// # Panics
-    /// If the simulation has traitors already, or their durations are invalid.
+    /// If the simulation has Byzantine servers already, or their durations are invalid.
     #[must_use]
     #[track_caller]
     pub fn traitors(mut self, traitors: Traitors) -> Self {

@@ -47,7 +47,7 @@ pub struct Cause {
 pub enum Part {
     /// Holds, or the order that the seed chose.
     Threads,
-    /// The order of tokio's tasks, and its other freedoms.
+    /// The order of tokio's tasks, and its other rare behaviours.
     Tasks,
     /// Delays.
     Lateness,
@@ -74,7 +74,7 @@ impl Part {
 pub enum FailureClass {
     /// An order of threads or processes.
     Race,
-    /// An order of tokio's tasks, or another of its freedoms.
+    /// An order of tokio's tasks, or another of its rare behaviours.
     TaskOrder,
     /// A thread that is late.
     Delay {

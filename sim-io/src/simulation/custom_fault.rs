@@ -25,7 +25,7 @@ type Describe<P> = Box<dyn Fn(&Run<P>, &ActiveFault) -> String + Send + Sync>;
 
 const GREATEST_WEIGHT: u32 = 10_000;
 
-/// A fault that a program defines. It strikes a node for an interval, and is drawn, aimed, stored, shrunk, counted and
+/// A fault that a program defines. It hits a node for an interval, and is drawn, aimed, stored, shrunk, counted and
 /// explained like the built-in faults. See [the guide](crate::guide).
 ///
 /// The program asks for it with [`FaultName::active`], or gives it actions. `P` is the type of the simulation's parameters.
@@ -136,13 +136,13 @@ impl<P> CustomFault<P> {
         self
     }
 
-    /// Adds an aim. A fault with aims of its own always waits for one of them, and strikes the node that reaches it.
+    /// Adds an aim. A fault with aims of its own always waits for one of them, and hits the node that reaches it.
     pub fn aim(mut self, aim: Aim) -> Self {
         self.kind.aims.push(aim);
         self
     }
 
-    /// Spares the nodes for which `may_strike` is false when the fault is due.
+    /// Exempts the nodes for which `may_strike` is false when the fault is due.
     pub fn only_on(mut self, may_strike: impl Fn(&Run<P>, NodeId) -> bool + Send + Sync + 'static) -> Self {
         self.filters.push(Box::new(may_strike));
         self
@@ -162,8 +162,8 @@ impl<P> CustomFault<P> {
         self
     }
 
-    /// Adds a task that runs on each struck node, with its disk and its address. The task is dropped when the fault ends or
-    /// the node goes down. A fault with a task spares nodes that are down.
+    /// Adds a task that runs on each node that it hits, with its disk and its address. The task is dropped when the fault ends or
+    /// the node goes down. A fault with a task exempts nodes that are down.
     pub fn task<F>(mut self, task: impl Fn(Run<P>, ActiveFault) -> F + Send + Sync + 'static) -> Self
     where
         F: Future<Output = ()> + 'static,

@@ -32,7 +32,7 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
-    /// Whether some processes can go on without the others: more than half of all, unless said otherwise. Lasting faults spare
+    /// Whether some processes can go on without the others: more than half of all, unless said otherwise. Lasting faults exempt
     /// those that are needed.
     #[must_use]
     pub fn quorum(mut self, can_go_on: impl Fn(&Run<P>, &[NodeId]) -> bool + Send + Sync + 'static) -> Self {

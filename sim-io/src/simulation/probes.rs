@@ -8,7 +8,7 @@ use super::{AnyParameters, Core, CustomFault, Parameters, Probes, Simulation};
 use crate::plan::PROBING;
 
 impl<P: Parameters> Simulation<P> {
-    /// Writes and reads at every server after outages: in the seeds of [`Simulation::rare_moments`], and after each strike of a sweep.
+    /// Writes and reads at every server after outages: in the seeds of [`Simulation::rare_moments`], and after each injection of a sweep.
     /// Runs without workloads have no probes.
     ///
     /// # Panics

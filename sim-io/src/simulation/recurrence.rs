@@ -62,7 +62,7 @@ pub struct Search {
 pub struct SearchRun {
     /// Its result.
     pub report: RunReport,
-    /// Whether its faults and holds have struck, and it has a verdict.
+    /// Whether its faults and preemptions have taken effect, and it has a verdict.
     pub has_struck: bool,
     /// Whether the check that the stored failure broke has held.
     pub has_held: bool,

@@ -33,7 +33,7 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
-    /// Built-in faults of these kinds strike only `nodes`, and links with one end among them. A further call adds nodes. It
+    /// Built-in faults of these kinds hit only `nodes`, and links with one end among them. A further call adds nodes. It
     /// enables no kind.
     #[must_use]
     pub fn strike_only(mut self, nodes: &[NodeId], kinds: &[FaultKind]) -> Self {
@@ -42,7 +42,7 @@ impl<P: Parameters> Simulation<P> {
     }
 
     /// Declares that these processes do the same job. With two or more services, the built-in faults of every other seed, on
-    /// average, strike only some of them. Otherwise the restart of a worker would often cure what an outage of its database has caused.
+    /// average, hit only some of them. Otherwise the restart of a worker would often cure what an outage of its database has caused.
     #[must_use]
     pub fn service(mut self, processes: &[NodeId]) -> Self {
         self.core.choices.services.push(processes.to_vec());

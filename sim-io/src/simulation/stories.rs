@@ -49,7 +49,7 @@ const MOST_TRIED: usize = 4;
 const ABOUT_RECOVERY: [&str; 2] = ["settling", "liveness"];
 
 impl<P: Parameters> Simulation<P> {
-    /// What its messages say in words, for stories: datagrams, and the messages of streams. Text, HTTP/1 and frames that begin with
+    /// What its messages say in words, for explanations: datagrams, and the messages of streams. Text, HTTP/1 and frames that begin with
     /// their length are recognised in a stream without help; a message is given without that length. With `sim-tokio` or `sim-process`,
     /// so are the protocols of PostgreSQL, MySQL and Redis.
     #[must_use]
@@ -58,7 +58,7 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
-    /// How long the first message of a stream is, its header included, where it is complete: for stories of programs whose
+    /// How long the first message of a stream is, its header included, where it is complete: for explanations of programs whose
     /// streams are not recognised.
     #[must_use]
     pub fn framing(mut self, first_message: Framing) -> Self {
@@ -66,7 +66,7 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
-    /// Names the processes and workloads, for stories, pages and [`Run::node_name`](super::Run::node_name). The names change nothing
+    /// Names the processes and workloads, for explanations, pages and [`Run::node_name`](super::Run::node_name). The names change nothing
     /// in a run. The function gets the configuration, because shrinking removes nodes and numbers the others anew.
     ///
     /// ```
@@ -88,7 +88,7 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
-    /// The story of a run in the program's own words, in place of the usual ones. Programs write it with a
+    /// The explanation of a run in the program's own words, in place of the usual ones. Programs write it with a
     /// [`crate::story::Program`], which knows their records.
     #[must_use]
     pub fn story(mut self, read: impl Fn(&Recorded<P>) -> Story + Send + Sync + 'static) -> Self {
@@ -101,7 +101,7 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
-    /// Runs a timeline and returns its report and its story: events, messages, crashes and faults, and why a failure needs
+    /// Runs a timeline and returns its report and its explanation: events, messages, crashes and faults, and why a failure needs
     /// each fault, where these are few. Needs nothing of the program but its `tracing` events.
     pub fn tell(&self, timeline: &SimulationTimeline<P>) -> (RunReport, Story) {
         self.core.tell(&erase_timeline(timeline))
@@ -151,7 +151,7 @@ impl Core {
         (report, story)
     }
 
-    /// The story of a timeline that can run only once in this process. It lacks all that further runs would show.
+    /// The explanation of a timeline that can run only once in this process. It lacks all that further runs would show.
     pub fn tell_once(&self, timeline: &CoreTimeline) -> (RunReport, Story) {
         let Told { report, story, .. } = self.read_run(timeline, false);
         (report, story)
@@ -193,7 +193,7 @@ impl Core {
         (timeline, report, story)
     }
 
-    /// [`Core::run_with_strikes`], with the story of the same run. This is for a shrunk timeline that has no fault to leave out.
+    /// [`Core::run_with_strikes`], with the explanation of the same run. This is for a shrunk timeline that has no fault to leave out.
     pub fn tell_with_strikes(
         &self,
         timeline: &CoreTimeline,

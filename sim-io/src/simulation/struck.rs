@@ -16,7 +16,7 @@ const MOST_LOOKUPS: u32 = 500;
 /// With more lines, a search would rarely hold threads at the few that matter.
 const MOST_LINES: usize = 16;
 
-/// What has struck in one run.
+/// What has taken effect in one run.
 #[derive(Clone, Default, Debug)]
 pub struct Struck {
     /// All faults of the timeline, other than holds.
@@ -45,7 +45,7 @@ pub struct StruckFault {
 }
 
 impl Core {
-    /// [`Core::run_observed`], which also returns what has struck.
+    /// [`Core::run_observed`], which also returns what has taken effect.
     pub fn run_with_strikes(
         &self,
         timeline: &CoreTimeline,

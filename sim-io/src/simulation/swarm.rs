@@ -40,7 +40,7 @@ impl<P: Parameters> Simulation<P> {
 
     /// Faults of the program's own choice: combinations, and faults that fit its parameters. Called for each seed, when
     /// the random faults are drawn. It may add and remove faults, and must leave the configuration as it is. A test is no pass if
-    /// an added fault strikes in none of its seeds. For a fault at a step of the test, [`script`](crate::script) is shorter.
+    /// an added fault is injected in none of its seeds. For a fault at a step of the test, [`script`](crate::script) is shorter.
     ///
     /// ```
     /// # use sim_io::nemesis::{Target, When, faults::Kill, PlannedFault};
@@ -77,7 +77,7 @@ impl<P: Parameters> Simulation<P> {
     }
 
     /// Other faults for some seeds of a [`Simulation::swarm`], which are after one kind of moment. Most seeds have one of
-    /// the pursuits, each as often as its weight says in proportion to the others; [`Draws::pursuit`] says which.
+    /// the aims of faults, each as often as its weight says in proportion to the others; [`Draws::pursuit`] says which.
     #[must_use]
     pub fn pursuit(mut self, name: &'static str, weight: usize, faults: PlanConfig) -> Self {
         self.core.choices.pursuits.extend(std::iter::repeat_n((name, faults), weight));
@@ -85,7 +85,7 @@ impl<P: Parameters> Simulation<P> {
     }
 
     /// So many percent of the seeds have further faults, which begin right after rare calls of a process, such as the truncation
-    /// inside `fs::write`, and after broken premises. The default is 25. See `docs/design/seed.md` in the manual.
+    /// inside `fs::write`, and after broken protocol rules. The default is 25. See `docs/design/seed.md` in the manual.
     ///
     /// # Panics
     /// If it is more than 100.

@@ -20,7 +20,7 @@ use super::page::as_page;
 use super::perfetto::as_trace_events;
 use super::proof::Proof;
 
-/// The story of a run.
+/// The explanation of a run.
 pub struct Story {
     /// What happened.
     pub entries: TimelineEntries,

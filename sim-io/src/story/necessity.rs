@@ -18,7 +18,7 @@ use super::removable::Removable;
 /// A fault or condition, and what is different without it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Need {
-    /// The fault, with the time when it struck.
+    /// The fault, with the time when it took effect.
     pub fault: String,
     /// Whether it is a condition of the whole run.
     pub(crate) is_condition: bool,

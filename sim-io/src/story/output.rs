@@ -68,7 +68,7 @@ pub(super) fn shortened(line: &str) -> String {
     without_middle(line.trim(), LONGEST)
 }
 
-/// A story has its own times.
+/// An explanation has its own times.
 pub fn without_metadata(line: &str) -> String {
     of_json(line).unwrap_or_else(|| without_time(line))
 }

@@ -28,7 +28,7 @@ use crate::records::{ConnectionEnded, Ended, FaultBegan, FsyncFailed};
 /// A fault or condition, and timelines without it.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Removable<T> {
-    /// What it does, with the time when it struck.
+    /// What it does, with the time when it took effect.
     pub fault: String,
     /// Whether it is a condition of the whole run.
     pub(crate) is_condition: bool,

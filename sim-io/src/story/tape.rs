@@ -31,7 +31,7 @@ pub struct Tape {
     pub contents: Contents,
     /// The last parts of paths, by the hash of the path.
     pub(crate) file_names: BTreeMap<u64, String>,
-    /// The faults as they struck: when, and which nodes.
+    /// The faults as they took effect: when, and which nodes.
     pub faults: Vec<Entry>,
 }
 

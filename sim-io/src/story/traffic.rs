@@ -45,7 +45,7 @@ pub struct Message<'a> {
     pub is_request: bool,
     /// As it was sent.
     pub bytes: &'a [u8],
-    /// Its words in the story.
+    /// Its words in the explanation.
     pub text: String,
     /// The parts of `text`.
     pub gist: Gist,

@@ -37,7 +37,7 @@ const WORDS_OF_TIMEOUTS: [&str; 4] = ["timed out", "timedout", "timeout", "elaps
 ///
 /// | event | passes if |
 /// |---|---|
-/// | `given_up` | the peer has closed the connection, it was reset or has lost a segment, or a fault has struck one of its nodes |
+/// | `given_up` | the peer has closed the connection, it was reset or has lost a segment, or a fault has hit one of its nodes |
 /// | `malformed` | the stream was cut short, or a custom fault or bit rot may have changed what the peer sends |
 ///
 /// Both events need the address of the other end in the field `peer`. A client adds its own address in `local`, or else any of its

@@ -116,7 +116,7 @@ pub struct Summary {
     pub checks: CheckTable,
     /// Every run's value of the counters that were asked for, in no particular order.
     pub distributions: BTreeMap<&'static str, Vec<u64>>,
-    /// Broken premises: in how many runs.
+    /// Broken protocol rules: in how many runs.
     pub premise: BTreeMap<&'static str, u64>,
     /// Runs that were not a pass, by seed.
     pub failures: Vec<FailedRun>,

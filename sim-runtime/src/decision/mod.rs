@@ -195,7 +195,7 @@ impl Decisions {
         }
     }
 
-    /// A sentence about `decision`, and perhaps indented details. Scripted faults and switches have none, since stories tell them.
+    /// A sentence about `decision`, and perhaps indented details. Scripted faults and switches have none, since explanations tell them.
     pub fn describe(
         &self,
         kind: DecisionKind,

@@ -40,7 +40,7 @@ pub struct Failure {
     pub(crate) masking: Option<Arc<Masking>>,
 }
 
-/// What an invariant looked at when it found a violation: for the story of the run.
+/// What an invariant looked at when it found a violation: for the explanation of the run.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Compared {
     /// Records that it named; see [`Findings::because`](super::Findings::because).

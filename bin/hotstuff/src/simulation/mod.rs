@@ -52,7 +52,7 @@ pub struct Parameters {
 
 type MakeSigner = fn(&Node<Parameters>) -> Rc<dyn Signer>;
 
-/// Builds the simulation. By default it has 4 or 7 correct replicas, f traitors, and simulated keys.
+/// Builds the simulation. By default it has 4 or 7 correct replicas, f Byzantine servers, and simulated keys.
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct HotStuff {
@@ -78,7 +78,7 @@ impl HotStuff {
         Self { replicas: vec![count], ..self }
     }
 
-    /// Sets the number of traitors and their behaviours. Each behaviour lasts 50 to 380 ms, whatever `traitors` says.
+    /// Sets the number of Byzantine servers and their behaviours. Each behaviour lasts 50 to 380 ms, whatever `traitors` says.
     pub fn traitors(self, traitors: Traitors) -> Self {
         Self { traitors, ..self }
     }

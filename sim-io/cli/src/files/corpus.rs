@@ -50,7 +50,7 @@ pub struct UnreadableFile {
 pub struct CorpusOutcome {
     /// Number of files that were run.
     pub files: u64,
-    /// How often the faults that the campaign enables struck in them.
+    /// How often the faults that the campaign enables took effect in them.
     #[serde(skip_serializing_if = "is_zero")]
     pub faults: u64,
     /// Files whose run was not a pass, by name.

@@ -189,7 +189,7 @@ pub struct Outcome {
     /// Events and records that an invariant looks for and that never occurred, in words.
     #[serde(default)]
     pub(crate) events_missing: BTreeSet<String>,
-    /// Broken premises: in how many runs.
+    /// Broken protocol rules: in how many runs.
     pub premise: BTreeMap<String, u64>,
     /// Trace records.
     pub(crate) records: u64,

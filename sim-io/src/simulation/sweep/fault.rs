@@ -158,7 +158,7 @@ impl Choice {
         self.is_explicit = true;
     }
 
-    /// In how many ways `fault` can strike at `moment`.
+    /// In how many ways `fault` can be injected at `moment`.
     pub fn ways(&self, fault: SweepFault, moment: &PilotMoment) -> usize {
         let (is_process, kind) = (moment.node.0 <= self.processes, moment.aim.kind);
         let may_stop = is_process || self.strikes_clients;

@@ -210,13 +210,13 @@ impl<P: Parameters> Sweep<P> {
         self
     }
 
-    /// Ends with the first strike that fails.
+    /// Ends with the first injection that fails.
     pub fn fail_fast(mut self) -> Self {
         self.core.is_fail_fast = true;
         self
     }
 
-    /// Makes the pilot run and, if that passes, one run for each strike.
+    /// Makes the base run and, if that passes, one run for each injection.
     pub fn run(self) -> SweepReport<P> {
         self.run_with_progress(|_| {})
     }

@@ -27,7 +27,7 @@ use crate::simulation::{
     AnyParameters, Core, Parameters, Simulation, SimulationTimeline, erase_timeline, typed_timeline,
 };
 
-/// Counts of strikes: of one class with one fault, or of a whole sweep.
+/// Counts of injections: of one class with one fault, or of a whole sweep.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct StrikeCounts {
@@ -91,11 +91,11 @@ pub struct ClassRow {
     pub class: MomentClass,
     /// The number of its moments.
     pub moments: u64,
-    /// The faults that can strike at them.
+    /// The faults that can be injected at them.
     pub faults: BTreeMap<SweepFault, StrikeCounts>,
 }
 
-/// The first strike with a kind of failure.
+/// The first injection with a kind of failure.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct SweepFinding<P = ()> {
@@ -127,9 +127,9 @@ pub struct SweepFinding<P = ()> {
 pub struct SweepReport<P = ()> {
     /// The seed of the timeline.
     pub seed: u64,
-    /// The digest of the pilot run, which is that of the timeline.
+    /// The digest of the base run, which is that of the timeline.
     pub pilot_digest: u64,
-    /// The verdict of the pilot run, unless that is a pass. Then there are no moments and no strikes.
+    /// The verdict of the base run, unless that is a pass. Then there are no moments and no injections.
     pub pilot_failure: Option<Failure>,
     /// The faults of the sweep.
     pub faults: Vec<SweepFault>,
@@ -318,13 +318,13 @@ impl SweepReport<AnyParameters> {
 }
 
 impl<P: Parameters> SweepReport<P> {
-    /// Whether the pilot run or a strike has a failure that is not known.
+    /// Whether the base run or an injection has a failure that is not known.
     pub fn has_failure(&self) -> bool {
         let is_new = |pilot: &Failure| pilot.category.is_failure() && !self.simulation.known.contains(pilot);
         self.total.failed > 0 || self.pilot_failure.as_ref().is_some_and(is_new)
     }
 
-    /// Whether every run has passed, the checks could judge, and a fault has struck. Only a shard without any strike needs none. A known
+    /// Whether every run has passed, the checks could judge, and a fault has taken effect. Only a shard without any injection needs none. A known
     /// failure counts as a pass, unless such failures have cut most runs short.
     pub fn is_clean(&self) -> bool {
         self.conclusion(false).ending == Ending::Passed

@@ -116,7 +116,7 @@ impl fmt::Display for StrikeCounts {
 }
 
 impl<P> SweepFinding<P> {
-    /// The failure, the strike, and the command that reproduces it if that is set.
+    /// The failure, the injection, and the command that reproduces it if that is set.
     pub fn lines(&self) -> Vec<String> {
         let Self { failure, fault, class, node, at_ns, times, .. } = self;
         let at = millis(*at_ns) + " ms";

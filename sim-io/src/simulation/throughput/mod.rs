@@ -42,7 +42,7 @@ impl<P: Parameters> Simulation<P> {
     ///
     /// Such a seed has no other faults. It measures the rate of operations in a calm period. Then a minority is cut off, is stopped, or
     /// has slow links or disks. The run fails if less than 40 % of the rate is left for ten [timeouts](Simulation::timeout), and the
-    /// rate returns after the fault. The minority spares the process that has the role `leader`, and those that clients use.
+    /// rate returns after the fault. The minority excludes the process that has the role `leader`, and those that clients use.
     ///
     /// Workloads must work at a steady pace for as long as the phase is [`Phase::Faults`](super::Phase::Faults). An operation counts when
     /// it is added to [`OPERATIONS_OK`](crate::checks::OPERATIONS_OK) or [`OPERATIONS_FAILED`](crate::checks::OPERATIONS_FAILED). The checks

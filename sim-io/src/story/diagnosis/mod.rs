@@ -361,7 +361,7 @@ impl<'a> Case<'a> {
         self.has_no_faults() && !self.has_processes()
     }
 
-    /// Whether no fault has struck before the failure.
+    /// Whether no fault has taken effect before the failure.
     pub fn has_no_faults(&self) -> bool {
         self.faults().next().is_none()
     }

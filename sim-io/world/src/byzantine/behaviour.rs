@@ -13,7 +13,7 @@ use crate::nemesis::{ActiveFault, FaultName};
 
 macro_rules! behaviours {
     ($($(#[$doc:meta])* $behaviour:ident $name:literal $weight:literal [$($parameter:ident),*])*) => {
-        /// What a traitor does for an interval.
+        /// What a Byzantine server does for an interval.
         #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
         #[non_exhaustive]
         pub enum Behaviour {

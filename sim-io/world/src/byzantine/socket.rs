@@ -24,7 +24,7 @@ use crate::nemesis::ActiveFault;
 use crate::net::{MAX_DATAGRAM_BYTES, UdpSocket, addr_of, node_of};
 use crate::run::Run;
 
-/// A UDP socket for a protocol with traitors. It talks to the sockets on the same port of other nodes, so processes and
+/// A UDP socket for a protocol with Byzantine servers. It talks to the sockets on the same port of other nodes, so processes and
 /// workloads all use it. On an honest node it changes no message.
 pub struct Socket(Rc<Endpoint>);
 

@@ -98,7 +98,7 @@ impl Net {
         self.network.borrow().net.config
     }
 
-    /// Keeps a copy of all that is sent from now on, on streams too, for one who tells the run's story.
+    /// Keeps a copy of all that is sent from now on, on streams too, for one who tells the run's explanation.
     pub fn keep_contents(&self) {
         self.network.borrow_mut().net.contents.get_or_insert_default();
     }

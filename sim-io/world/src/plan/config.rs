@@ -42,7 +42,7 @@ pub enum Aim {
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Incident {
-    /// The servers are stopped and started one after the other, as by the installation of a new version. A node process gets
+    /// The servers are stopped and started one after the other, as by a deploy of a new version. A node process gets
     /// `SIGTERM` first: see `Simulation::shutdown_grace`.
     RollingDeploy,
     /// A third of the servers, at least one, loses power for a long time.
@@ -63,10 +63,10 @@ pub enum Incident {
 pub struct PlanConfig {
     /// How many servers there are: nodes 1 to n.
     pub servers: u16,
-    /// How many clients: the nodes after the servers. In a partition they are on a side; faults to single nodes spare
+    /// How many clients: the nodes after the servers. In a partition they are on a side; faults to single nodes exempt
     /// them, unless `clients_struck_per_million` says otherwise.
     pub clients: u16,
-    /// How many of a million faults that strike any one node strike a client.
+    /// How many of a million faults that hit any one node hit a client.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub clients_struck_per_million: u32,
     /// No fault before.
@@ -91,7 +91,7 @@ pub struct PlanConfig {
     /// Faults that are aimed at a point come less than this behind it; 1 or more.
     pub behind_point_us: u64,
     /// Faults that wait for the same moment take turns: each time it comes, only one of them begins. Otherwise all faults that
-    /// wait for a rare moment strike together.
+    /// wait for a rare moment are injected together.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub take_turns: bool,
     /// Roles whose players are hit more often than others.
@@ -158,7 +158,7 @@ impl PlanConfig {
         Self { kinds: kinds.iter().map(|kind| (*kind, 100)).collect(), ..Self::none() }
     }
 
-    /// The same, and three in ten of the faults that strike one node strike a client: it is killed, paused, cut off, its
+    /// The same, and three in ten of the faults that hit one node hit a client: it is killed, paused, cut off, its
     /// clock drifts, its disk fails. A client that is paused for longer than its lease still believes that it holds it.
     ///
     /// A client that was killed starts again from the beginning, with the disk that it had: see

@@ -16,7 +16,7 @@ use sim_runtime::device::{Device, DeviceId};
 /// The phases of a run, in their order.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Phase {
-    /// Faults strike.
+    /// Faults are injected.
     Faults,
     /// Everything is healed, disks are repaired, and the workloads finish.
     Recovery,

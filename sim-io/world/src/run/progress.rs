@@ -76,7 +76,7 @@ impl fmt::Debug for Health {
 }
 
 impl Health {
-    /// Whether these nodes run, and no fault strikes them, their disks, or a link between two of them.
+    /// Whether these nodes run, and no fault hits them, their disks, or a link between two of them.
     ///
     /// A node is not sound while unfinished TCP handshakes fill its backlog, which can outlast a partition.
     pub fn is_sound(&self, nodes: &[NodeId]) -> bool {

@@ -47,7 +47,7 @@ pub struct PlannedCustomFault {
     pub name: FaultName,
     /// When it begins.
     pub when: When,
-    /// The nodes that it strikes.
+    /// The nodes that it hits.
     pub target: Target,
     /// Values by parameter. A parameter without one has the start of its range.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

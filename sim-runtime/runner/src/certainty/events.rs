@@ -61,7 +61,7 @@ pub struct Events {
     pub following: Vec<Event>,
     /// The last ones before the work of the failing run ceases, if it does. None of them occurs again.
     pub last: Vec<Event>,
-    /// Those of passing continuations that the failing run lacks. Their records are not the run's.
+    /// Those of passing reruns that the failing run lacks. Their records are not the run's.
     pub missing: Vec<Event>,
     /// The failing run was examined up to this time.
     pub until_ns: u64,

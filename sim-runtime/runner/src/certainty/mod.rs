@@ -44,11 +44,11 @@ pub struct Settings<'a> {
     pub is_costly: bool,
     /// Whether a node runs the program under test. Its events are shown before those of clients.
     pub is_server: &'a dyn Fn(NodeId) -> bool,
-    /// Is asked before each continuation.
+    /// Is asked before each rerun.
     pub must_stop: &'a dyn Fn() -> bool,
 }
 
-/// The continuations after one step.
+/// The reruns after one step.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Point {
     /// The steps that they share with the run.
@@ -68,7 +68,7 @@ impl Point {
     }
 }
 
-/// Two points between which the share of failing continuations rises.
+/// Two points between which the share of failing reruns rises.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Rise {
     /// The earlier point.
@@ -95,10 +95,10 @@ pub trait Trials {
     /// No later step matters for the failure.
     fn last_step(&self) -> u64;
 
-    /// What most continuations cost. A unit is about a microsecond in a build for tests.
+    /// What most reruns cost. A unit is about a microsecond in a build for tests.
     fn usual_cost(&self) -> u64;
 
-    /// Runs the continuation with this `number` after so many `steps`. Returns whether it fails in the same way, and its cost.
+    /// Runs the rerun with this `number` after so many `steps`. Returns whether it fails in the same way, and its cost.
     fn try_out(&self, steps: u64, number: u64) -> (bool, u64);
 
     /// The virtual time after so many steps, for a plot.
@@ -122,11 +122,11 @@ pub fn decisive_step(trials: &dyn Trials) -> Option<Rise> {
 /// When a failure has become certain.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Onset {
-    /// Nearly all continuations fail, even those that share no step with the run.
+    /// Nearly all reruns fail, even those that share no step with the run.
     FromStart(Point),
     /// Within this rise, which ends before the instant of the symptom.
     Within(Rise),
-    /// No earlier than the instant of the symptom. These are the last continuations of which several pass.
+    /// No earlier than the instant of the symptom. These are the last reruns of which several pass.
     AtSymptom(Point),
     /// The search has ended too soon to say.
     Unknown,
@@ -144,7 +144,7 @@ pub enum Cut {
 /// The result of a search.
 #[derive(Clone, Debug)]
 pub struct Certainty {
-    /// The failure that continuations are compared with: the first broken rule, or else the verdict.
+    /// The failure that reruns are compared with: the first broken rule, or else the verdict.
     pub failure: Failure,
     /// When it has become certain.
     pub onset: Onset,
@@ -154,7 +154,7 @@ pub struct Certainty {
     pub events: Events,
     /// The shares over time, for a plot.
     pub points: Vec<Point>,
-    /// All continuations.
+    /// All reruns.
     pub runs: u64,
     /// `None` if the search is complete. A budget that ends only the plot is no cut.
     pub cut: Option<Cut>,

@@ -108,9 +108,9 @@ fn observe<O: RunObserver + 'static, T: Send>(
     as_repeat(|| isolated(observed))
 }
 
-/// Whether a continuation has failed in the `wanted` way.
+/// Whether a rerun has failed in the `wanted` way.
 ///
-/// The shape of a failure tells where it was noticed, which varies among continuations. Only panics need it, since they all have one
+/// The shape of a failure tells where it was noticed, which varies among reruns. Only panics need it, since they all have one
 /// property.
 pub fn has_failure_like(findings: &Findings, wanted: &Failure) -> bool {
     // A broken rule becomes a failure only at the end of a run.

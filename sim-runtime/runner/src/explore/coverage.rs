@@ -47,7 +47,7 @@ impl fmt::Display for TracePoint {
 pub enum CoverageKind {
     /// A state of the system, by its signature.
     State,
-    /// A premise is broken, in a state in which it was not yet: no harm so far.
+    /// A protocol rule is broken, in a state in which it was not yet: no harm so far.
     NearMiss(&'static str),
     /// An assertion shows something: its place, a value, a watermark.
     Assertion(&'static str),

@@ -116,7 +116,7 @@ pub struct Explored<C, P> {
     pub virtual_ns: u128,
     /// Different states by signature.
     pub states: u64,
-    /// Different premises that were broken.
+    /// Different protocol rules that were broken.
     pub near_misses: u64,
     /// Places, values and watermarks of assertions.
     pub assertion_steps: u64,

@@ -25,7 +25,7 @@ use crate::certainty::sites::{Site, Sites};
 /// Two periods of a run with very different throughput.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Slowdown {
-    /// The processes that no fault has struck.
+    /// The processes that no fault has hit.
     pub healthy: Vec<NodeId>,
     /// The period with the usual throughput.
     pub calm_ns: Range<u64>,

@@ -63,7 +63,7 @@ impl Policy {
 pub struct Continuation {
     /// The steps that it shares with the run.
     pub steps: u64,
-    /// Tells it from the other continuations after those steps.
+    /// Tells it from the other reruns after those steps.
     pub number: u64,
 }
 

@@ -150,7 +150,7 @@ impl Inode {
         Ok(created)
     }
 
-    /// Creates a file with `bytes`, or a folder without. It is durable at once, no fault strikes, and no record is written.
+    /// Creates a file with `bytes`, or a folder without. It is durable at once, no fault hits it, and no record is written.
     pub fn install(&self, name: &OsStr, bytes: Option<&[u8]>) -> io::Result<Self> {
         self.charge(bytes.map_or(0, |bytes| bytes.len() as u64))?;
         let created = self.install_empty(name, bytes.is_none())?;

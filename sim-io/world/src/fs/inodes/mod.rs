@@ -165,7 +165,7 @@ impl Inode {
         self.or_default(|disk| exists(disk, id).then(|| self.hold(disk, id)))
     }
 
-    /// Fails with EIO if a fault of the disk strikes this inode now.
+    /// Fails with EIO if a fault of the disk hits this inode now.
     pub fn check_faults(&self) -> io::Result<()> {
         match self.medium {
             Medium::Disk => self.process.act(if self.is_folder { NAMES } else { self.id }, |_| Ok(())),

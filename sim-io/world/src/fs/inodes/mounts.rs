@@ -43,7 +43,7 @@ impl Inode {
         Self::root_of(Process::current(), Medium::Memory, Some(tmpfs))
     }
 
-    /// The root of the volume `name`. It keeps its unsynced data while the current node has power. If it is new, stories say that
+    /// The root of the volume `name`. It keeps its unsynced data while the current node has power. If it is new, explanations say that
     /// it is at `path`.
     pub fn volume(name: &str, path: &Path) -> io::Result<Self> {
         let mut process = Process::current();

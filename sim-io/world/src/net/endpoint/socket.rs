@@ -227,7 +227,7 @@ impl DatagramSocket {
         Ok(())
     }
 
-    /// Has an answer from [`NAME_SERVER`] arrive shortly. It leaves no record, and no fault strikes it.
+    /// Has an answer from [`NAME_SERVER`] arrive shortly. It leaves no record, and no fault hits it.
     pub fn expect_answer(&self, bytes: Vec<u8>) {
         let to = SocketAddr::new(Ipv4Addr::LOCALHOST.into(), self.local_addr().port());
         let Network { net, datagrams, .. } = &mut *self.network.borrow_mut();

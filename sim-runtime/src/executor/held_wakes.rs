@@ -19,7 +19,7 @@ const _: () = assert!(BUCKET_NS > 50_000, "a held quantum ends within the next b
 
 const HELD: &str = "wakes held";
 const HELD_LONG: &str = "wakes held for long";
-crate::declare_counters!(Nodes: HELD, HELD_LONG);
+crate::declare_counters!(Nodes: HELD => "wake-ups delayed", HELD_LONG => "wake-ups delayed for long");
 
 /// Counts pairs of node and time bucket in which wakes were held back.
 #[derive(Debug, Default)]

@@ -40,7 +40,7 @@ counters! {
     aborted = "connections aborted",
     closed = "connections closed",
     power_lost = "connections left half-open",
-    half_open_found = "half-open connections found out",
+    half_open_found = "half-open connections found out" => "half-open connections detected",
     backlog_full = "connections dropped by a full backlog",
     syns_again = "connection requests sent again",
     flights = "flights sent" => "segments sent",

@@ -1,4 +1,4 @@
-//! The example of the manual (`docs/start/protocol.md`): a server that answers before the id is on disk.
+//! The example of the manual (`docs/guides/reading_a_failure.md`): a server that answers before the id is on disk.
 use futures::{AsyncReadExt, AsyncWriteExt};
 use sim_io::net::{TcpListener, TcpStream};
 use sim_io::time::{sleep, timeout};

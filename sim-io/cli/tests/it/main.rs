@@ -12,6 +12,7 @@ mod replaying;
 mod reports;
 mod sweep;
 mod shards;
+mod tutorial;
 
 use std::process::Command;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -55,9 +55,7 @@ fn the_tutorial_shows_the_code_of_the_sample() {
         let lines = table.lines().take_while(|line| !line.is_empty()).filter(|line| !line.starts_with('#'));
         Vec::from_iter(lines.map(|line| line.split(['.', ' ']).next()))
     };
-    // The sample is no production server, so it lacks the manifest that the tutorial shows for one.
-    let manifests = blocks("toml").into_iter().filter(|manifest| !manifest.contains("sim-hooks"));
-    let shown: Vec<_> = manifests.flat_map(dependencies).collect();
+    let shown: Vec<_> = blocks("toml").into_iter().flat_map(dependencies).collect();
     assert_eq!(shown, dependencies(include_str!("../../Cargo.toml")));
     let select = SERVER.lines().position(|line| line.trim() == "futures::select! {").unwrap() + 1;
     assert!(TUTORIAL.contains(&format!("src/raft.rs:{select}\n")));

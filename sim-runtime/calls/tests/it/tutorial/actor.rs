@@ -1,3 +1,5 @@
+//! An actor with two faults: it panics if a worker has given up, and its `take` is not cancel safe.
+
 use sim_calls::{Object, Search, Token};
 use tokio::sync::{mpsc, oneshot};
 
@@ -41,6 +43,15 @@ async fn dispatcher(object: &mut Object) {
 }
 
 #[test]
-fn the_tutorial_shows_its_failures() {
-    super::assert_shown(Search::new(dispatcher).sequences(200), 1);
+fn both_faults_are_reported() {
+    let report = crate::report(Search::new(dispatcher).sequences(200));
+    for part in [
+        "seed 2: panic: ",
+        "the worker waits: token@2",
+        "seed 3: token lost: take",
+        "rule: the cancellation of call 2 destroys token@1, which no call has received",
+        "let tasks and woken calls run",
+    ] {
+        assert!(report.contains(part), "`{part}` is missing in {report}");
+    }
 }

@@ -25,11 +25,11 @@ fn assert_shown(search: Search, number: usize) {
 
 #[test]
 fn the_page_has_the_code_of_these_tests() {
-    let sources = [include_str!("pool.rs"), include_str!("actor.rs")].concat();
+    let source = include_str!("pool.rs");
     let blocks = blocks("```rust,ignore\n");
     let tested = Vec::from_iter(blocks.iter().filter(|block| !block.starts_with("#[")));
-    assert_eq!(tested.len(), 3);
+    assert_eq!(tested.len(), 2);
     for block in tested {
-        assert!(sources.contains(block.split("#[test]").next().unwrap()), "{block}");
+        assert!(source.contains(block.split("#[test]").next().unwrap()), "{block}");
     }
 }

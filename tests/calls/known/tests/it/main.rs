@@ -7,6 +7,6 @@ mod channels;
 mod locks;
 mod http2;
 mod actors;
-mod readme;
+mod manual;
 
 use finds::finds;

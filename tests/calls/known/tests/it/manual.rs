@@ -1,4 +1,4 @@
-//! The example of the project's README.
+//! The example with flume in the manual's page `start/calls.md`.
 
 use std::panic::catch_unwind;
 
@@ -11,11 +11,11 @@ async fn channel(object: &mut Object) {
 }
 
 #[test]
-fn the_readme_has_this_declaration_and_its_failure() {
-    let readme = include_str!("../../../../../README.md");
-    let block = |start: &str| readme.split("```").find(|block| block.contains(start)).expect(start);
+fn the_page_has_this_declaration_and_its_failure() {
+    let page = include_str!("../../../../../sim-io/docs/start/calls.md");
+    let block = |start: &str| page.split("```").find(|block| block.contains(start)).expect(start);
     let declaration = block("async fn channel").strip_prefix("rust\n").unwrap();
-    assert!(include_str!("readme.rs").contains(declaration));
+    assert!(include_str!("manual.rs").contains(declaration));
 
     let report = catch_unwind(|| Search::new(channel).run()).unwrap_err().downcast::<String>().unwrap();
     for line in block("second call").lines().skip(1) {

@@ -15,7 +15,10 @@ const DOCUMENTS: [(&str, &str); 11] = [
     ("sim-io/docs/guides/sweep.md", include_str!("../../../sim-io/docs/guides/sweep.md")),
     ("sim-io/docs/guides/raft.md", RAFT_GUIDE),
     ("sim-io/docs/guides/paxos.md", include_str!("../../../sim-io/docs/guides/paxos.md")),
-    ("sim-io/docs/guides/hotstuff.md", include_str!("../../../sim-io/docs/guides/hotstuff.md")),
+    (
+        "sim-io/docs/guides/byzantine_faults.md",
+        include_str!("../../../sim-io/docs/guides/byzantine_faults.md"),
+    ),
     ("results/defects.md", include_str!("../../../results/defects.md")),
     ("results/raft.md", include_str!("../../../results/raft.md")),
     ("results/performance.md", include_str!("../../../results/performance.md")),

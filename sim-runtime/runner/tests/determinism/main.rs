@@ -99,7 +99,7 @@ macro_rules! hazards {
             fn $program() {
                 let program = Program::of(programs::$program);
                 assert_named(program, CauseKind::$kind, Perturbation::$perturbation);
-                page::assert_tells(stringify!($program), CauseKind::$kind, Perturbation::$perturbation);
+                page::assert_lists(CauseKind::$kind);
             }
         )*
     };
@@ -219,7 +219,7 @@ fn a_thread_that_an_earlier_run_has_started_has_its_line() {
 #[test]
 fn pointer_printed() {
     assert_named_any_place(Program::of(programs::pointer_printed), CauseKind::Address);
-    page::assert_tells("pointer_printed", CauseKind::Address, Perturbation::Again);
+    page::assert_lists(CauseKind::Address);
 }
 
 /// Real time decides how often the thread is waited for: two runs may agree by chance.
@@ -228,7 +228,7 @@ fn pointer_printed() {
 fn os_thread() {
     let divergence = assert_named_any_place(Program::of(programs::os_thread), CauseKind::Thread);
     assert!(divergence.cause.place.starts_with("sim-runtime/runner/tests/determinism/programs.rs:"));
-    page::assert_tells("os_thread", CauseKind::Thread, Perturbation::Again);
+    page::assert_lists(CauseKind::Thread);
 }
 
 /// What the heap gives to the second run is its own business: where other tests allocate beside it, the order may differ by
@@ -248,7 +248,7 @@ fn assert_order_of_addresses(name: &str, program: impl Fn() -> Program + Sync) {
         })
     };
     assert!((0..6).any(|_| on_its_own_thread().expect("each try names the cause")));
-    page::assert_tells(name, CauseKind::AddressOrder, Perturbation::HeapOrder);
+    page::assert_lists(CauseKind::AddressOrder);
 }
 
 #[test]

@@ -1,5 +1,4 @@
-//! Programs that are wrong on purpose. The page "How async code becomes nondeterministic" shows each of them; a test
-//! holds it to what stands here.
+//! Programs that are wrong on purpose. The manual lists their causes in `guides/nondeterminism.md`.
 #![allow(
     clippy::disallowed_methods,
     clippy::disallowed_types,

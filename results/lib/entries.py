@@ -1,4 +1,4 @@
-"""The file of the ledger, which has the latest entry of each long suite, and of each figure of the README."""
+"""The file of the ledger, which has the latest entry of each long suite, and of each figure of the two READMEs."""
 
 import fcntl
 import json
@@ -16,7 +16,12 @@ FILE = ROOT / "results/ledger.jsonl"
 
 @dataclass
 class Entry:
-    """One measurement. results/README.md explains the fields."""
+    """One measurement, named `figure/NAME` or `suite/NAME`.
+
+    `subjects` says what the result depends on, and `fingerprint` has checksums of that at `commit`.
+    `cpu_s` of a suite includes its build.
+    An entry is `blind` if its cases were unknown when the search was designed. That cannot be repeated, so it is never stale.
+    """
 
     name: str
     command: str

@@ -6,7 +6,7 @@ from collections import defaultdict
 from dataclasses import dataclass
 
 from .entries import Entry, LedgerError
-from .fingerprints import Checkout
+from .fingerprints import ROOT, Checkout
 
 PASSED = "passed"
 # Stands before each figure or output of the README.
@@ -47,6 +47,11 @@ def reason_to_measure(entry: Entry, checkout: Checkout) -> str | None:
         return "with no fingerprint"
     changed = checkout.changed_parts(entry.fingerprint)
     return f"after a change in the {changed[0]}" if changed else None
+
+
+def readmes() -> str:
+    """The text of the two pages whose marks count."""
+    return "".join((ROOT / page).read_text(encoding="utf-8") for page in ("README.md", "results/README.md"))
 
 
 def in_readme(readme: str, entries: dict[str, Entry]) -> list[Entry]:

@@ -9,14 +9,13 @@ from . import entries
 from .entries import Entry, LedgerError
 from .fingerprints import (
     CODE,
-    ROOT,
     SEEDS,
     SUBJECTS,
     Checkout,
     FingerprintError,
     rust_tokens,
 )
-from .status import in_readme, status
+from .status import in_readme, readmes, status
 
 DIGESTS = ["raft: campaign --seeds 8 => 01", "raft timelines: swarm => 02", "paxos: campaign => 03"]
 SOURCE = 'fn url() -> &\'static str { "http://a" } // A comment.\n'
@@ -113,7 +112,7 @@ class LedgerTest(unittest.TestCase):
 
     def test_the_ledger_has_only_suites_and_the_figures_of_the_readme(self):
         recorded = entries.read()
-        named = in_readme((ROOT / "README.md").read_text(encoding="utf-8"), recorded)
+        named = in_readme(readmes(), recorded)
 
         figures = {name for name in recorded if not name.startswith("suite/")}
         self.assertEqual(figures - {entry.name for entry in named}, set())

@@ -125,6 +125,9 @@ fn processes_that_never_get_level_are_stuck() {
     let report = counter(50).settling(|_| 1).run_seed(1);
     let first = report.findings.first().expect("it is noticed");
     assert_eq!((first.category, first.property.as_str()), (Category::Stuck, "settling"));
+    let stored = "40 left, and none fewer for 10s".to_owned();
+    let stored = sim_runtime::verdict::Failure::new(Category::Stuck, "settling", "", stored);
+    assert_eq!(first.fingerprint(), stored.fingerprint(), "stored timelines have this fingerprint");
 }
 
 #[test]

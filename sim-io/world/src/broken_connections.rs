@@ -163,7 +163,7 @@ impl BrokenConnections {
 
         let lack = match is_malformed {
             true => "nothing has corrupted that stream or cut it short",
-            false => "its peer has not closed it, and no fault or loss has struck it",
+            false => "its peer has not closed it, and no fault or loss has hit it",
         };
         let evidence =
             format!("{} reports {:?} on its connection with {peer}, but {lack}", event.node, event.name);

@@ -233,7 +233,7 @@ fn application_entry(fault: &Fault) -> Option<String> {
     let (effect, bug, in_file, in_rust) = match fault {
         Fault::Kind(_) | Fault::RollingDeploy | Fault::Own(_) => return None,
         Fault::KillProcess => (
-            "One child process of a server gets `SIGKILL`, as from the OOM killer, and the other processes go on. The fault spares \
+            "One child process of a server gets `SIGKILL`, as from the OOM killer, and the other processes go on. The fault exempts \
              daemons and the commands of shell scripts, because no parent would replace them.\n\n\
              If the server exits as a result, its `restart` policy applies. A server without a policy is restarted, as after the \
              fault `kill`. With `restart: on-failure`, an exit with status 0 fails the run, because Docker would leave the server down.",
@@ -243,7 +243,7 @@ fn application_entry(fault: &Fault) -> Option<String> {
         ),
         Fault::HoldThreads => (
             "Threads of the servers are paused between two instructions, for up to 20 ms each, so that other threads can overtake \
-             them. Such a pause is called a [hold](../design/node_processes.md#holds). Holds occur in windows of 250 ms, which begin \
+             them. Such a pause is called a preemption. Preemptions occur in windows of 250 ms, which begin \
              with a request.\n\n\
              One seed in eight has these windows, and its hosts report several processors. If this is the only enabled fault, every \
              seed has them.",
@@ -270,13 +270,13 @@ fn application_entry(fault: &Fault) -> Option<String> {
             "A host loses power, and returns with the disk that it had at the beginning of the run. A run loses at most one disk or \
              host, so a system with two copies of its data can keep them.\n\n\
              Before most losses, another replica is killed or isolated for a while, so that its copy is behind. Unless you enable \
-             the fault for a certain service, it strikes only services with several hosts.",
+             the fault for a certain service, it hits only services with several hosts.",
             "a primary returns empty, and its replicas copy that state.",
             "`faults: [default, lost_disk]`, or `[default, lost_disk:db]`",
             "`.lost_disks(50)`",
         ),
         Fault::LostHost => (
-            "A host loses power and never returns. After the faults, its clients turn to the next of `servers`. It strikes \
+            "A host loses power and never returns. After the faults, its clients turn to the next of `servers`. It hits \
              the same hosts as `lost_disk`.",
             "a primary acknowledges writes that no replica has yet.",
             "`faults: [default, lost_host]`, or `[default, lost_host:db]`",
@@ -312,7 +312,7 @@ fn generated() -> String {
         text += &format!("\n## {:?}\n", kind_text(section[0]).0);
         text.extend(section.iter().copied().map(kind_entry));
     }
-    text += "\n## Incidents\n\nAn incident happens once in each run, in addition to the other faults.\n";
+    text += "\n## Incidents\n\nAn `Incident`, such as a rolling deploy, happens once in each run, in addition to the other faults.\n";
     text.extend(INCIDENTS.map(incident_entry));
     text += "\n## Applications\n";
     text.extend(Fault::built_in().filter_map(|fault| application_entry(&fault)));

@@ -37,7 +37,10 @@ enum Client {
     Finishes,
     /// It has no more work soon after the calm period, and stays.
     Tires,
+    /// It sends the backups messages whose answers it does not wait for.
     AsksBackupsToo,
+    /// It reads at one of the backups after every fourth write, and gives up after this time.
+    ReadsAtBackups(Duration),
 }
 
 async fn server(me: Node, style: Primary) -> io::Result<()> {
@@ -95,6 +98,11 @@ async fn client(me: Node, style: Client) -> io::Result<()> {
                     socket.send_to(b"status", addr_of(backup, PORT)).await?;
                 }
             }
+            Client::ReadsAtBackups(patience) if number.is_multiple_of(4) => {
+                let backup = BACKUPS[(number / 4 % 2) as usize];
+                socket.send_to(&number.to_be_bytes(), addr_of(backup, PORT)).await?;
+                _ = timeout(patience, answers(&socket, &number.to_be_bytes(), 1)).await;
+            }
             _ => {}
         }
     }
@@ -121,7 +129,9 @@ fn state(report: &RunReport) -> State {
 #[test]
 fn correct_primaries_pass_with_any_steady_client() {
     for primary in [Primary::WaitsForOne, Primary::DetectsFailure] {
-        for client in [Client::Steady, Client::InBursts] {
+        for client in
+            [Client::Steady, Client::InBursts, Client::AsksBackupsToo, Client::ReadsAtBackups(TIMEOUT)]
+        {
             for seed in 1..=SEEDS {
                 let report = simulation(primary, client).run_seed(seed);
                 assert_eq!(
@@ -136,7 +146,7 @@ fn correct_primaries_pass_with_any_steady_client() {
 
 #[test]
 fn a_primary_that_waits_for_all_fails_with_both_rates_and_its_wait() {
-    for client in [Client::Steady, Client::InBursts] {
+    for client in [Client::Steady, Client::InBursts, Client::ReadsAtBackups(TIMEOUT)] {
         let simulation = simulation(Primary::WaitsForAll, client);
         let fails = |seed: &u64| state(&simulation.run_seed(*seed)) == State::Broken;
         let seed = (1..=SEEDS).find(fails).expect("a seed fails");
@@ -163,7 +173,6 @@ fn a_run_without_its_premise_is_not_judged() {
         (Client::Rare, Reason::NothingToJudge, "a comparison needs 60"),
         (Client::Finishes, Reason::Incomplete, "n4 has ended"),
         (Client::Tires, Reason::Inconclusive, "the rate has not returned"),
-        (Client::AsksBackupsToo, Reason::Incomplete, "the clients use every process"),
     ];
     for (client, reason, words) in cases {
         let report = simulation(Primary::WaitsForOne, client).run_seed(1);
@@ -182,6 +191,16 @@ fn a_run_without_its_premise_is_not_judged() {
     let without_minority =
         simulation(Primary::WaitsForAll, Client::Steady).quorum(|_, living| living.len() == 3);
     assert!(matches!(state(&without_minority.run_seed(1)), State::NotApplicable(_)));
+}
+
+#[test]
+fn clients_that_only_wait_for_the_minority_show_nothing() {
+    let simulation = simulation(Primary::WaitsForOne, Client::ReadsAtBackups(50 * TIMEOUT));
+    let states = Vec::from_iter((1..=SEEDS).map(|seed| state(&simulation.run_seed(seed))));
+
+    let has_waited =
+        |state: &State| matches!(state, State::Undecided(_, why) if why.text.contains("only waited"));
+    assert!(states.iter().any(has_waited) && !states.contains(&State::Broken), "{states:?}");
 }
 
 #[test]

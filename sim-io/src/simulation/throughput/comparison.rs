@@ -22,6 +22,7 @@ use sim_world::nemesis::{self, Begun, Pacing};
 
 use super::THROUGHPUT;
 use super::fault::{MOST_WINDOWS, MinorityFault};
+use super::waits::Overdue;
 use super::watch::{PremiseWatch, Seen};
 use crate::checks::{OPERATIONS_FAILED, OPERATIONS_OK};
 use crate::plan::ids::FIRST_OF_MINORITY;
@@ -105,6 +106,30 @@ impl Period {
     }
 }
 
+/// The slowest of the `windows` in which the healthy servers have lost most of the work.
+///
+/// Clients that use the minority lose time there, however good the servers are. `overdue` then has their waits for the others.
+fn worst_loss(
+    mut windows: Vec<Period>,
+    calm: Period,
+    overdue: Option<&Overdue>,
+) -> Result<Option<Period>, Unjudged> {
+    if windows.is_empty() {
+        return Err(incomplete("the leader has changed, which the minority may have caused"));
+    }
+    let has_work = windows.iter().all(|window| window.operations() > 0);
+
+    windows.retain(|window| window.is_loss_from(calm));
+    windows.retain(|window| overdue.is_none_or(|overdue| overdue.fills(&window.times_ns())));
+    match windows.into_iter().min_by_key(|window| window.operations()) {
+        None if !has_work => {
+            let help = "let a client ask another server after a timeout";
+            Err(incomplete(Why::with_help("the clients have only waited for the minority", help)))
+        }
+        slowest => Ok(slowest),
+    }
+}
+
 /// The check of one run.
 pub(in crate::simulation) struct Comparison {
     world: Handle,
@@ -180,6 +205,7 @@ impl Comparison {
 
         let (calm, window) = self.measure_calm().await?;
         let minority = self.choose_minority(fault, calm)?;
+        let is_used = minority.iter().any(|node| self.seen.used.borrow().contains(node));
         let healthy = Vec::from_iter(processes.into_iter().filter(|node| !minority.contains(node)));
 
         let length = fault.length(window);
@@ -194,12 +220,8 @@ impl Comparison {
         let judged = if fault.is_silencing() { unchanged.max(length + 1) } else { unchanged };
         let windows =
             samples[..judged].windows(window + 1).map(|all| Period { from: all[0], to: all[window] });
-        let Some(slowest) = windows.min_by_key(|period| period.operations()) else {
-            return Err(incomplete("the leader has changed, which the minority may have caused"));
-        };
-        if !slowest.is_loss_from(calm) {
-            return Ok(());
-        }
+        let overdue = is_used.then(|| self.seen.waits.borrow().overdue(&healthy, calm.to.time_ns));
+        let Some(slowest) = worst_loss(windows.collect(), calm, overdue.as_ref())? else { return Ok(()) };
 
         let names = Vec::from_iter(minority.iter().map(|node| self.run.node_name(*node))).join(", ");
         let is_after_fault = slowest.from.time_ns.midpoint(slowest.to.time_ns) > samples[length].time_ns;
@@ -270,8 +292,18 @@ impl Comparison {
             )));
         }
 
-        let mut candidates = self.run.processes();
-        candidates.retain(|node| Some(*node) != leader && !self.seen.used.borrow().contains(node));
+        let mut followers = self.run.processes();
+        followers.retain(|node| Some(*node) != leader);
+        let mut unused = followers.clone();
+        unused.retain(|node| !self.seen.used.borrow().contains(node));
+
+        let mut minorities = [unused, followers].into_iter().map(|nodes| self.minority_among(nodes, fault));
+        minorities
+            .find(|minority| !minority.is_empty())
+            .ok_or_else(|| incomplete("the quorum can spare only the leader"))
+    }
+
+    fn minority_among(&self, mut candidates: Vec<NodeId>, fault: &MinorityFault) -> Vec<NodeId> {
         fault.shuffle(&mut candidates);
 
         let mut minority = Vec::new();
@@ -281,11 +313,8 @@ impl Comparison {
                 minority.pop();
             }
         }
-        if minority.is_empty() {
-            return Err(incomplete("the clients use every process that the quorum can spare"));
-        }
         minority.sort();
-        Ok(minority)
+        minority
     }
 
     fn can_spare(&self, minority: &[NodeId]) -> bool {

@@ -11,12 +11,14 @@
 //! | module | contents |
 //! |---|---|
 //! | `fault` | that entry, and the faults that it stands for |
+//! | `waits` | how long clients wait for each server |
 //! | `watch` | the servers that clients use, and events that spoil a comparison |
 //! | `comparison` | the periods, their rates, and the verdict |
 //!
 //! Not here: the seeds that have a comparison (`crate::draw`), the waits that grew (`sim_runner::hang`).
 
 mod fault;
+mod waits;
 mod watch;
 mod comparison;
 
@@ -43,6 +45,7 @@ impl<P: Parameters> Simulation<P> {
     /// Such a seed has no other faults. It measures the rate of operations in a calm period. Then a minority is cut off, is stopped, or
     /// has slow links or disks. The run fails if less than 40 % of the rate is left for ten [timeouts](Simulation::timeout), and the
     /// rate returns after the fault. The minority excludes the process that has the role `leader`, and those that clients use.
+    /// If the clients use all, they lose time at the minority. A loss then counts only if they mostly wait for the other processes.
     ///
     /// Workloads must work at a steady pace for as long as the phase is [`Phase::Faults`](super::Phase::Faults). An operation counts when
     /// it is added to [`OPERATIONS_OK`](crate::checks::OPERATIONS_OK) or [`OPERATIONS_FAILED`](crate::checks::OPERATIONS_FAILED). The checks

@@ -11,6 +11,7 @@ use sim_runtime::verdict::Findings;
 use sim_world::records::{DatagramDelivered, FlightDelivered};
 
 use super::THROUGHPUT;
+use super::waits::{Link, Waits};
 use crate::plan::ids::{FIRST_OF_MINORITY, FIRST_SCRIPTED};
 use crate::records::FaultBegan;
 
@@ -19,6 +20,7 @@ use crate::records::FaultBegan;
 pub(super) struct Seen {
     /// The processes that have exchanged a message with a workload.
     pub(super) used: RefCell<OrderedSet<NodeId>>,
+    pub(super) waits: RefCell<Waits>,
     /// The nodes whose program has ended.
     pub(super) ended: RefCell<OrderedSet<NodeId>>,
     /// A script has begun a fault.
@@ -28,6 +30,7 @@ pub(super) struct Seen {
 impl Seen {
     pub(super) fn forget(&self) {
         self.used.take();
+        self.waits.take();
         self.ended.take();
         self.has_other_fault.set(false);
     }
@@ -36,6 +39,20 @@ impl Seen {
 pub(super) struct PremiseWatch {
     pub(super) seen: Rc<Seen>,
     pub(super) last_process: NodeId,
+}
+
+impl PremiseWatch {
+    fn note_message(&self, from: NodeId, to: NodeId, now_ns: u64) {
+        // Workloads are the nodes after the processes.
+        let link = Link { client: from.max(to), server: from.min(to) };
+        if link.client <= self.last_process || link.server > self.last_process {
+            return;
+        }
+        self.seen.used.borrow_mut().insert(link.server);
+
+        let mut waits = self.seen.waits.borrow_mut();
+        if to == link.server { waits.note_request(link, now_ns) } else { waits.note_reply(link, now_ns) }
+    }
 }
 
 impl Invariant for PremiseWatch {
@@ -66,11 +83,8 @@ impl Invariant for PremiseWatch {
                 _ => continue,
             };
 
-            // Workloads are the nodes after the processes.
-            if let Some(sender) = sender
-                && sender.max(record.node) > self.last_process
-            {
-                self.seen.used.borrow_mut().insert(sender.min(record.node));
+            if let Some(sender) = sender {
+                self.note_message(sender, record.node, record.time_ns);
             }
         }
     }

@@ -146,6 +146,7 @@ fn named(name: &'static str, help: &'static str) -> Selector {
 fn raft() -> Subject {
     let program = Program::new(RaftFlags::simulation).with_migration(stored::migrate);
     Subject::new("Raft", named("raft", "Raft, with sessions and a key-value store"), Box::new(program))
+        .with_waivers()
         .command(mutants::of_raft())
 }
 
@@ -153,5 +154,7 @@ fn example<E: Example>(title: &'static str, help: &'static str) -> Subject {
     let program = Program::try_new(|ExampleFlags::<E> { mutant, example, premises }| {
         example.check().map(|()| premises.apply(example.simulation(*mutant)))
     });
-    Subject::new(title, named(E::NAME, help), Box::new(program)).command(example::command::<E>())
+    Subject::new(title, named(E::NAME, help), Box::new(program))
+        .with_waivers()
+        .command(example::command::<E>())
 }

@@ -20,7 +20,7 @@ use sim_runtime::trace::{EventCaptured, Kind, Payload};
 use sim_runtime::verdict::{Category, Failure, Findings};
 use sim_runtime::{Handle, NodeId};
 
-use crate::checks::Topic;
+use crate::checks::{Topic, assumptions};
 use crate::fact::Fact;
 use crate::judge::reported::{ELECTION_BEGUN, LEADER_APPENDED, Reported};
 use crate::property::{Names, Property, Report};
@@ -67,7 +67,11 @@ impl<P: Parameters> RaftOracles for Simulation<P> {
 
     fn raft_oracles_without(self, rules: &[&str]) -> Self {
         let disabled = Names::of(&rules.iter().copied().collect());
-        self.observe(move |run, world| {
+        // A run with a violation of fidelity is not checked for progress, so only `rules` can leave that out.
+        let protocol_rules = assumptions().filter(|(name, _)| *name != Property::Fidelity.name());
+        let raft = protocol_rules.fold(self, |raft, (name, design)| raft.rule(name, design));
+
+        raft.observe(move |run, world| {
             checks::declare(&world.handle(), disabled);
             let shared = run.shared::<OnceCell<Rc<Shared>>>();
             let shared = shared.get_or_init(|| Rc::new(Shared::new(run.processes())));

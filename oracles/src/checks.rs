@@ -1,4 +1,4 @@
-//! The rows of Raft in the table of checks: the rules that belong to each, and how much each has judged in a run.
+//! The rows of Raft in the table of checks: the rules that belong to each, the designs that they assume, and how much each row has judged.
 //!
 //! Invariant: every property and premise belongs to one topic.
 //! Not here: the facts that a topic needs from a Raft of the user's (`any_raft/checks.rs`).
@@ -25,9 +25,24 @@ pub(crate) enum Topic {
     StateMachines,
     Durability,
     Sessions,
+    Reads,
     Members,
     Progress,
     Linearizability,
+}
+
+struct Rule {
+    name: &'static str,
+    /// The design for which it holds. A rule without one holds for every Raft, and no option turns it off.
+    assumes: Option<&'static str>,
+}
+
+const fn always(name: &'static str) -> Rule {
+    Rule { name, assumes: None }
+}
+
+const fn assuming(name: &'static str, design: &'static str) -> Rule {
+    Rule { name, assumes: Some(design) }
 }
 
 struct Row {
@@ -35,7 +50,7 @@ struct Row {
     scope: &'static str,
     unit: &'static str,
     /// The first is the rule that `scope` describes.
-    rules: &'static [&'static str],
+    rules: &'static [Rule],
     /// The properties of failures that the simulation reports, and not an oracle.
     symptoms: &'static [&'static str],
 }
@@ -44,7 +59,14 @@ const LEADERS: Row = Row {
     name: "Raft leaders",
     scope: "at most one in each term",
     unit: "election",
-    rules: &[Property::ElectionSafety.name(), decisions::TERM_IGNORED, leader::SUCCESSOR],
+    rules: &[
+        always(Property::ElectionSafety.name()),
+        assuming(
+            decisions::TERM_IGNORED,
+            "a server takes the term of each message that has a newer one, and follows each leader of its term",
+        ),
+        assuming(leader::SUCCESSOR, "a leader hands over only to a follower that has its whole log"),
+    ],
     symptoms: &[],
 };
 
@@ -53,18 +75,42 @@ const VOTES: Row = Row {
     scope: "a leader has the valid votes of a quorum",
     unit: "vote",
     rules: &[
-        guards::NO_QUORUM,
-        guards::TAKEN_BACK,
-        guards::OUTDATED_LOG,
-        Premise::VoteCountedNotCast.name(),
-        beliefs::PRE_VOTE_EARLY,
-        elections::TERM_UNFOUNDED,
-        elections::OWN_VOTE,
-        elections::CANDIDACY,
-        elections::UNTRUE_REQUEST,
-        elections::UNFOUNDED_VOTE,
-        elections::VOTE_NOT_READ,
-        elections::TIMER,
+        assuming(guards::NO_QUORUM, "a leader needs the votes of a majority of the voters"),
+        assuming(guards::TAKEN_BACK, "a server has one vote in each term, and its term only grows"),
+        assuming(
+            guards::OUTDATED_LOG,
+            "a new leader has all committed entries when it is elected, and fetches none",
+        ),
+        assuming(Premise::VoteCountedNotCast.name(), "a vote is on the voter's disk before it counts"),
+        assuming(
+            beliefs::PRE_VOTE_EARLY,
+            "a server that has heard a leader refuses pre-votes for the shortest election timeout",
+        ),
+        assuming(
+            elections::TERM_UNFOUNDED,
+            "a server takes a term only from its latest message, or by campaigning",
+        ),
+        assuming(elections::OWN_VOTE, "a candidate writes its new term together with its own vote"),
+        assuming(
+            elections::CANDIDACY,
+            "a voter campaigns only after an election timeout and its pre-votes, or after TimeoutNow",
+        ),
+        assuming(
+            elections::UNTRUE_REQUEST,
+            "only a candidate requests votes, with its term and the last entry of its log",
+        ),
+        assuming(
+            elections::UNFOUNDED_VOTE,
+            "a vote answers the latest message, which is a request with a current term and log",
+        ),
+        assuming(
+            elections::VOTE_NOT_READ,
+            "a candidate learns of votes only from the replies to its requests",
+        ),
+        assuming(
+            elections::TIMER,
+            "only a request of the leader or a granted vote resets the election timer",
+        ),
     ],
     symptoms: &[],
 };
@@ -74,13 +120,25 @@ const LOGS: Row = Row {
     scope: "they match that of the leader",
     unit: "append",
     rules: &[
-        Property::LogMatching.name(),
-        Property::LeaderAppendOnly.name(),
-        guards::NOT_LEADERS,
-        guards::NO_CONFLICT,
-        follower::LOG_CHANGED,
-        follower::SNAPSHOT,
-        leader::UNTRUE_REQUEST,
+        always(Property::LogMatching.name()),
+        always(Property::LeaderAppendOnly.name()),
+        assuming(guards::NOT_LEADERS, "only the leader of a term creates entries of that term"),
+        assuming(
+            guards::NO_CONFLICT,
+            "a follower removes entries only where they conflict with the leader's",
+        ),
+        assuming(
+            follower::LOG_CHANGED,
+            "a follower changes its log while it handles a matching AppendEntries or InstallSnapshot",
+        ),
+        assuming(
+            follower::SNAPSHOT,
+            "a follower installs only a newer snapshot, and keeps the entries that continue it",
+        ),
+        assuming(
+            leader::UNTRUE_REQUEST,
+            "only the leader sends AppendEntries, and a heartbeat names the follower's match index",
+        ),
     ],
     symptoms: &[],
 };
@@ -90,14 +148,38 @@ const ACKNOWLEDGEMENTS: Row = Row {
     scope: "they are true, and count only in their term",
     unit: "acknowledgement",
     rules: &[
-        acknowledgements::NOT_VERIFIED,
-        acknowledgements::NOT_SENT,
-        acknowledgements::COMMIT,
-        Premise::AppendAcknowledgedEarly.name(),
-        decisions::UNANSWERED,
-        leader::UNTRUE_ROUND,
-        match_index::GOES_BACK,
-        durable_index::GOES_BACK,
+        assuming(
+            acknowledgements::NOT_VERIFIED,
+            "a follower acknowledges only entries that a request of its leader has matched",
+        ),
+        assuming(
+            acknowledgements::NOT_SENT,
+            "a leader learns match indexes only from acknowledgements of its term",
+        ),
+        assuming(
+            acknowledgements::COMMIT,
+            "a leader commits an entry of its term when a majority has acknowledged it",
+        ),
+        assuming(
+            Premise::AppendAcknowledgedEarly.name(),
+            "a follower syncs entries before it acknowledges them",
+        ),
+        assuming(
+            decisions::UNANSWERED,
+            "a server handles each request as Figure 2 says, before it reads the next message",
+        ),
+        assuming(
+            leader::UNTRUE_ROUND,
+            "only AppendEntries carries the rounds that confirm reads, and their numbers grow",
+        ),
+        assuming(
+            match_index::GOES_BACK,
+            "a follower never loses entries that it has acknowledged in this term",
+        ),
+        assuming(
+            durable_index::GOES_BACK,
+            "the durable part of a log only grows, until a new term or a restart",
+        ),
     ],
     symptoms: &[],
 };
@@ -106,7 +188,17 @@ const COMMITS: Row = Row {
     name: "Raft commits",
     scope: "later leaders have all committed entries",
     unit: "commit",
-    rules: &[Property::LeaderCompleteness.name(), Premise::ClaimedNotChosen.name(), follower::COMMIT],
+    rules: &[
+        always(Property::LeaderCompleteness.name()),
+        assuming(
+            Premise::ClaimedNotChosen.name(),
+            "an entry is committed only when a majority has stored it",
+        ),
+        assuming(
+            follower::COMMIT,
+            "a follower learns the commit index only from AppendEntries and InstallSnapshot",
+        ),
+    ],
     symptoms: &[],
 };
 
@@ -114,7 +206,7 @@ const STATE_MACHINES: Row = Row {
     name: "Raft state machines",
     scope: "all apply the same commands",
     unit: "command",
-    rules: &[Property::StateMachineSafety.name(), Property::Monotonicity.name()],
+    rules: &[always(Property::StateMachineSafety.name()), always(Property::Monotonicity.name())],
     symptoms: &["footprint"],
 };
 
@@ -123,15 +215,30 @@ const DURABILITY: Row = Row {
     scope: "terms, votes and entries outlast a crash",
     unit: "sync",
     rules: &[
-        Property::Fidelity.name(),
-        Property::Durability.name(),
-        writes::NOT_DURABLE,
-        Premise::VoteGrantedEarly.name(),
-        Premise::VoteRequestedEarly.name(),
-        Premise::HardStateTakenBack.name(),
-        Premise::CompactedEarly.name(),
-        Premise::TermSentEarly.name(),
-        snapshot_index::GOES_BACK,
+        assuming(
+            Property::Fidelity.name(),
+            "the trace has each change of a server's term, vote and log, and the files have just that",
+        ),
+        always(Property::Durability.name()),
+        assuming(writes::NOT_DURABLE, "a server reports as persisted only what it has synced"),
+        assuming(Premise::VoteGrantedEarly.name(), "a voter syncs its vote before it replies"),
+        assuming(
+            Premise::VoteRequestedEarly.name(),
+            "a candidate syncs its own vote before it requests others",
+        ),
+        assuming(
+            Premise::HardStateTakenBack.name(),
+            "the term and the vote on a disk are never replaced by older ones",
+        ),
+        assuming(
+            Premise::CompactedEarly.name(),
+            "a server removes entries only after it has synced a snapshot that covers them",
+        ),
+        assuming(
+            Premise::TermSentEarly.name(),
+            "a server syncs a term before it sends a message of that term",
+        ),
+        assuming(snapshot_index::GOES_BACK, "a running server replaces its snapshot only by a newer one"),
     ],
     symptoms: &[],
 };
@@ -140,7 +247,39 @@ const SESSIONS: Row = Row {
     name: "Raft sessions",
     scope: "a command takes effect once",
     unit: "execution",
-    rules: &[Property::ExactlyOnce.name(), Premise::AcknowledgedEarly.name()],
+    rules: &[
+        always(Property::ExactlyOnce.name()),
+        assuming(
+            Premise::AcknowledgedEarly.name(),
+            "a write is answered after it is applied, and not when it is committed",
+        ),
+    ],
+    symptoms: &[],
+};
+
+const READS: Row = Row {
+    name: "Raft reads",
+    scope: "they wait for a confirmed read index",
+    unit: "read",
+    rules: &[
+        assuming(
+            Premise::ReadServedEarly.name(),
+            "a server answers a read after it has applied the read index",
+        ),
+        assuming(leader::READ_BY_FOLLOWER, "only the leader accepts reads"),
+        assuming(
+            leader::READ_INDEX,
+            "a read waits for the commit index at its arrival, and for an entry of the leader's term",
+        ),
+        assuming(
+            leader::UNCONFIRMED,
+            "a leader accepts a read after a majority has answered a later round, or under a lease",
+        ),
+        assuming(
+            beliefs::LEASE_NOT_PROMISED,
+            "a lease rests on followers that refuse votes after they have heard the leader",
+        ),
+    ],
     symptoms: &[],
 };
 
@@ -148,7 +287,20 @@ const MEMBERS: Row = Row {
     name: "Raft members",
     scope: "they change in safe steps",
     unit: "change",
-    rules: &[member_changes::MEMBERS, beliefs::WRONG_CONFIGURATION, beliefs::WRONG_SNAPSHOT],
+    rules: &[
+        assuming(
+            member_changes::MEMBERS,
+            "the voters change one step at a time, with majorities that overlap; `raft-async` uses learners and joint consensus",
+        ),
+        assuming(
+            beliefs::WRONG_CONFIGURATION,
+            "a configuration is in force from when it is appended, and not from when it is committed",
+        ),
+        assuming(
+            beliefs::WRONG_SNAPSHOT,
+            "a snapshot has the latest configuration of the entries that it covers",
+        ),
+    ],
     symptoms: &["operator"],
 };
 
@@ -156,7 +308,7 @@ const PROGRESS: Row = Row {
     name: "Raft progress",
     scope: "after the faults, a server leads and the voters catch up",
     unit: "server",
-    rules: &[Property::Liveness.name()],
+    rules: &[always(Property::Liveness.name())],
     symptoms: &["progress", "settling", "time limit", "nothing can run again"],
 };
 
@@ -164,18 +316,12 @@ const LINEARIZABILITY: Row = Row {
     name: Property::Linearizability.name(),
     scope: "one order of the operations explains all answers",
     unit: "operation",
-    rules: &[
-        Property::Linearizability.name(),
-        Premise::ReadServedEarly.name(),
-        beliefs::LEASE_NOT_PROMISED,
-        leader::READ_INDEX,
-        leader::UNCONFIRMED,
-    ],
+    rules: &[always(Property::Linearizability.name())],
     symptoms: &["idle"],
 };
 
 impl Topic {
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::Leaders,
         Self::Votes,
         Self::Logs,
@@ -184,6 +330,7 @@ impl Topic {
         Self::StateMachines,
         Self::Durability,
         Self::Sessions,
+        Self::Reads,
         Self::Members,
         Self::Progress,
         Self::Linearizability,
@@ -199,6 +346,7 @@ impl Topic {
             Self::StateMachines => &STATE_MACHINES,
             Self::Durability => &DURABILITY,
             Self::Sessions => &SESSIONS,
+            Self::Reads => &READS,
             Self::Members => &MEMBERS,
             Self::Progress => &PROGRESS,
             Self::Linearizability => &LINEARIZABILITY,
@@ -210,13 +358,18 @@ impl Topic {
     }
 
     pub fn is_off(self, disabled: Names) -> bool {
-        disabled.contains(self.row().rules[0])
+        disabled.contains(self.row().rules[0].name)
+    }
+
+    fn rules(self) -> impl Iterator<Item = &'static str> {
+        self.row().rules.iter().map(|rule| rule.name)
     }
 
     /// Describes `check`, which has the name of this topic.
     pub fn declare(self, check: &CheckHandle, disabled: Names) {
-        let Row { scope, rules, symptoms, .. } = self.row();
-        check.scope(scope).covers(rules).covers(symptoms);
+        let Row { scope, symptoms, .. } = self.row();
+        let rules = Vec::from_iter(self.rules());
+        check.scope(scope).covers(&rules).covers(symptoms);
 
         if self.is_off(disabled) {
             return check.not_applicable(format!("the rule \"{}\" is turned off", rules[0]));
@@ -233,16 +386,21 @@ impl Topic {
 
     /// Whether the run has a failure or a broken protocol rule of this topic.
     pub fn has_findings(self, found: &Findings) -> bool {
-        let Row { rules, symptoms, .. } = self.row();
         let failed = found.failures.iter().map(|failure| failure.property.as_str());
         let mut broken = failed.chain(found.premise.keys().copied());
-        broken.any(|rule| rules.contains(&rule) || symptoms.contains(&rule))
+        broken.any(|rule| self.rules().any(|own| own == rule) || self.row().symptoms.contains(&rule))
     }
 }
 
 /// The names of all properties and premises.
 pub(crate) fn all_rules() -> impl Iterator<Item = &'static str> {
-    Topic::ALL.into_iter().flat_map(|topic| topic.row().rules).copied()
+    Topic::ALL.into_iter().flat_map(Topic::rules)
+}
+
+/// The rules that hold only for some designs, each with the design that it assumes.
+pub fn assumptions() -> impl Iterator<Item = (&'static str, &'static str)> {
+    let rules = Topic::ALL.into_iter().flat_map(|topic| topic.row().rules);
+    rules.filter_map(|rule| Some((rule.name, rule.assumes?)))
 }
 
 /// Monotonicity concerns the state machines, except where a server forgets its term or its vote.

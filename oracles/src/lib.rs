@@ -53,7 +53,7 @@
 //! | `executions` | operations executed by each server |
 //! | `dense` | list with integer keys |
 //! | `property` | names of the properties |
-//! | `checks` | the rows in the table of checks |
+//! | `checks` | the rows in the table of checks, and the design that each rule assumes |
 //! | `operation_names` | names of sessions, operations and values |
 //! | `quorum` | which servers are a quorum |
 
@@ -113,6 +113,7 @@ pub use any_raft::RaftOracles;
 /// The judge of `raft-async` and its model of the servers, for the crates of `raft-sim`. It is no stable API.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::checks::assumptions;
     pub use crate::clients::{Call, Recorder};
     pub use crate::cluster::Cluster;
     pub use crate::config::JudgeConfig;

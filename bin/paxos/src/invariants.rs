@@ -15,6 +15,9 @@ use sim_runtime::event::Event;
 use sim_runtime::invariant::{Cursor, Invariant, View};
 use sim_runtime::verdict::Findings;
 
+/// A protocol rule that [`Agreement`] checks.
+pub const LEARNED_MEANS_CHOSEN: &str = "learned means chosen";
+
 fn number(event: &Event, field: &str) -> u64 {
     event.u64(field).expect("this program's events have it")
 }
@@ -67,7 +70,7 @@ impl Invariant for Agreement {
                 }
                 "learned" => {
                     if self.chosen.get(&number(event, "slot")) != Some(&value(event)) {
-                        found.premise("learned means chosen", || event.to_string());
+                        found.premise(LEARNED_MEANS_CHOSEN, || event.to_string());
                     }
                     self.is_chosen(event, found);
                 }

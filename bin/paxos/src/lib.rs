@@ -110,6 +110,7 @@ pub fn simulation(planted: Planted) -> Simulation<Timing> {
         .invariant(invariants::Persistence::default)
         .invariant(invariants::Prefixes::default)
         .invariant(invariants::Clients::default)
+        .rule(invariants::LEARNED_MEANS_CHOSEN, "a value is learned only after a majority has accepted it")
         .observe(|_, world| world.attach(fault_coverage::Regimes::default()))
         .faults(PlanConfig {
             every_min_ms: 20,

@@ -13,6 +13,10 @@ use sim_runtime::verdict::Category;
 
 use super::parameters::Node;
 
+/// The property of this check and of that of the sessions, and the design that both assume.
+pub(super) const RULE: (&str, &str) =
+    ("footprint", "a snapshot keeps no deleted keys, ended sessions or acknowledged replies");
+
 /// Shared by all servers, since one can get keys from the snapshot of another.
 #[derive(Default)]
 struct Written {
@@ -105,7 +109,7 @@ impl<S: Store> Store for Measured<S> {
             let world = Handle::current();
             let evidence =
                 format!("{} saves {} bytes for data that needs {needed}", world.owner().node, state.len());
-            world.fail(Category::Invariant, "footprint", "a store keeps more than its data", evidence);
+            world.fail(Category::Invariant, RULE.0, "a store keeps more than its data", evidence);
         }
         state
     }

@@ -124,6 +124,8 @@ impl Raft {
             .asserting_in("oracles")
             .clock_drift(self.clock_drift_percent)
             .bad_disks(if self.disk_errors { 100 } else { 0 });
+        let rules = oracles::internal::assumptions().chain([footprint::RULE]);
+        let raft = rules.fold(raft, |raft, (name, design)| raft.rule(name, design));
         let raft = match self.profile {
             Profile::Reference => self.reference(raft),
             Profile::Swarm => self.swarm(raft),

@@ -4,7 +4,7 @@ use crate::common::{bin, stderr};
 
 const RAFT_GUIDE: &str = include_str!("../../../sim-io/docs/guides/raft.md");
 
-const DOCUMENTS: [(&str, &str); 11] = [
+const DOCUMENTS: [(&str, &str); 12] = [
     ("README.md", include_str!("../../../README.md")),
     ("bin/README.md", include_str!("../../README.md")),
     (
@@ -14,6 +14,7 @@ const DOCUMENTS: [(&str, &str); 11] = [
     ("sim-io/docs/design/run.md", include_str!("../../../sim-io/docs/design/run.md")),
     ("sim-io/docs/guides/sweep.md", include_str!("../../../sim-io/docs/guides/sweep.md")),
     ("sim-io/docs/guides/raft.md", RAFT_GUIDE),
+    ("sim-io/docs/guides/extending_raft.md", include_str!("../../../sim-io/docs/guides/extending_raft.md")),
     ("sim-io/docs/guides/paxos.md", include_str!("../../../sim-io/docs/guides/paxos.md")),
     (
         "sim-io/docs/guides/byzantine_faults.md",

@@ -16,6 +16,7 @@ use crate::quorum::Quorums;
 
 pub(crate) const UNTRUE_REQUEST: &str = "AppendEntries not true";
 pub(crate) const UNTRUE_ROUND: &str = "round answered but not received";
+pub(crate) const READ_BY_FOLLOWER: &str = "read accepted by a server that does not lead";
 pub(crate) const READ_INDEX: &str = "read index too low";
 pub(crate) const UNCONFIRMED: &str = "read without a confirmation of the leadership";
 pub(crate) const SUCCESSOR: &str = "successor asked before it has the log";
@@ -133,6 +134,11 @@ impl Decisions {
     }
 
     pub(super) fn confirms_read(&mut self, read: &ReadConfirmed, step: &mut Step<'_, '_>) {
+        // This is a rule of its own, so that a Raft that reads at followers keeps the others for its leaders.
+        if step.server().role != RoleKind::Leader {
+            return step.breaks(READ_BY_FOLLOWER, "accepts a read, but does not lead");
+        }
+
         let leadership = &mut self.servers[step.at].leadership;
         let least = read.commit.max(leadership.first_index);
         if read.index < least {
@@ -156,7 +162,7 @@ impl Decisions {
             }
         }
         let others = leadership.following_since(since_ns, step);
-        if step.server().role != RoleKind::Leader || !step.is_quorum_with(others) {
+        if !step.is_quorum_with(others) {
             step.breaks(
                 UNCONFIRMED,
                 format_args!(

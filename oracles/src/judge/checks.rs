@@ -24,7 +24,7 @@ impl Checkers {
         match topic {
             Topic::Leaders | Topic::Logs | Topic::Commits | Topic::StateMachines => true,
             Topic::Sessions | Topic::Linearizability => self.clients.is_some(),
-            Topic::Votes | Topic::Acknowledgements | Topic::Durability | Topic::Progress => {
+            Topic::Votes | Topic::Acknowledgements | Topic::Durability | Topic::Reads | Topic::Progress => {
                 self.decisions.is_some()
             }
             Topic::Members => false,

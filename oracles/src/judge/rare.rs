@@ -112,7 +112,10 @@ impl Checkers {
                 premises::sends(self.cluster.server(at), answer.term, report);
             }
             Event::VoteCounted => premises::counts_vote(&self.cluster, at, &decode(record), report),
-            Event::ReadServed => premises::serves_read(self.cluster.server(at), &decode(record), report),
+            Event::ReadServed => {
+                self.judged.add(Topic::Reads, 1);
+                premises::serves_read(self.cluster.server(at), &decode(record), report);
+            }
             Event::SnapshotStored | Event::SnapshotInstalled | Event::LogCompacted => {
                 self.snapshot_event(at, event, record, report);
             }

@@ -133,6 +133,10 @@ fn each_wrong_decision_breaks_its_rule() {
         ("round answered but not received", &[reads_reply(1, 1, 2)]),
         ("round answered but not received", &[at(1, RoundSent { round: 1, at_ns: 6 })]),
         ("commit without the acknowledgements of a quorum", &[reads_reply(0, 1, 0), commits(1)]),
+        (
+            "read accepted by a server that does not lead",
+            &[at(2, ReadConfirmed { index: 0, arrived_ns: 0, commit: 0 })],
+        ),
         ("read index too low", &[reads_reply(1, 1, 1), read(0, 5)]),
         ("read without a confirmation of the leadership", &[reads_reply(1, 1, 1), read(1, 6)]),
         (

@@ -13,7 +13,9 @@ use std::path::{Path, PathBuf};
 use clap::parser::ValueSource;
 use clap::{ArgAction, ArgMatches};
 use sim_io::simulation::Core;
+use sim_runner::conclusion::Conclusion;
 use sim_runner::scenario::Scenario;
+use sim_runtime::verdict::Failure;
 
 use crate::conventions::Conventions;
 use crate::files::Outputs;
@@ -24,9 +26,10 @@ use crate::files::processor::Processor;
 use crate::files::stored;
 use crate::files::timeline::{CoreFile, Origin, arguments_of};
 use crate::forecast::Forecast;
-use crate::out::{escaped, print_error};
+use crate::out::{Out, escaped, print_error};
 use crate::seed_or_file::SeedOrFile;
 use crate::status::{Error, Unreadable};
+use crate::waiver::{self, Offer, Waived};
 
 /// A [`Program`](crate::Program) of any type.
 #[doc(hidden)]
@@ -76,6 +79,8 @@ pub struct Configured<'a> {
     pub recipe: Box<dyn Recipe + 'a>,
     /// The flags that were given and differ from their defaults, without secrets.
     pub words: Vec<String>,
+    /// The values of `--waive`.
+    pub(crate) waived: Vec<String>,
     pub(crate) defaults: GivenDefaults,
     /// Called before a campaign, once its files are checked. Its error ends the command.
     pub(crate) preparation: Option<&'a Prepare<'a>>,
@@ -86,7 +91,30 @@ impl Configured<'_> {
     /// Builds the simulation, whose inputs none of the `outputs` may replace.
     pub fn build(&self, outputs: &mut Outputs) -> Result<Core, Error> {
         self.spare_inputs(outputs)?;
-        self.recipe.build().map_err(Error::of_program)
+        self.simulation().map_err(Error::of_program)
+    }
+
+    fn simulation(&self) -> Result<Core, String> {
+        self.waived.iter().try_fold(self.recipe.build()?, |simulation, name| waiver::apply(simulation, name))
+    }
+
+    /// Whether it has the option `--waive`.
+    pub(crate) fn has_waivers(&self) -> bool {
+        waiver::is_among(&self.definition)
+    }
+
+    /// Says how to turn off the rule of `failure`, if that is possible.
+    pub(crate) fn print_offer(&self, simulation: &Core, failure: &Failure, out: &mut Out) {
+        let offer = Offer::of(simulation, &failure.property, failure.is_of_premise());
+        offer.filter(|_| self.has_waivers()).inspect(|offer| offer.print(out));
+    }
+
+    /// The checks that keep runs from passing and how to accept them, then the rules and checks that are waived.
+    pub(crate) fn explanation(&self, simulation: &Core, conclusion: &Conclusion) -> Vec<String> {
+        if !self.has_waivers() {
+            return conclusion.explanation(self.conventions.marking);
+        }
+        [conclusion.explanation(Some(waiver::accepting)), Waived::of(simulation).remarks()].concat()
     }
 
     /// The same for a command that runs many seeds, which mean nothing if their preparation fails.
@@ -142,9 +170,13 @@ impl Configured<'_> {
                     return Err(Error::FlagsWithFile(flag));
                 }
 
-                let has_other_flags = !self.words.is_empty() && self.words != stored;
+                let (given, stored) = match self.has_waivers() {
+                    true => (waiver::without(&self.words), waiver::without(&stored)),
+                    false => (&self.words[..], &stored[..]),
+                };
+                let has_other_flags = !given.is_empty() && given != stored;
                 if has_other_flags && self.conventions.combine_flags.is_none() {
-                    return Err(Error::FlagsWithFile(self.words.join(" ")));
+                    return Err(Error::FlagsWithFile(given.join(" ")));
                 }
                 outputs.spare(path)?;
                 let (simulation, saved, program) = self.read_with(path, &self.words)?;
@@ -184,8 +216,13 @@ impl Configured<'_> {
             let words = combine(&program.words, given).map_err(Error::of_program)?;
             program = self.with_flags(&words).map_err(|_| Error::FlagsWithFile(given.join(" ")))?;
         }
+        if !self.waived.is_empty() {
+            let further = self.waived.iter().filter(|name| !program.waived.contains(name));
+            let words = waiver::with(&program.words, further);
+            program = self.with_flags(&words).map_err(|_| Error::FlagsWithFile(words.join(" ")))?;
+        }
         program.recipe.recall_images(saved.inputs.images());
-        let simulation = (program.recipe.build())
+        let simulation = (program.simulation())
             .map_err(|why| Error::of_program(format!("cannot run {}: {why}", file.display())))?;
         if !saved.simulation.is_empty() && saved.simulation != simulation.name() {
             return Err(invalid(Unreadable::Program(saved.simulation, simulation.name())));
@@ -207,6 +244,7 @@ impl Configured<'_> {
             definition: self.definition.clone(),
             recipe: self.program.recipe(&matches)?,
             words: self.conventions.storable(given(&self.definition, &matches)),
+            waived: waiver::names(&matches),
             defaults: GivenDefaults::of(&self.definition, &matches),
             preparation: None,
             conventions: self.conventions,

@@ -51,6 +51,7 @@
 //! | `signals`, `background` | ending a command early |
 //! | `reading` | whether a timeline is only read, or also run |
 //! | `watch` | the state of the nodes of a slow or interrupted run |
+//! | `waiver` | the option that turns off a rule, or accepts an undecided check |
 //! | `files` | writing results; the formats of timelines, corpora and results |
 //! | `shortcut` | how a program shrinks some failures without a search |
 //! | `conventions` | how a program marks failures, and changes the flags of a timeline |
@@ -78,6 +79,7 @@ mod signals;
 mod background;
 mod reading;
 mod watch;
+mod waiver;
 mod files;
 mod shortcut;
 mod conventions;

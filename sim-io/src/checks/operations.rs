@@ -15,8 +15,10 @@ use std::rc::Rc;
 use linearizability::{History, OpId, Options, Outcome, Spec, Verdict, check};
 use sim_ordered::OrderedMap;
 use sim_runtime::check::{Reason, Why};
+use sim_runtime::details::Details;
 use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::verdict::{Category, Findings};
+use sim_runtime::words::without_numbers;
 use sim_runtime::{Handle, NodeId};
 
 use crate::simulation::{Parameters, Run, Simulation};
@@ -28,6 +30,11 @@ pub const OPERATIONS_OK: &str = "operations ok";
 pub const OPERATIONS_FAILED: &str = "operations failed";
 /// Counts operations whose outcome the client never learned.
 pub const OPERATIONS_UNKNOWN: &str = "operations unknown";
+
+const PROPERTY: &str = "linearizability";
+
+/// The shape of all violations. Their operations differ from run to run, and say too little about the cause to tell bugs apart.
+const NO_ORDER: &str = "no order of the operations explains the answers";
 
 /// The operations of one run.
 pub(super) struct Log<S: Spec> {
@@ -88,14 +95,18 @@ impl<S: Spec> Log<S> {
         match check(spec, &self.history, &Options::default()) {
             Verdict::Linearizable(_) => report_valid(view, self.succeeded, self.history.is_empty()),
             Verdict::Violation(violation) => {
-                let evidence = violation.explanation.clone();
+                let category = Category::Linearizability;
+                let former_shape = without_numbers(&violation.explanation);
+                let details =
+                    Details::new(violation.explanation.clone()).formerly(category, PROPERTY, &former_shape);
+
                 let records = violation.operations.iter().filter_map(record);
-                found.because(records).failure(Category::Linearizability, "linearizability", "", evidence);
+                found.because(records).failure_with(category, PROPERTY, NO_ORDER, details);
             }
             Verdict::Undecided(_) => {
                 let evidence = format!("{} operations are too many to decide", self.history.len());
                 report_over_budget(view, &evidence);
-                found.failure(Category::Undecided, "linearizability", "", evidence);
+                found.failure(Category::Undecided, PROPERTY, "", evidence);
             }
         }
     }
@@ -261,7 +272,7 @@ impl<S: Spec + Default + 'static> Linearizable<S> {
 
 impl<S: Spec> Invariant for Linearizable<S> {
     fn name(&self) -> &'static str {
-        "linearizability"
+        PROPERTY
     }
 
     fn observe(&mut self, _view: &View<'_>, _found: &mut Findings) {}

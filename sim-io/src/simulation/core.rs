@@ -26,6 +26,7 @@ use sim_world::nemesis::Pacing;
 
 use super::attempts::Attempts;
 use super::custom_fault::Definitions;
+use super::rules::Rules;
 use super::scripts::HostScript;
 use super::throughput::ThroughputCheck;
 use super::{
@@ -86,7 +87,7 @@ pub struct Core {
     pub(super) further_checks: Vec<Check>,
     pub(super) known: KnownFailures,
     pub(super) panic_ends_run: bool,
-    pub(super) premises_fail: bool,
+    pub(super) rules: Rules,
     /// Whether a run takes seconds.
     pub(super) is_costly: bool,
     pub(super) attempts: Option<Arc<dyn Attempts>>,
@@ -140,7 +141,7 @@ impl Core {
             further_checks: Vec::new(),
             known: KnownFailures::default(),
             panic_ends_run: true,
-            premises_fail: false,
+            rules: Rules::default(),
             is_costly: false,
             attempts: None,
             is_test: false,

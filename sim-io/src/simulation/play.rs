@@ -203,6 +203,7 @@ impl Core {
         let only_check = (!has_checks).then(|| world.handle().check(RUNS_TO_ITS_END));
         self.scripts.iter().for_each(|script| _ = script.check(&world.handle()));
         let comparison = self.prepare_comparison(timeline, &run, &mut world).map(Rc::new);
+        self.rules.mark_checks(&world.handle());
         BuiltWorld { world, run, deploy, recording, only_check, comparison }
     }
 
@@ -292,9 +293,7 @@ impl Core {
         }
         let mut report = world.finish();
         report.findings.traffic = traffic;
-        if self.premises_fail {
-            report.findings.fail_for_premises();
-        }
+        self.rules.apply(&mut report.findings);
         let mut cut_off = Vec::new();
         if !config.recovers {
             let is_open = |check: &Check| matches!(check.state, State::Undecided(Reason::NotReached, _));
@@ -318,12 +317,10 @@ impl Core {
     fn pass_on_interim_reports(&self, world: &Handle, context: &RunContext) {
         let Some(listener) = context.interim_listener() else { return };
         let known = self.known.clone();
-        let premises_fail = self.premises_fail;
+        let rules = self.rules.clone();
 
         world.report_interim_to(Box::new(move |mut report| {
-            if premises_fail {
-                report.findings.fail_for_premises();
-            }
+            rules.apply(&mut report.findings);
             known.mark(&mut report, false);
             listener(report);
         }));

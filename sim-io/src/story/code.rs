@@ -103,7 +103,7 @@ impl Code {
         let mut suspects = Vec::new();
         if found.origin().is_none() {
             // A rule whose breach fails no run is still the likeliest cause of the harm after it.
-            let earlier = found.premise_times().filter(|(_, at_ns)| *at_ns <= first.time_ns);
+            let earlier = super::broken_rules(found).filter(|(_, at_ns)| *at_ns <= first.time_ns);
             let breaches = earlier.filter_map(|(rule, _)| found.premise_records(rule).iter().max());
             suspects.extend(breaches.filter(|record| **record < first.record).min());
         }

@@ -103,3 +103,8 @@ pub use self::{
 };
 
 pub(crate) use self::{necessity::Rerun, removable::Removable, tape::Recording};
+
+/// The broken protocol rules that are not turned off, each with the virtual time at which it was first noticed.
+fn broken_rules(found: &sim_runtime::verdict::Findings) -> impl Iterator<Item = (&'static str, u64)> {
+    found.premise_times().filter(|(rule, _)| found.premise.contains_key(rule))
+}

@@ -107,6 +107,10 @@ impl HotStuff {
             .observe(|run, world| {
                 world.attach(Oracles::new(run, &world.handle(), run.parameters().leaders.clone()))
             })
+            .rule(
+                oracles::VOTE_AFTER_TIMEOUT,
+                "a replica does not vote in a view after its timeout for that view",
+            )
             .settling(Progress::replicas_behind)
             .story(story::read)
             .checking(check)

@@ -48,7 +48,7 @@ pub type Examples = &'static [(&'static str, &'static str)];
 /// Runs the command line `args` of an executable that tests only `program`, and returns the exit status.
 pub fn run_alone<F: ProgramFlags, P: Parameters>(program: &Program<F, P>, args: &[OsString]) -> ExitCode {
     let subject = Subject::new("Program", Selector::Default, Box::new(program.clone()));
-    run_subject(subject.with_conventions(Conventions::RUST), args)
+    run_subject(subject.with_conventions(Conventions::RUST).with_waivers(), args)
 }
 
 /// It has no type parameters, so it is not compiled again for each program.

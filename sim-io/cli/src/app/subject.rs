@@ -16,6 +16,7 @@ use crate::conventions::Conventions;
 use crate::forecast::Forecast;
 use crate::out::Out;
 use crate::status::Error;
+use crate::waiver;
 
 /// Runs a command that chooses its subject.
 type RunQuick = fn(&Subject, &ArgMatches) -> Result<ExitCode, clap::Error>;
@@ -49,6 +50,7 @@ pub struct Subject {
     pub(super) run_quick: RunQuick,
     program_commands: Vec<(clap::Command, RunForProgram)>,
     stops_at_first_failure: bool,
+    has_waivers: bool,
     preparation: Option<Preparation>,
     conventions: Conventions,
 }
@@ -66,6 +68,7 @@ impl Subject {
             run_quick: Self::run_campaign,
             program_commands: Vec::new(),
             stops_at_first_failure: false,
+            has_waivers: false,
             preparation: None,
             conventions: Conventions::default(),
         }
@@ -116,6 +119,12 @@ impl Subject {
         Self { conventions, ..self }
     }
 
+    /// Adds the option `--waive`, for a program that has no file with a list of known failures.
+    #[must_use]
+    pub fn with_waivers(self) -> Self {
+        Self { has_waivers: true, ..self }
+    }
+
     /// A campaign without `--seeds`, `--time` and `--shard` stops at the first failure.
     #[must_use]
     pub fn stopping_at_first_failure(self) -> Self {
@@ -136,7 +145,9 @@ impl Subject {
 
     /// The program's flags, after the flag that chooses a subject by name.
     pub(super) fn flags(&self, choice: Option<&Arg>) -> clap::Command {
-        self.program.add_flags(clap::Command::new("flags").args(choice).next_help_heading(self.title))
+        let flags =
+            self.program.add_flags(clap::Command::new("flags").args(choice).next_help_heading(self.title));
+        if self.has_waivers { waiver::add_to(flags.next_help_heading(self.title)) } else { flags }
     }
 
     /// The commands for any program with this program's flags, and those of this subject alone.
@@ -221,6 +232,7 @@ impl Subject {
             definition,
             recipe,
             words: conventions.storable(words),
+            waived: waiver::names(matches),
             defaults,
             preparation: None,
             conventions,

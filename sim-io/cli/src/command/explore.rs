@@ -153,6 +153,7 @@ impl ExploreOptions {
         let mut files = Vec::new();
         for (at, finding) in explored.findings.iter().enumerate() {
             files.push(keep(&mut finds, &scenario, at, finding, out)?);
+            program.print_offer(&scenario, &finding.failure, out);
             if let Some(advice) = program.conventions.advice(&finding.failure).filter(|_| is_new(finding)) {
                 say!(out, "{}", known::advice_line(&advice));
             }
@@ -205,7 +206,7 @@ impl ExploreOptions {
         if !self.quiet {
             crate::report::checks::print_table(&whole_runs.checks, out);
         }
-        conclusion.explanation(program.conventions.marking).iter().for_each(|line| say!(out, "{line}"));
+        program.explanation(&scenario, &conclusion).iter().for_each(|line| say!(out, "{line}"));
         match conclusion.ending {
             Ending::Passed if !self.quiet => {
                 let new = if explored.findings.is_empty() { "" } else { "new " };

@@ -129,6 +129,7 @@ impl ShrinkOptions {
         } else if page.is_some() {
             print_error("warning: no time was left for the page; `replay --html` writes it");
         }
+        program.print_offer(&simulation, &shrunk.failure, out);
         let mut value = json!({
             "seed": seed,
             "verdict": shrunk.failure.category.name(),

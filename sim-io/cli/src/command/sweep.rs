@@ -156,6 +156,7 @@ impl SweepOptions {
             let command = finding.reproduce.insert(reproduce_file(&path));
             out.command(format_args!("  reproduce: {}", escaped(command)));
 
+            program.print_offer(&simulation, &finding.failure, out);
             if let Some(advice) = program.conventions.advice(&finding.failure).filter(|_| !finding.is_known) {
                 say!(out, "{}", known::advice_line(&advice));
             }
@@ -190,7 +191,7 @@ impl SweepOptions {
         if !self.quiet {
             checks::print_table(&report.checks, out);
         }
-        conclusion.explanation(program.conventions.marking).iter().for_each(|line| say!(out, "{line}"));
+        program.explanation(&simulation, &conclusion).iter().for_each(|line| say!(out, "{line}"));
         report.summary().iter().for_each(|line| say!(out, "{line}"));
         if report.pilot_failure.is_some() {
             self.reproduce_pilot(&simulation, &origin, &program.words, saved.timeline(), out)?;

@@ -12,11 +12,13 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 use sim_io::parts::Overlap;
+use sim_io::simulation::Core;
 use sim_io::story::Outline;
 use sim_runtime::freedom::Occurrence;
 use sim_runtime::verdict::{Category, Failure, Findings};
 
 use super::stored::{self, NoteStarts};
+use crate::waiver::Offer;
 
 /// A run that was not a pass.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -48,6 +50,9 @@ pub struct Failed {
     /// Otherwise, how to mark it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to_mark_as_known: Option<String>,
+    /// How to turn off the rule with which it begins.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) to_turn_off: Option<Offer>,
     /// Its kind in plain words, where the program has better ones than the property.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) title: Option<String>,
@@ -72,6 +77,18 @@ impl Failed {
     /// Adds what the result of an earlier release says only in words.
     pub(crate) fn migrate(&mut self) {
         self.is_of_first_start |= stored::tells_of_first_start(&self.evidence);
+    }
+
+    /// How to turn off the rule with which it begins, if `simulation` allows that.
+    pub(crate) fn offer(&self, simulation: &Core) -> Option<Offer> {
+        let rule = self.origin.as_ref().map_or(&self.property, |origin| &origin.rule);
+        Offer::of(simulation, rule, self.origin.is_some())
+    }
+
+    /// Whether the run has broken `rule`, first or later.
+    pub(crate) fn has_broken(&self, rule: &str) -> bool {
+        self.origin.as_ref().is_some_and(|origin| origin.rule == rule)
+            || self.properties.iter().any(|it| it == rule)
     }
 
     /// The evidence, after that of the rule that was broken first.
@@ -227,10 +244,10 @@ pub(super) fn by_kind(failures: &[Failed]) -> Vec<Vec<&Failed>> {
     kinds
 }
 
-/// The rule with which the first of these runs begins. If another fails alike without a broken rule, it may have another cause.
+/// The rule with which the first of these runs begins. If another fails alike without that rule, it may have another cause.
 fn first_rule<'a>(runs: &[&'a Failed]) -> Option<&'a str> {
     let origin = runs[0].origin.as_ref()?;
-    runs.iter().all(|run| run.origin.is_some()).then_some(&origin.rule)
+    runs.iter().all(|run| run.origin.is_some() && run.has_broken(&origin.rule)).then_some(&origin.rule)
 }
 
 /// What the verdict of a run is to the rule that it has broken first. The earlier ones explain a bug better.
@@ -328,5 +345,8 @@ mod tests {
     fn harm_that_also_occurs_without_a_broken_rule_stays_apart() {
         let runs = [run(1, "vote", "vote"), run(2, "vote", "Leaders"), run(3, "", "Leaders")];
         assert_eq!(seeds(&runs), [vec![2, 3], vec![1]]);
+
+        let runs = [run(1, "vote", "vote"), run(2, "vote", "Leaders"), run(3, "sync", "Leaders")];
+        assert_eq!(seeds(&runs), [vec![2, 3], vec![1]], "seed 3 has not broken the rule of the others");
     }
 }

@@ -39,6 +39,7 @@ use crate::invocation::reproduce;
 use crate::numbers::per_second;
 use crate::seeds::Seeds;
 use crate::shard::{Scheduler, Shard};
+use crate::waiver::Waived;
 
 /// The order in which a campaign takes its seeds.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -155,6 +156,9 @@ pub struct Outcome {
     /// The checks of the runs. Releases up to 29202fd did not write them.
     #[serde(default, skip_serializing_if = "CheckTable::is_empty")]
     pub checks: CheckTable,
+    /// The rules that are off and the checks that may be undecided. Absent if the program lacks the option `--waive`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) waived: Option<Waived>,
     /// The commands that repeat the suspicious runs which `checks` names, by seed.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub suspicious_runs: BTreeMap<u64, String>,
@@ -233,6 +237,7 @@ impl Outcome {
             reproduce: reproduce(run.seed, flags),
             known: scenario.known().matching(&run.first).map(str::to_owned),
             to_mark_as_known: None,
+            to_turn_off: None,
             title: None,
             is_of_first_start: false,
             origin: None,

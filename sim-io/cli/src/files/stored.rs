@@ -5,6 +5,7 @@
 mod flags;
 
 use serde::{Deserialize, Serialize};
+use sim_runtime::verdict::{Category, Failure};
 
 use crate::invocation::command_line;
 
@@ -19,6 +20,26 @@ pub(crate) const EXPORT_README: &str = "README.txt";
 pub(crate) const EXPORT_LAYOUT: &str = "logs of the whole run: NODE/log.txt; root of each disk: NODE/disk";
 
 const NOTE: &str = "\n  note: ";
+
+/// The fingerprint of `failure` in a timeline file. For a history that is not linearizable, that is the one of the particular
+/// violation, which releases up to 3337ca0a took for its kind. So such a file has the same bytes in every release.
+pub(crate) fn fingerprint_in_timeline(failure: &Failure) -> u64 {
+    match failure.details().former_kinds.first() {
+        Some((category @ Category::Linearizability, property, shape)) => {
+            Failure::new(*category, property, shape, String::new()).fingerprint()
+        }
+        _ => failure.fingerprint(),
+    }
+}
+
+/// The fingerprint of the kind to which the failure in a timeline file belongs.
+pub(crate) fn kind_in_timeline(verdict: Category, property: &str, fingerprint: u64) -> u64 {
+    if (verdict, property) != (Category::Linearizability, "linearizability") {
+        return fingerprint;
+    }
+    Failure::new(verdict, property, "no order of the operations explains the answers", String::new())
+        .fingerprint()
+}
 
 /// Releases up to 29202fd did not store `first_start`. They ended a note of the evidence with these words.
 pub(super) const MARK_OF_FIRST_START: &str = "; to leave that out, set `first_start: saved` in `x-faultrun`";

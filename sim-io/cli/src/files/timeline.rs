@@ -27,7 +27,7 @@ use sim_io::simulation::{
 };
 use sim_runner::scenario::Timeline;
 use sim_runtime::condition::Override;
-use sim_runtime::verdict::{Category, Failure, RunReport};
+use sim_runtime::verdict::{Category, RunReport};
 use sim_runtime::waiting_loops::WaitingLoop;
 use sim_world::holds::HeldLine;
 pub use traced_run::TracedRun;
@@ -120,7 +120,7 @@ pub struct Expected {
     pub property: String,
     /// What happened, in a sentence.
     pub evidence: String,
-    /// What failures of one kind share.
+    /// Identifies the failure. To compare it with others, use [`Expected::kind`].
     #[serde(with = "hex")]
     pub fingerprint: u64,
     /// The digest of every record.
@@ -134,13 +134,18 @@ pub struct Expected {
 }
 
 impl Expected {
+    /// The fingerprint that failures of its kind share.
+    pub fn kind(&self) -> u64 {
+        super::stored::kind_in_timeline(self.verdict, &self.property, self.fingerprint)
+    }
+
     fn of(report: &RunReport, milestones: Milestones) -> Self {
         let first = report.findings.first();
         Self {
             verdict: report.findings.category(),
             property: first.map(|failure| failure.property.clone()).unwrap_or_default(),
             evidence: first.map(|failure| failure.evidence.clone()).unwrap_or_default(),
-            fingerprint: first.map_or(0, Failure::fingerprint),
+            fingerprint: first.map_or(0, super::stored::fingerprint_in_timeline),
             behaviour: report.behaviour,
             draws: report.draws,
             milestones,
@@ -273,7 +278,7 @@ impl CoreFile {
 
     /// The narrowed run that the recorded failure has proposed.
     pub(crate) fn lead(&self) -> Option<Lead> {
-        Some(Lead { kind: self.expected.as_ref()?.fingerprint, parameters: self.search_parameters.clone()? })
+        Some(Lead { kind: self.expected.as_ref()?.kind(), parameters: self.search_parameters.clone()? })
     }
 
     /// For the result of shrinking. If that is not narrowed, the proposed run lacks the failure, and would pass without a fix.

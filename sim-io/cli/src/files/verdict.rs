@@ -13,6 +13,7 @@ use super::suspicion;
 use crate::numbers::{counted, grouped, seed_list};
 use crate::out::Line;
 use crate::status::Status;
+use crate::waiver::{self, Waived};
 
 /// The result of a campaign in words.
 pub struct Verdict {
@@ -25,11 +26,14 @@ pub struct Verdict {
     pub(crate) conclusion: Conclusion,
     /// Those of the outcome.
     suspicious_runs: BTreeMap<u64, String>,
+    /// Whether the program has the option `--waive`.
+    has_waivers: bool,
 }
 
 impl Verdict {
-    /// Explains the checks that keep the campaign from passing. `marking` says how the user accepts one.
+    /// Explains the checks that keep the campaign from passing. `marking` says how the user accepts one without `--waive`.
     pub(crate) fn explanation_lines(&self, marking: Option<fn(&str) -> String>) -> Vec<Line> {
+        let marking = if self.has_waivers { Some(waiver::accepting as _) } else { marking };
         suspicion::explanation(&self.conclusion, &self.suspicious_runs, marking)
     }
 
@@ -77,6 +81,7 @@ impl Outcome {
             remarks: self.remarks(status),
             conclusion,
             suspicious_runs: self.suspicious_runs.clone(),
+            has_waivers: self.waived.is_some(),
         }
     }
 
@@ -107,6 +112,7 @@ impl Outcome {
         if status == Status::Failed {
             return remarks;
         }
+        remarks.extend(self.waived.iter().flat_map(Waived::remarks));
         if let Some(&most) = self.premise.values().max() {
             let at_least = if self.premise.len() > 1 { "at least " } else { "" };
             let rules = counted(self.premise.len() as u64, "protocol rule");

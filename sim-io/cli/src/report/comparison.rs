@@ -44,7 +44,7 @@ impl Comparison {
             Self::unescaped(survey, saved, &by_program(saved, origin, changes), report);
         if recorded_failure_occurs(saved, report) == Some(true) {
             let is_verdict = report.findings.first()
-                == saved.expected.as_ref().and_then(|was| report.findings.of_kind(was.fingerprint));
+                == saved.expected.as_ref().and_then(|was| report.findings.of_kind(was.kind()));
             if !is_verdict || !changes.is_empty() {
                 lines.insert(0, "the recorded failure still occurs".to_owned());
             }
@@ -79,7 +79,7 @@ impl Comparison {
                 Self { lines, status: None }
             }
             Some(now)
-                if report.findings.of_kind(expected.fingerprint) == Some(now)
+                if report.findings.of_kind(expected.kind()) == Some(now)
                     && format!("{}: {}", now.category, now.property) == was =>
             {
                 Self { lines: notes(cause, expected, report), status: Some(Status::Failed) }
@@ -139,7 +139,7 @@ fn notes(cause: &str, expected: &Expected, report: &RunReport) -> Vec<String> {
 /// Whether the failure in the file is among those of the run. `None` if the file records no failure.
 pub(crate) fn recorded_failure_occurs(saved: &CoreFile, report: &RunReport) -> Option<bool> {
     let expected = saved.expected.as_ref().filter(|_| saved.is_failure())?;
-    Some(report.findings.of_kind(expected.fingerprint).is_some())
+    Some(report.findings.of_kind(expected.kind()).is_some())
 }
 
 /// The likely cause of a difference, as the end of a sentence about the recorded run.

@@ -71,6 +71,7 @@ fn print_failure(kind: &KindOfFailure<'_>, out: &mut Out) {
     if let Some(replay) = run.command("reproduce") {
         super::run::print_replay_and_logs(replay, stored::logs_of(replay), out);
     }
+    kind.offer.inspect(|offer| offer.print(out));
     kind.advice.iter().for_each(|advice| say!(out, "{}", known::advice_line(advice)));
 }
 

@@ -132,6 +132,12 @@ fn case(kind: &KindOfFailure<'_>) -> Case {
     lines.extend((!kind.seeds.is_empty()).then(|| format!("seeds: {}", kind.seeds)));
     lines.extend(kind.smallest.iter().map(|run| format!("smallest run: {run}")));
     lines.extend(run.commands.iter().map(|(purpose, line)| format!("{purpose}: {line}")));
+    lines.extend(
+        kind.offer
+            .into_iter()
+            .flat_map(|offer| offer.entries())
+            .map(|(term, text)| format!("{term}: {text}")),
+    );
     lines.push(String::new());
     lines.extend_from_slice(run.explanation);
     Case {

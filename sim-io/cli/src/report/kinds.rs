@@ -13,6 +13,7 @@ use crate::files::outcome::{Failed, Outcome, ShrunkRun};
 use crate::files::stored;
 use crate::invocation::command_line;
 use crate::numbers::{counted, grouped};
+use crate::waiver::{Offer, Waived};
 
 /// More seeds of one kind than this are only counted.
 const SEEDS: usize = 200;
@@ -32,6 +33,8 @@ pub(super) struct KindOfFailure<'a> {
     pub(super) known: Option<&'a str>,
     /// Otherwise, how to mark it.
     pub(super) advice: Option<&'a str>,
+    /// How to turn off the rule with which it begins.
+    pub(super) offer: Option<&'a Offer>,
     /// Whether it occurs only in seeds that make the first start of a cluster.
     pub(super) is_of_first_start: bool,
     pub(super) runs: u64,
@@ -145,6 +148,7 @@ fn of_file<'a>(outcome: &'a Outcome, failed: &'a FailedFile) -> KindOfFailure<'a
         id: file.file_name().unwrap_or_default().display().to_string(),
         known: known.as_deref(),
         advice: None,
+        offer: None,
         is_of_first_start: false,
         runs: 1,
         frequency: "a timeline of the corpus".to_owned(),
@@ -173,10 +177,11 @@ fn of_seeds<'a>(outcome: &'a Outcome, runs: &[&'a Failed]) -> KindOfFailure<'a> 
     KindOfFailure {
         verdict: first.verdict,
         property: &first.property,
-        title: title_of(first),
+        title: title_of(runs),
         id: fingerprint.chars().take(8).collect(),
         known: first.known.as_deref(),
         advice: first.to_mark_as_known.as_deref(),
+        offer: first.to_turn_off.as_ref(),
         is_of_first_start: first.is_of_first_start,
         runs: runs.len() as u64,
         frequency: format!("{} of {}", grouped(runs.len() as u64), counted(outcome.runs, "run")),
@@ -188,11 +193,21 @@ fn of_seeds<'a>(outcome: &'a Outcome, runs: &[&'a Failed]) -> KindOfFailure<'a> 
     }
 }
 
-fn title_of(run: &Failed) -> String {
-    let title = run.title.clone().unwrap_or_else(|| usual_title(run.verdict, &run.property));
-    match run.origin.as_ref().filter(|origin| origin.rule != run.property) {
-        Some(origin) => format!("{}, then {title}", origin.rule),
-        None => title,
+/// Says only what is true of all `runs`. They have their first rule in common, or the verdict of the first run, or both.
+fn title_of(runs: &[&Failed]) -> String {
+    let first = runs[0];
+    let own_title = first.title.clone().filter(|_| runs.iter().all(|run| run.title == first.title));
+    let title = own_title.unwrap_or_else(|| usual_title(first.verdict, &first.property));
+
+    let rule = first.origin.as_ref().map(|origin| &origin.rule).filter(|rule| **rule != first.property);
+    let Some(rule) = rule.filter(|rule| runs.iter().all(|run| run.has_broken(rule))) else { return title };
+
+    let is_alike = |run: &&&Failed| {
+        run.origin.as_ref().is_some_and(|origin| origin.rule == *rule) && run.has_broken(&first.property)
+    };
+    match runs.iter().filter(is_alike).count() {
+        alike if alike == runs.len() => format!("{rule}, then {title}"),
+        alike => format!("{rule}, then {title} in {} of these runs", grouped(alike as u64)),
     }
 }
 
@@ -227,7 +242,9 @@ fn shrunk_run<'a>(outcome: &'a Outcome, shrunk: &'a ShrunkRun) -> Run<'a> {
 
 fn run_of_file<'a>(outcome: &'a Outcome, file: &Path, evidence: &str) -> Run<'a> {
     let name = file.display().to_string();
-    let line = |command: &str| command_line(&[command, &name], &[]);
+    // A file of the corpus can be older than these options.
+    let options = outcome.waived.as_ref().map(Waived::options_of_rules).unwrap_or_default();
+    let line = |command: &str| command_line(&[command, &name], &options);
     let commands = commands(outcome, Some(line("replay") + " --trace"), &line);
     Run { name, evidence: shortened(evidence), commands, ..Run::default() }
 }
@@ -285,6 +302,28 @@ mod tests {
     use sim_runtime::rng::Stream;
 
     use super::*;
+
+    /// The title of runs that each have broken a rule, and then have that verdict.
+    fn title(runs: &[(&str, &str)]) -> String {
+        let run = |(rule, property): &(&str, &str)| {
+            let run = serde_json::json!({
+                "seed": 1, "verdict": "invariant", "property": property, "properties": [property, rule], "fingerprint": "",
+                "evidence": "", "reproduce": "", "origin": {"rule": rule, "fingerprint": "", "evidence": "", "has_harm": true},
+            });
+            serde_json::from_value(run).expect("a failed run")
+        };
+        let runs: Vec<Failed> = runs.iter().map(run).collect();
+        title_of(&Vec::from_iter(&runs))
+    }
+
+    #[test]
+    fn a_title_is_true_of_all_its_runs() {
+        assert_eq!(title(&[("vote", "leaders"), ("vote", "leaders")]), "vote, then leaders");
+        assert_eq!(title(&[("vote", "leaders"), ("vote", "vote")]), "vote, then leaders in 1 of these runs");
+        assert_eq!(title(&[("vote", "leaders"), ("vote", "logs")]), "vote, then leaders in 1 of these runs");
+        assert_eq!(title(&[("vote", "leaders"), ("sync", "leaders")]), "leaders");
+        assert_eq!(title(&[("vote", "vote"), ("sync", "vote")]), "vote");
+    }
 
     #[test]
     fn any_text_becomes_character_data_of_xml() {

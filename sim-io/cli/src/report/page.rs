@@ -170,7 +170,9 @@ fn section(kind: &KindOfFailure<'_>, number: usize) -> String {
         ("known by the pattern", kind.known),
         ("to mark it as known", kind.advice),
     ];
-    for (term, text) in facts {
+    let offer =
+        kind.offer.into_iter().flat_map(|offer| offer.entries()).map(|(term, text)| (term, Some(text)));
+    for (term, text) in facts.into_iter().chain(offer) {
         html.extend(text.map(|text| format!("<dt>{term}</dt><dd>{}</dd>\n", prose(text))));
     }
     html += "</dl>\n";

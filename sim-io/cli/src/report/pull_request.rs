@@ -27,6 +27,7 @@ pub(crate) fn summary(simulation: &Core, outcome: &Outcome, verdict: &Verdict) -
     text.extend(Grid::of(&outcome.checks).map(|grid| table_of_checks(&grid)));
 
     let remarks = [
+        offers(outcome),
         verdict.explanation(None),
         outcome.known_lines(),
         summary::untested(outcome),
@@ -36,6 +37,16 @@ pub(crate) fn summary(simulation: &Core, outcome: &Outcome, verdict: &Verdict) -
     // Indented lines are code, so none of their text is read as Markdown.
     text.extend(remarks.concat().iter().map(|line| format!("    {}\n", escaped(line))));
     recognizable_summary(text + "\n")
+}
+
+/// How to turn off the rule of each kind of failure that is explained.
+fn offers(outcome: &Outcome) -> Vec<String> {
+    let mut lines = Vec::new();
+    for Failed { seed, to_turn_off, .. } in outcome.kinds().iter().take(KINDS).map(|runs| runs[0]) {
+        let entries = to_turn_off.iter().flat_map(|offer| offer.entries());
+        lines.extend(entries.map(|(term, text)| format!("seed {seed}: {term}: {text}")));
+    }
+    lines
 }
 
 /// Our own words, which can quote the name of a check.

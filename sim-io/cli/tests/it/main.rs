@@ -13,6 +13,7 @@ mod reports;
 mod sweep;
 mod shards;
 mod tutorial;
+mod waivers;
 
 use std::process::Command;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -25,7 +25,8 @@ pub(super) fn tell(case: &Case<'_>, found: &Findings, diagnosis: &mut Diagnosis)
     if !case.is_violation() || diagnosis.follows_calls || diagnosis.is_opaque && case.has_processes() {
         return;
     }
-    let of_premises = found.premise_times().flat_map(|(premise, _)| found.premise_records(premise));
+    let of_premises =
+        crate::story::broken_rules(found).flat_map(|(premise, _)| found.premise_records(premise));
     let mut requests = 0;
     for &root in case.proof.roots.iter().chain(of_premises).filter(|root| **root < case.end) {
         diagnosis.choose(root, NEEDED);

@@ -20,8 +20,7 @@ pub(super) fn tell(case: &Case<'_>, found: &Findings, diagnosis: &mut Diagnosis)
         }
         return;
     }
-    let mut broken: Vec<_> = found
-        .premise_times()
+    let mut broken: Vec<_> = crate::story::broken_rules(found)
         .filter(|(name, at_ns)| *at_ns <= case.failure.time_ns && *name != case.failure.property)
         .collect();
     broken.compact_sort_by_key(|(_, at_ns)| *at_ns);

@@ -30,6 +30,7 @@ use durability::Durability;
 pub use progress::Progress;
 pub use property::Property;
 use uniqueness::Uniqueness;
+pub(super) use uniqueness::VOTE_AFTER_TIMEOUT;
 use validity::Validity;
 
 pub struct Oracles {

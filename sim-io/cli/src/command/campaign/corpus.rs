@@ -25,13 +25,14 @@ use crate::command::recurrence::{Stored, renewed_name};
 use crate::configured::Configured;
 use crate::files::corpus::{CorpusOutcome, FailedFile, UnreadableFile, files_in};
 use crate::files::milestones::survey;
-use crate::files::timeline::{CoreFile, Origin};
+use crate::files::timeline::{CoreFile, Expected, Origin};
 use crate::files::{check_folder, faults};
-use crate::invocation::reproduce_file;
+use crate::invocation::command_line;
 use crate::numbers::counted;
 use crate::report::comparison::recorded_failure_occurs;
 use crate::shard::Shard;
 use crate::status::Error;
+use crate::waiver;
 
 /// The property of a file whose search is undecided.
 const SEARCH: &str = "search for the failure";
@@ -123,11 +124,13 @@ impl Corpus {
                 }
                 let Event::Ended(Some(report), _) = event else { return };
                 note_starts.insert(report.seed, crate::files::failed::note_starts(&report.findings));
-                let saved = &files.timelines[report.seed as usize].saved;
+                let Entry { simulation, saved, .. } = &files.timelines[report.seed as usize];
+                // A failure whose rule is turned off is not fixed.
+                if saved.expected.as_ref().is_some_and(|it| simulation.rules_off().contains(&it.property)) {
+                    return;
+                }
                 match recorded_failure_occurs(saved, report) {
-                    Some(true) => {
-                        live_kinds.extend(saved.expected.as_ref().map(|expected| expected.fingerprint))
-                    }
+                    Some(true) => live_kinds.extend(saved.expected.as_ref().map(Expected::kind)),
                     Some(false) if !report.findings.has_new_failure() => gone.push(report.seed),
                     _ => {}
                 }
@@ -152,7 +155,7 @@ impl Corpus {
 
         for entry in gone.into_iter().map(|place| &files.timelines[place as usize]) {
             // Another file already shows that this failure remains. Each search could add a file.
-            let kind = entry.saved.expected.as_ref().map(|expected| expected.fingerprint);
+            let kind = entry.saved.expected.as_ref().map(Expected::kind);
             if kind.is_some_and(|kind| live_kinds.contains(&kind)) {
                 continue;
             }
@@ -174,7 +177,10 @@ impl Corpus {
 impl Entry {
     fn failed_as(&self, file: &Path, failure: &Failure) -> FailedFile {
         FailedFile {
-            reproduce: reproduce_file(file),
+            reproduce: command_line(
+                &["replay", &file.display().to_string()],
+                &waiver::with(&[], self.simulation.rules_off().iter()),
+            ),
             file: file.to_owned(),
             known: self.simulation.known().matching(failure).map(str::to_owned),
             verdict: failure.category,
@@ -196,7 +202,7 @@ impl Entry {
         let Some(struck) = unless_interrupted(move || survey(&surveyed, &timeline).struck)? else {
             return Ok(Some(self.failed_as(file, &undecided(SEARCH, "no time was left for it".to_owned()))));
         };
-        let kind = saved.expected.as_ref().map(|expected| expected.fingerprint);
+        let kind = saved.expected.as_ref().map(Expected::kind);
         let stored = Stored { simulation, file: saved, kind, struck: Some(&struck) };
         let result = stored.search(None, settings);
 

@@ -48,6 +48,7 @@ use crate::report::run::tell_briefly;
 use crate::report::{Detail, announcement, failures, pull_request, summary, table};
 use crate::shard::Shard;
 use crate::status::{Error, Status};
+use crate::waiver::Waived;
 use crate::{say, signals, watch};
 use corpus::Corpus;
 use early_finds::{EarlyFinds, Tested};
@@ -148,7 +149,8 @@ pub(crate) fn run(
     // Before the Markdown, which repeats runs.
     reports.write(&outcome, &verdict)?;
     let status = verdict.status;
-    if !options.quiet || options.time.is_some() || status != Status::Clean || outcome.none_struck() {
+    let is_plain_pass = status == Status::Clean && !outcome.none_struck() && program.waived.is_empty();
+    if !options.quiet || options.time.is_some() || !is_plain_pass {
         say!(out, "{}", verdict.last_line());
     }
     write_json(file, &outcome.to_json())?;
@@ -184,6 +186,8 @@ pub struct Campaign<'a> {
     /// What that was built from.
     pub origin: Origin,
     conventions: Conventions,
+    /// Whether the program has the option `--waive`.
+    has_waivers: bool,
     /// How the seeds run.
     pub settings: Settings,
     /// The checksum of the executable. Reading that takes time, and only results in files need it.
@@ -208,6 +212,7 @@ impl<'a> Campaign<'a> {
             simulation: Arc::new(simulation),
             origin: program.origin(),
             conventions: program.conventions,
+            has_waivers: program.has_waivers(),
             settings: Settings {
                 jobs: options.workers.count(),
                 distributions: vec![OPERATIONS_OK],
@@ -243,6 +248,7 @@ impl<'a> Campaign<'a> {
             project: self.project.clone(),
             inputs: self.origin.inputs.clone(),
             inspect_with: self.conventions.inspect_with.iter().map(|command| (*command).to_owned()).collect(),
+            waived: self.has_waivers.then(|| Waived::of(&self.simulation)),
             ..Outcome::of(seeds, *shard, flags, &self.simulation, summary, elapsed, stopped)
         };
         for (failed, run) in outcome.failures.iter_mut().zip(&summary.failures) {
@@ -402,6 +408,12 @@ impl<'a> Campaign<'a> {
         };
         let mut outcome = outlines.complete(per_seed.complete(outcome));
         outcome.run_digests.retain(|seed, _| !partial.contains(seed));
+        if self.has_waivers {
+            outcome
+                .failures
+                .iter_mut()
+                .for_each(|failed| failed.to_turn_off = failed.offer(&self.simulation));
+        }
         (summary, outcome)
     }
 

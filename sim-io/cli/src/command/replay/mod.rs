@@ -101,8 +101,11 @@ pub(crate) fn run(options: &ReplayOptions, program: &Configured<'_>, out: &mut O
     let mut quiet = Out::none();
     let out = if options.trace && options.format == StoryFormat::Json { &mut quiet } else { out };
     report::run::print(what, &report, out);
-    conclusion.explanation(program.conventions.marking).iter().for_each(|line| say!(out, "  {line}"));
+    program.explanation(&simulation, &conclusion).iter().for_each(|line| say!(out, "  {line}"));
     print_next_commands(options, verdict, &program.words, out);
+    if let Some(failure) = report.findings.origin().or(report.findings.first()) {
+        program.print_offer(&simulation, failure, out);
+    }
     let pattern = report.findings.first().and_then(|first| simulation.known().matching(first));
     if pattern.is_some() && pattern == unrelated.as_deref() {
         say!(
@@ -229,5 +232,5 @@ fn failure_in_question(saved: &CoreFile, report: &RunReport) -> Option<u64> {
     let recorded = saved.expected.as_ref().filter(|_| saved.is_failure());
     let found = report.findings.first().filter(|_| report.findings.category().is_failure());
     let current = |stored| report.findings.of_kind(stored).map_or(stored, Failure::fingerprint);
-    recorded.map(|expected| current(expected.fingerprint)).or(found.map(Failure::fingerprint))
+    recorded.map(|expected| current(expected.kind())).or(found.map(Failure::fingerprint))
 }

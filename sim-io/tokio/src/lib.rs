@@ -38,7 +38,7 @@
 //! | [`process()`] | any function in a process | a program that builds its own runtime |
 //! | [`exec`] | an executable | a server in any language |
 //!
-//! One cluster can have all of them. The [manual](guide) shows how to test a service.
+//! One cluster can have all of them. The [manual](guide) shows how to test a service, and [`stores`] tests a log or a database at every crash.
 
 // For contributors, the private and hidden modules:
 //
@@ -52,6 +52,7 @@
 pub mod attribute;
 #[cfg_attr(not(nodes), path = "other_systems.rs")]
 mod native;
+pub mod stores;
 
 use std::cell::Cell;
 use std::future::Future;

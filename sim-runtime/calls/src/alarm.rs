@@ -22,7 +22,7 @@ pub enum Oracle {
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Rule {
+pub enum Rule {
     LostWakeUp,
     SecondCall,
     NoRest,
@@ -36,12 +36,18 @@ pub(crate) enum Rule {
     Limit,
     Check,
     Order,
+    Creation,
+    DoesNotOpen,
+    CallFails,
+    LostCall,
+    WrongContents,
+    BrokenLog,
     /// The declaration or the text to replay is wrong. That is no failure of the object.
     Invalid,
 }
 
 /// Each rule with its name, which users' patterns match, and the oracle that switches it off.
-const RULES: [(Rule, &str, Option<Oracle>); 14] = [
+const RULES: [(Rule, &str, Option<Oracle>); 20] = [
     (Rule::LostWakeUp, "lost wake-up", Some(Oracle::LostWakeUp)),
     (Rule::SecondCall, "second call", Some(Oracle::SecondCall)),
     (Rule::NoRest, "no rest", Some(Oracle::Rest)),
@@ -55,6 +61,12 @@ const RULES: [(Rule, &str, Option<Oracle>); 14] = [
     (Rule::Limit, "too many holders", None),
     (Rule::Check, "check", None),
     (Rule::Order, "no sequential order", None),
+    (Rule::Creation, "crash during creation", None),
+    (Rule::DoesNotOpen, "does not open", None),
+    (Rule::CallFails, "call fails", None),
+    (Rule::LostCall, "lost call", None),
+    (Rule::WrongContents, "wrong contents", None),
+    (Rule::BrokenLog, "broken log", None),
     (Rule::Invalid, "error", None),
 ];
 
@@ -76,6 +88,12 @@ impl Rule {
         matches!(self, Self::LostWakeUp | Self::SecondCall | Self::NeverEnds | Self::Check | Self::Leaked)
     }
 
+    /// Whether it is a rule of a store's crash test.
+    pub(crate) fn is_of_store(self) -> bool {
+        use Rule::*;
+        matches!(self, Creation | DoesNotOpen | CallFails | LostCall | WrongContents | BrokenLog)
+    }
+
     /// Whether it ends the process that runs the sequence.
     pub(crate) fn is_fatal(self) -> bool {
         matches!(self, Self::Hung | Self::Crash)
@@ -84,22 +102,22 @@ impl Rule {
 
 /// A broken rule.
 #[derive(Clone, Debug)]
-pub(crate) struct Alarm {
-    pub(crate) rule: Rule,
+pub struct Alarm {
+    pub rule: Rule,
     /// The operation, the check or the place of a panic. It can be empty.
-    pub(crate) subject: String,
+    pub subject: String,
     /// A sentence with the numbers of the calls.
-    pub(crate) evidence: String,
+    pub evidence: String,
     /// A periodic task has kept the oracle from waiting for all timers.
-    pub(crate) is_hasty: bool,
+    pub is_hasty: bool,
 }
 
 impl Alarm {
-    pub(crate) fn new(rule: Rule, subject: &str, evidence: String) -> Self {
+    pub fn new(rule: Rule, subject: &str, evidence: String) -> Self {
         Self { rule, subject: subject.to_owned(), evidence, is_hasty: false }
     }
 
-    pub(crate) fn invalid(evidence: String) -> Self {
+    pub fn invalid(evidence: String) -> Self {
         Self::new(Rule::Invalid, "", evidence)
     }
 
@@ -113,7 +131,7 @@ impl Alarm {
             &format!(" (beside a periodic task, the oracle has waited only {} s)", waited.as_secs());
     }
 
-    pub(crate) fn is_like(&self, other: &Self) -> bool {
+    pub fn is_like(&self, other: &Self) -> bool {
         self.rule == other.rule && self.subject == other.subject
     }
 

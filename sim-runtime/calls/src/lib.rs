@@ -36,16 +36,24 @@
 // | `sequence` | runs and judges one sequence |
 // | `alarm`, `counts` | its results |
 // | `search` | runs many, shrinks their failures, and reports |
+// | `parts` | what the crash tests of `sim-tokio` use of all this |
 // | `text`, `random`, `park` | small tools, since this crate needs no other |
 
 mod declare;
+#[allow(missing_docs, reason = "only `parts` exports its items")]
 mod step;
+#[allow(missing_docs, reason = "only `parts` exports its items")]
 mod story;
+#[allow(missing_docs, reason = "only `parts` exports its items")]
 mod sequence;
+#[allow(missing_docs, reason = "only `parts` exports most of its items")]
 mod alarm;
 mod counts;
 mod search;
+#[cfg(feature = "stores")]
+pub mod parts;
 mod text;
+#[allow(missing_docs, reason = "only `parts` exports its items")]
 mod random;
 mod park;
 

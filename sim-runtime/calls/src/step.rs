@@ -19,7 +19,7 @@ const LONGEST_WAIT: Duration = Duration::from_secs(86_400);
 
 /// The number of a call within its sequence.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub(crate) struct CallId(pub(crate) u32);
+pub struct CallId(pub u32);
 
 impl CallId {
     /// The declaration makes the first handles.
@@ -28,30 +28,30 @@ impl CallId {
 
 /// The call that has made a handle or a token, and how many of its kind that call had made before.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub(crate) struct Origin {
-    pub(crate) call: CallId,
-    pub(crate) earlier: u32,
+pub struct Origin {
+    pub call: CallId,
+    pub earlier: u32,
 }
 
 /// `tx` is the declaration's first handle of that kind, and `tx@3` the one that call 3 has kept.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct HandleName {
-    pub(crate) kind: Name,
-    pub(crate) origin: Origin,
+pub struct HandleName {
+    pub kind: Name,
+    pub origin: Origin,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct CallStep {
-    pub(crate) id: CallId,
-    pub(crate) handle: HandleName,
-    pub(crate) operation: Name,
+pub struct CallStep {
+    pub id: CallId,
+    pub handle: HandleName,
+    pub operation: Name,
     /// The values that the call has chosen, with commas between them.
-    pub(crate) arguments: String,
+    pub arguments: String,
 }
 
 /// A thread that runs calls. It has a letter, since the simulator's reports number all threads.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Thread {
+pub enum Thread {
     A,
     B,
     C,
@@ -62,7 +62,7 @@ impl Thread {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Step {
+pub enum Step {
     /// A choice of the declaration. It takes effect before all other steps.
     Choose {
         name: Name,
@@ -86,6 +86,21 @@ pub(crate) enum Step {
     OnThread(Thread),
     /// The steps that follow run on this thread, and overlap those of its neighbours of this form.
     InParallel(Thread),
+    /// A store is closed.
+    Close,
+    /// The program of a store ends within the step before this, or right after it, and starts again.
+    Stop(Stop),
+    /// In the next call of a store, the write or sync with this number fails. They count from 1.
+    DiskError(u32),
+}
+
+/// How the program of a store ends, the mildest way first.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub enum Stop {
+    /// By itself, after [`Step::Close`].
+    Exit,
+    Kill,
+    PowerLoss,
 }
 
 impl Step {
@@ -157,10 +172,14 @@ impl Step {
             };
             let time = Duration::from_millis(u64::from(digits.parse::<u32>().ok()?) * unit_ms);
             (time <= LONGEST_WAIT).then_some(Self::Wait(time))
+        } else if let Some(number) = text.strip_prefix("fail write or sync ") {
+            number.parse().ok().filter(|number| *number > 0).map(Self::DiskError)
         } else {
+            let of_stores = [Stop::Exit, Stop::Kill, Stop::PowerLoss].map(Self::Stop);
             let of_threads =
                 Thread::ALL.into_iter().flat_map(|it| [Self::OnThread(it), Self::InParallel(it)]);
-            [Self::RunTasks, Self::RunAll].into_iter().chain(of_threads).find(|step| step.to_string() == text)
+            let plain = [Self::RunTasks, Self::RunAll, Self::Close].into_iter();
+            plain.chain(of_stores).chain(of_threads).find(|step| step.to_string() == text)
         }
     }
 }
@@ -258,6 +277,11 @@ impl fmt::Display for Step {
             Self::Wait(time) => write!(f, "wait {} ms", time.as_millis()),
             Self::OnThread(thread) => write!(f, "on thread {thread}:"),
             Self::InParallel(thread) => write!(f, "in parallel, on thread {thread}:"),
+            Self::Close => f.write_str("close"),
+            Self::Stop(Stop::Exit) => f.write_str("start again"),
+            Self::Stop(Stop::Kill) => f.write_str("kill"),
+            Self::Stop(Stop::PowerLoss) => f.write_str("lose power"),
+            Self::DiskError(number) => write!(f, "fail write or sync {number}"),
         }
     }
 }
@@ -281,7 +305,12 @@ let tasks and woken calls run
 wait 10 s
 wait 1 ms
 on thread A:
-in parallel, on thread C:"#;
+in parallel, on thread C:
+fail write or sync 2
+close
+start again
+kill
+lose power"#;
 
     #[test]
     fn each_form_is_read_and_written_alike() {

@@ -9,14 +9,14 @@ use crate::step::{COMMENT, Step};
 use crate::text::printable;
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Line {
-    pub(crate) step: Option<Step>,
+pub struct Line {
+    pub step: Option<Step>,
     /// The step is no part of the sequence: a replay comes to it by itself.
-    pub(crate) is_implied: bool,
+    pub is_implied: bool,
     /// It is made printable only when it is shown, which few are.
-    pub(crate) remark: String,
+    pub remark: String,
     /// The line of the operation that the step starts.
-    pub(crate) place: Option<&'static Location<'static>>,
+    pub place: Option<&'static Location<'static>>,
 }
 
 impl Line {

@@ -22,6 +22,12 @@ pub(crate) fn is_standard_python(path: &str) -> bool {
 }
 
 impl Location {
+    /// Of the thread of a node process whose system call is being answered.
+    pub fn of_calling_thread() -> Self {
+        let thread = crate::machine::Machine::current().current_thread.borrow().upgrade();
+        thread.map(|thread| Self::of(&thread, false)).unwrap_or_default()
+    }
+
     /// Of a thread that does not run. With `is_after`, that of the instruction before.
     pub(crate) fn of(thread: &Thread, is_after: bool) -> Self {
         let view = thread.process.threads().into_iter().find(|it| it.id() == thread.id()).map(ThreadView);

@@ -41,22 +41,22 @@ use sim_runner::{alone, nested, should_panic};
 pub use tokio::runtime::Builder;
 
 use self::body::Body;
-use self::stage::{Ending, Reason, Stage};
+pub(crate) use self::stage::Stage;
+use self::stage::{Ending, Reason};
 use self::threads::Forked;
 use crate::native::{self, Threading};
 
 /// Carries the [`Stage`] into the next process.
-const STAGE: &str = "SIM_TOKIO_STAGE";
+pub(crate) const STAGE: &str = "SIM_TOKIO_STAGE";
 
 /// Tells the crate `sim-calls`, which links none of ours, that the body's clock and tasks are simulated.
-const IN_NODE: &str = "SIM_TOKIO_IN_NODE";
+pub(crate) const IN_NODE: &str = "SIM_TOKIO_IN_NODE";
 
-const CRASH_IS_UNEXPLAINED: &str = "not a pass: the test crashes in a task node, but in no process
+pub(crate) const CRASH_IS_UNEXPLAINED: &str = "the test crashes in a task node, but in no process
   note: an error in unsafe code can depend on the layout of memory, or on statics that earlier seeds have used
   help: `SIM_TOKIO=task` repeats the crash, also in a debugger, and `SIM_TOKIO=process` runs only processes";
 
-const FAILURE_IS_UNEXPLAINED: &str =
-    "not a pass: the test fails in a task node with fresh statics, but in no process
+const FAILURE_IS_UNEXPLAINED: &str = "the test fails in a task node with fresh statics, but in no process
   help: `SIM_TOKIO=task` shows the failure, and `SIM_TOKIO=process` runs only processes";
 
 /// What the attribute knows of a body, beside its [`Test`].
@@ -220,7 +220,7 @@ impl Attempt<'_> {
         };
         if let Some(message) = unexplained {
             should_panic::reject();
-            testing::end_without_verdict(message.to_owned());
+            testing::end_without_verdict(format!("not a pass: {message}"));
         }
         notes::tell_of_copied_files(test, &body.copied_files());
         notes::warn_of_lacking_files(test, &body.lacking_files());

@@ -12,7 +12,7 @@
 
 /// Where the seeds of a body run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Stage {
+pub(crate) enum Stage {
     Tasks,
     /// One seed in a task node, with fresh statics.
     Alone(u64),
@@ -90,7 +90,7 @@ pub(super) fn next(stage: Stage, ending: Ending) -> Option<(Stage, Reason)> {
 
 impl Stage {
     /// For the variable that carries it into the next process.
-    pub(super) fn name(self) -> String {
+    pub(crate) fn name(self) -> String {
         match self {
             Self::Tasks => "tasks".to_owned(),
             Self::Alone(seed) => seed.to_string(),
@@ -101,7 +101,7 @@ impl Stage {
         }
     }
 
-    pub(super) fn named(name: &str) -> Option<Self> {
+    pub(crate) fn named(name: &str) -> Option<Self> {
         let alone = name.parse().ok().map(Self::Alone);
         let others = [Self::Tasks, Self::Threads, Self::Processes, Self::AfterCrash, Self::AfterFailure];
         alone.or(others.into_iter().find(|stage| stage.name() == name))

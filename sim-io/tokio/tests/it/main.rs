@@ -24,6 +24,7 @@ mod real_threads;
 mod spawned_threads;
 mod surroundings;
 mod surviving_statics;
+mod stores;
 mod task_nodes;
 #[cfg(target_arch = "x86_64")]
 mod threads;

@@ -79,7 +79,7 @@ impl Op {
 }
 
 /// The bytes of one file.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Content {
     visible: SparseBytes,
     pub(super) durable: SparseBytes,

@@ -32,7 +32,7 @@ use crate::conventions::{asks_for_a_folder, is_separator, join, name_of, parts};
 pub(super) const ROOT: FileId = FileId(1);
 
 /// A folder, as programs see it and as it is on the platter.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Folder {
     pub(super) visible: OrderedMap<OsString, FileId>,
     pub(super) durable: OrderedMap<OsString, FileId>,
@@ -47,7 +47,7 @@ impl Folder {
     }
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 #[expect(clippy::large_enum_variant, reason = "inodes are boxed, and most are files")]
 pub(super) enum Body {
     File(Content),
@@ -55,7 +55,7 @@ pub(super) enum Body {
 }
 
 /// A file or folder.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Inode {
     pub(super) body: Body,
     /// Made of the path under which it was created.
@@ -120,7 +120,7 @@ struct PlainPlace<'p> {
 }
 
 /// One node's disk.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Disk {
     /// Index: id - 1.
     pub(super) inodes: Vec<Option<Box<Inode>>>,

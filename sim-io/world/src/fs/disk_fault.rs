@@ -50,7 +50,7 @@ pub enum DiskFault {
 }
 
 /// A fault that has begun.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct ActiveFault {
     fault: u64,
     what: DiskFault,

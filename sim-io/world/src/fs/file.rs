@@ -158,6 +158,7 @@ impl Open {
         if count > 0 {
             let (file, len, payload) = (self.id.0, count as u64, hash_bytes(0, &bytes[..count]));
             self.process.note(FileWritten { file, offset: at, len, payload });
+            self.process.pass_written(self.id, at..at + len);
         }
         Ok((at, count))
     }

@@ -16,7 +16,7 @@ pub(super) type Pages = OrderedMap<u64, Box<[u8; PAGE_BYTES]>>;
 /// Above this length, a vector grows by an eighth, where it would double.
 const LARGE_BYTES: usize = 32 << 20;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) enum Head {
     Own(Vec<u8>),
     Shared(Box<Overlay>),

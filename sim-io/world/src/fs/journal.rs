@@ -32,7 +32,7 @@ use super::volumes::DiskId;
 /// The longest time for which a change stays uncommitted: Linux sets a timer of 5 s, and rounds it up to a whole second.
 const COMMIT_AFTER_NS: u64 = 6_000_000_000;
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Journal {
     /// See [`DiskConfig::journalled`](super::DiskConfig::journalled).
     pub(super) is_active: bool,
@@ -48,7 +48,7 @@ pub(super) struct Journal {
 }
 
 /// A change of a file that a commit makes durable.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Entry {
     /// The file, and its operations so far. The commit stores the cuts among them.
     pub(super) covers: Covers,

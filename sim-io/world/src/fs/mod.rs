@@ -27,6 +27,7 @@
 //! | `details` | paths, threads and losses, for stories |
 //! | `undone` | the files in which a power loss has undone given words |
 //! | `backup` | copies of a whole disk |
+//! | `copy` | a disk with its unsynced changes, as a crash leaves it to another run |
 //! | `export` | such a copy in a real folder |
 //! | `initial` | such a copy as the start of other runs |
 //! | `encoded` | the same, in a form that can be stored |
@@ -67,6 +68,7 @@ mod worst_case;
 mod details;
 mod undone;
 mod backup;
+mod copy;
 mod export;
 mod initial;
 #[cfg(unix)]
@@ -82,6 +84,7 @@ pub use attributes::Attributes;
 pub use backup::Backup;
 pub use config::DiskConfig;
 pub use config::{CONDITIONS, FATE, FSYNC, NAME_FATE};
+pub use copy::{ChangeId, DiskCopy, LostChange, LostKind};
 pub use details::{ChangedFile, DiskDetails, Name, PowerLossDetails};
 pub use disk::{Image, Side};
 pub use disk_fault::DiskFault;
@@ -95,6 +98,7 @@ pub use folders::{
     read_to_string, remove_dir, remove_dir_all, remove_file, rename, sync_dir, sync_dir_all, write,
 };
 pub use initial::InitialDisk;
+pub use moments::{FileOperation, Follower, follow_files};
 pub use names::FileId;
 pub use options::OpenOptions;
 pub use syncs::FSYNC_IN_FLIGHT;

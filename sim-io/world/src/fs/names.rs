@@ -27,7 +27,7 @@ use sim_runtime::rng::{hash_bytes, mix};
 pub struct FileId(pub u64);
 
 /// What a change does to one name.
-#[derive(Clone, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Link {
     pub(super) dir: FileId,
     pub(super) name: OsString,
@@ -67,7 +67,7 @@ impl NameChange {
 }
 
 /// The changes of one disk that are visible and not durable, oldest first.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct PendingNames {
     changes: Vec<NameChange>,
     /// Of each, in the journal.

@@ -11,8 +11,8 @@
 //! are zero; what neither head nor page has reads zero.
 //! Not here: which versions a file has (`content.rs`), how the head is held (`head.rs`).
 
-use std::cell::OnceCell;
 use std::ops::Range;
+use std::sync::OnceLock;
 
 use sim_runtime::rng::{hash_bytes, mix};
 
@@ -41,7 +41,7 @@ pub(super) fn inner_pages(bytes: &Range<u64>) -> Range<u64> {
 }
 
 /// See the head of the file.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct SparseBytes {
     head: Head,
     len: u64,
@@ -49,7 +49,7 @@ pub(super) struct SparseBytes {
     /// Bytes that were never written. They take no room on the disk, whether or not the head has zeros for them.
     holes: Ranges,
     /// The file as one slice, if it was asked for; the head when that is the whole file.
-    whole: OnceCell<Vec<u8>>,
+    whole: OnceLock<Vec<u8>>,
 }
 
 impl From<SharedBytes> for SparseBytes {
@@ -72,6 +72,11 @@ impl SparseBytes {
     /// The shared bytes that it began with, if it still equals them.
     pub(super) fn unchanged(&self) -> Option<&SharedBytes> {
         self.head.unchanged().filter(|_| self.is_head())
+    }
+
+    /// The bytes of its head that a clone copies.
+    pub(super) fn unshared_head_bytes(&self) -> u64 {
+        self.head.memory_bytes()
     }
 
     /// Makes copies of its head cheap.

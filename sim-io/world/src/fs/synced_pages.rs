@@ -9,7 +9,7 @@ use sim_ordered::OrderedMap;
 
 use super::sparse::PAGE;
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct SyncedPages {
     /// By page number: the writes with a lower ordinal are durable in this page.
     upto: OrderedMap<u64, u64>,

@@ -28,7 +28,7 @@ const TICK_NS: u64 = 4_000_000;
 const IN_FLIGHT_NS: u64 = 5_000_000;
 
 /// What ext4 knows of a file in memory only.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct CachedState {
     /// Pages that were written, and whose blocks have no data yet.
     new_pages: Ranges,

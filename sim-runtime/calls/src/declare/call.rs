@@ -10,6 +10,7 @@ use std::task::Poll;
 use super::choice::{self, SEPARATOR};
 use super::shared::Shared;
 use super::token::Token;
+use super::value::{self, SIZES_BYTES, Size};
 use crate::step::{CallId, HandleName, Origin, Step};
 
 /// One call of an operation. It gives the call its arguments, and takes its new handles and its guards.
@@ -36,13 +37,21 @@ pub(crate) struct CallState {
     pub(crate) line: usize,
     /// The arguments of a replay that it has not yet chosen.
     wanted: RefCell<String>,
+    /// The tokens and values that it has made.
     tokens: Cell<u32>,
     pub(crate) kept: RefCell<Vec<HandleName>>,
     /// While it holds a guard.
     pub(crate) held_units: Cell<Option<usize>>,
     /// Only under `multi_thread`.
     pub(crate) chosen: OnceCell<Chosen>,
+    /// Only for a store, whose call may end its process.
+    pub(crate) on_choice: OnceCell<OnChoice>,
+    /// The size of its values, if the seed has one for all.
+    pub(crate) size_bytes: Cell<Option<usize>>,
 }
+
+/// Gets all arguments so far.
+pub(crate) type OnChoice = Box<dyn Fn(&str)>;
 
 impl CallState {
     pub(crate) fn new(shared: Rc<Shared>, id: CallId, line: usize, arguments: String) -> Rc<Self> {
@@ -55,6 +64,8 @@ impl CallState {
             kept: RefCell::default(),
             held_units: Cell::new(None),
             chosen: OnceCell::new(),
+            on_choice: OnceCell::new(),
+            size_bytes: Cell::new(None),
         })
     }
 
@@ -71,6 +82,7 @@ impl CallState {
             if let Some(chosen) = self.chosen.get() {
                 chosen.set(&call.arguments);
             }
+            self.on_choice.get().inspect(|tell| tell(&call.arguments));
         });
     }
 }
@@ -91,6 +103,22 @@ impl Call {
 
         self.0.note_argument(&wanted, &text);
         value
+    }
+
+    /// Returns a new value of 20 to 5,000 letters, which begins with the number of the call. Stories show its size as an argument.
+    ///
+    /// In half of the seeds of a store, all values have one size. A new record then ends where a lost one did.
+    pub fn text(&self) -> String {
+        let sizes =
+            SIZES_BYTES.into_iter().filter(|size| self.0.size_bytes.get().is_none_or(|only| only == *size));
+        let Size(size) = self.choose(sizes.map(Size));
+        let earlier = self.0.tokens.replace(self.0.tokens.get() + 1);
+        value::text(&format!("value{}", Origin { call: self.0.id, earlier }), size)
+    }
+
+    /// The same as [`text`](Self::text), as bytes.
+    pub fn bytes(&self) -> Vec<u8> {
+        self.text().into_bytes()
     }
 
     /// Makes `value` a new handle of the kind `name`. Later steps call the operations of that kind on it, and may drop it.

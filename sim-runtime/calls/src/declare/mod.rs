@@ -7,6 +7,7 @@
 //! | `thread_operations` | [`ThreadOperations`], the same with the bounds that threads need |
 //! | `call` | [`Call`], the argument of an operation |
 //! | `token` | [`Token`], a value that counts its copies |
+//! | `value` | values of several sizes, which tell their call |
 //! | `shared` | the handles, the story and the random numbers, which all of these change |
 //! | `choice` | chooses a value, by the seed or by the text of a sequence |
 
@@ -15,5 +16,6 @@ pub(crate) mod operations;
 pub(crate) mod thread_operations;
 pub(crate) mod call;
 pub(crate) mod token;
+pub(crate) mod value;
 pub(crate) mod shared;
 mod choice;

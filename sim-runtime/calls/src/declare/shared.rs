@@ -119,7 +119,7 @@ impl Shared {
 }
 
 /// Refuses a name that the text of a step could not hold.
-pub(super) fn check_name(name: &str, forbidden: &str) {
+pub(crate) fn check_name(name: &str, forbidden: &str) {
     let is_plain = |letter: char| !letter.is_control() && !forbidden.contains(letter);
     if name.is_empty() || name.trim() != name || !name.chars().all(is_plain) {
         let name = excerpt(name, 100);

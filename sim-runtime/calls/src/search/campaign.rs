@@ -57,6 +57,11 @@ impl<'a> Campaign<'a> {
         self.runner.has(Budget::Search)
     }
 
+    /// A store's crash test has a table of its own.
+    pub(super) fn counts_calls(&self) -> bool {
+        !matches!(self.runner, Runner::Store(_))
+    }
+
     /// Whether a sequence could end the process that runs it.
     pub(super) fn may_be_fatal(&self) -> bool {
         !self.checks_hangs || self.failures.iter().any(|failure| failure.alarm.rule.is_fatal())
@@ -85,7 +90,7 @@ impl<'a> Campaign<'a> {
 
             let spent: u64 = self.new_failures().map(|it| it.sequences * expense(it.alarm.rule)).sum();
             // The sequences of a simulated seed share their runtime, which a failure may have left with tasks that panic or spin.
-            if spent >= MOST_EXPENSE || (spent > 0 && self.runner.is_simulated()) {
+            if spent >= MOST_EXPENSE || (spent > 0 && matches!(self.runner, Runner::Node(..))) {
                 break;
             }
         }
@@ -220,6 +225,10 @@ impl<'a> Campaign<'a> {
         if self.runner.has_threads() {
             return (attempt, Certainty::NotReplayed);
         }
+        if let Runner::Store(store) = &mut self.runner {
+            let explained = store.explain(&attempt.steps(), alarm);
+            return (if explained.fails_like(alarm) { explained } else { attempt }, Certainty::Confirmed);
+        }
         if self.runner.is_simulated() {
             return (attempt, Certainty::Confirmed);
         }
@@ -241,6 +250,10 @@ fn expense(rule: Rule) -> u64 {
     match rule {
         Rule::Hung | Rule::Crash => 100,
         Rule::NoRest => 5,
+        // Many stores have such a failure, which must not end the search for others.
+        Rule::Creation => 0,
+        // A seed of a store has hundreds of crash points.
+        _ if rule.is_of_store() => 250,
         _ => 1,
     }
 }

@@ -52,7 +52,9 @@ impl Failure {
     pub(super) fn new(seed: Option<u64>, attempt: Attempt, certainty: Certainty) -> Self {
         let alarm = attempt.alarm.clone().expect("it has failed");
         // The line of a panic, or the operation that ends the process or loses a token, tells bugs apart by itself.
-        let needs_trigger = !matches!(alarm.rule, Rule::Panic | Rule::LostToken) && !alarm.rule.is_fatal();
+        let needs_trigger = !matches!(alarm.rule, Rule::Panic | Rule::LostToken)
+            && !alarm.rule.is_fatal()
+            && !alarm.rule.is_of_store();
         let trigger = if needs_trigger && certainty == Certainty::Confirmed {
             trigger(&attempt.story, &alarm)
         } else {

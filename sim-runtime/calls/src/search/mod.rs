@@ -9,6 +9,7 @@
 //! | `variables` | `SIM_SEED` and the like |
 //! | `plain` | a search in a plain test |
 //! | `simulated` | one under `#[sim_tokio::test]` |
+//! | `of_store` | one for the crash test of a store |
 //! | `campaign` | runs the seeds, and groups their failures |
 //! | `runner` | where a sequence runs |
 //! | `parent`, `worker`, `messages` | the process in which it runs in a plain test |
@@ -20,8 +21,10 @@ mod variables;
 mod plain;
 #[cfg(feature = "tokio")]
 mod simulated;
+#[cfg(feature = "stores")]
+pub(crate) mod of_store;
 mod campaign;
-mod runner;
+pub(crate) mod runner;
 mod parent;
 mod worker;
 mod messages;
@@ -143,11 +146,16 @@ impl Search {
         if self.options.sequences == Some(0) || self.setup.most_steps == Some(0) {
             return Err("invalid number of sequences or steps: must be greater than zero".to_owned());
         }
-        if self.options.known.iter().any(|pattern| pattern.trim().is_empty()) {
-            return Err("invalid known failure: expected a part of its text".to_owned());
-        }
-        self.options.stories.iter().map(|story| parse_sequence(story)).collect()
+        parse_stories(&self.options.stories, &self.options.known)
     }
+}
+
+/// Also checks the patterns of the `known` failures.
+fn parse_stories(stories: &[String], known: &[String]) -> Result<Vec<Vec<Step>>, String> {
+    if known.iter().any(|pattern| pattern.trim().is_empty()) {
+        return Err("invalid known failure: expected a part of its text".to_owned());
+    }
+    stories.iter().map(|story| parse_sequence(story)).collect()
 }
 
 /// The report of the first story that fails, or else of all.

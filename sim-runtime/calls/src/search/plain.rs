@@ -29,9 +29,7 @@ thread_local! {
 }
 
 pub(super) fn run(search: Search) {
-    // The test harness names each thread after its test.
-    let name = thread::current().name().filter(|name| *name != "main").map(str::to_owned);
-    let test = Test { name, place: search.options.place };
+    let test = Test::at(search.options.place);
 
     let earlier = SEARCHES.replace(SEARCHES.get() + 1);
     let identity = format!("{:?} {earlier} {}", test.name, test.place);
@@ -49,6 +47,11 @@ pub(super) fn run(search: Search) {
         let thread = search_thread().spawn_scoped(scope, run).expect("a thread can be started");
         thread.join().unwrap_or_else(|panic| resume_unwind(panic))
     });
+    conclude(report, &test, variables.ok());
+}
+
+/// Prints `report`, and ends the test unless it is a pass.
+pub(super) fn conclude(report: Result<Report, String>, test: &Test, variables: Option<Variables>) {
     let report = report.unwrap_or_else(|error| Report::of_error(&error));
 
     let name = test.name.as_deref().unwrap_or("search");
@@ -60,7 +63,7 @@ pub(super) fn run(search: Search) {
 
     let Some(error) = report.error else { return };
     eprintln!("{error}");
-    if let Some(file) = variables.ok().and_then(|variables| variables.summary)
+    if let Some(file) = variables.and_then(|variables| variables.summary)
         && let Err(failure) = add_to_summary(&file, name, &error)
     {
         eprintln!("cannot write {}: {failure}", file.display());

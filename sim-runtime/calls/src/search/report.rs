@@ -1,8 +1,8 @@
 //! The words of a search: its failures, or what it has done.
 
-use std::env;
 use std::fmt::Write;
 use std::panic::Location;
+use std::{env, thread};
 
 use super::campaign::Campaign;
 use super::failure::{Certainty, Failure};
@@ -31,6 +31,11 @@ pub(super) struct Test {
 }
 
 impl Test {
+    /// The one that runs on this thread. The test harness names each thread after its test.
+    pub(super) fn at(place: &'static Location<'static>) -> Self {
+        Self { name: thread::current().name().filter(|name| *name != "main").map(str::to_owned), place }
+    }
+
     fn reproduce(&self, seed: u64) -> String {
         let Some(name) = &self.name else { return format!("run this program with SIM_SEED={seed}") };
         let package = env::var_os("CARGO_PKG_NAME").map(|name| format!(" -p {}", name.to_string_lossy()));
@@ -107,10 +112,13 @@ impl Report {
             return Self { error: Some(failures(&new, counts, test)), summary: String::new(), warnings };
         }
 
-        cut_short += campaign.failures.iter().map(|failure| failure.sequences).sum::<u64>();
+        // The other crash points of a store's seed are tried all the same.
+        let cutting = campaign.failures.iter().filter(|failure| !failure.alarm.rule.is_of_store());
+        cut_short += cutting.map(|failure| failure.sequences).sum::<u64>();
         let mut gaps = Vec::new();
         let has_enough = counts.sequences >= FEWEST_SEQUENCES_FOR_GAPS;
-        if has_enough && counts.operations.iter().all(|row| row.calls.started == 0) {
+        if has_enough && campaign.counts_calls() && counts.operations.iter().all(|row| row.calls.started == 0)
+        {
             gaps.push("no operation has run: expected a handle with an operation".to_owned());
         } else if has_enough && 2 * cut_short > counts.sequences {
             let sequences = counted(counts.sequences, "sequence");

@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 use std::rc::Rc;
 
 use super::parent::Workers;
+use crate::alarm::Alarm;
 use crate::counts::Counts;
 use crate::sequence::threads::crew::Crew;
 use crate::sequence::{Attempt, Care, Plan, Sequence, Setup, clock};
@@ -18,6 +19,27 @@ pub(super) enum Runner<'a> {
     /// On the runtime of a simulated node. Under `multi_thread`, a crew runs the calls.
     #[cfg_attr(not(feature = "tokio"), expect(dead_code, reason = "a node needs tokio"))]
     Node(&'a Setup, Option<Listener>, Option<Rc<Crew>>),
+    /// In the simulations of a store's crash test.
+    #[cfg_attr(not(feature = "stores"), expect(dead_code, reason = "only `parts` makes one"))]
+    Store(&'a mut dyn Sequences),
+}
+
+/// Runs the sequences of a store.
+pub trait Sequences {
+    /// Runs the sequences of `seed`, and returns one for each of their alarms.
+    fn search(&mut self, seed: u64) -> Vec<Attempt>;
+
+    /// Runs `steps` with each crash point that they allow, until one fails. The shrinker says which alarm it `wants`.
+    fn replay(&mut self, steps: &[Step], wants: Option<&Alarm>) -> Attempt;
+
+    /// The same for a story that will be shown, with all that explains it.
+    fn explain(&mut self, steps: &[Step], alarm: &Alarm) -> Attempt;
+
+    /// Whether the search may begin another seed.
+    fn may_search(&self) -> bool;
+
+    /// Whether the shrinker may try another candidate for `alarm`.
+    fn may_shrink(&self, alarm: &Alarm) -> bool;
 }
 
 /// The simulator limits the work of a test. So each part of a search begins no sequence after so many parks of its runtime.
@@ -38,12 +60,24 @@ impl Runner<'_> {
             return workers.search(seeds, counts);
         }
         let Some(seed) = seeds.next() else { return Vec::new() };
+        if let Self::Store(store) = self {
+            counts.sequences += 1;
+            return store.search(seed).into_iter().map(|attempt| (seed, attempt)).collect();
+        }
         let attempt = self.run(Plan::Seed(seed), counts).await;
         if attempt.alarm.is_some() { vec![(seed, attempt)] } else { Vec::new() }
     }
 
     pub(super) async fn replay(&mut self, steps: &[Step]) -> Attempt {
         self.run(Plan::Steps(steps, Care::AllTimers), &mut Counts::default()).await
+    }
+
+    /// The same for a shrinker. The steps of a store stand for many runs, which may raise different alarms.
+    pub(super) async fn replay_for(&mut self, steps: &[Step], alarm: &Alarm) -> Attempt {
+        match self {
+            Self::Store(store) => store.replay(steps, Some(alarm)),
+            _ => self.replay(steps).await,
+        }
     }
 
     /// A replay that owes nothing to earlier sequences, or to a lack of real time.
@@ -63,6 +97,10 @@ impl Runner<'_> {
                     .run(plan)
                     .await
             }
+            Self::Store(store) => match plan {
+                Plan::Steps(steps, _) => store.replay(steps, None),
+                Plan::Seed(_) => unreachable!("only a hang in real time repeats a seed"),
+            },
         }
     }
 
@@ -75,7 +113,17 @@ impl Runner<'_> {
     }
 
     pub(super) fn has(&self, budget: Budget) -> bool {
-        !self.is_simulated() || clock::parks() < budget as u64
+        match self {
+            Self::Store(store) => store.may_search(),
+            _ => !self.is_simulated() || clock::parks() < budget as u64,
+        }
+    }
+
+    pub(super) fn may_shrink(&self, alarm: &Alarm) -> bool {
+        match self {
+            Self::Store(store) => store.may_shrink(alarm),
+            _ => self.has(Budget::Shrinking),
+        }
     }
 
     /// See [`Workers::allow_more_time`].

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use super::runner::{Budget, Runner};
+use super::runner::Runner;
 use crate::alarm::Alarm;
 use crate::sequence::Attempt;
 use crate::step::{CallId, CallStep, Origin, Step};
@@ -45,7 +45,7 @@ impl Shrinker<'_, '_> {
             if !this.accepts(&steps).await {
                 this.tries = 3 * MOST_TRIES;
                 if !this.accepts(&steps).await {
-                    let was_not_tried = !this.runner.has(Budget::Shrinking);
+                    let was_not_tried = !this.runner.may_shrink(alarm);
                     return (this.best, was_not_tried);
                 }
                 this.tries = MOST_TRIES;
@@ -107,10 +107,10 @@ impl Shrinker<'_, '_> {
 
     async fn accepts(&mut self, candidate: &[Step]) -> bool {
         for _ in 0..self.tries {
-            if !self.runner.has(Budget::Shrinking) {
+            if !self.runner.may_shrink(self.alarm) {
                 break;
             }
-            let attempt = self.runner.replay(candidate).await;
+            let attempt = self.runner.replay_for(candidate, self.alarm).await;
             if attempt.fails_like(self.alarm) && implied_steps(&attempt) <= self.most_implied {
                 self.steps = attempt.steps();
                 self.best = attempt;

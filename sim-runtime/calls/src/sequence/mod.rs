@@ -84,16 +84,16 @@ pub(crate) enum Care {
 
 /// The result of a sequence.
 #[derive(Clone, Default)]
-pub(crate) struct Attempt {
-    pub(crate) story: Vec<Line>,
-    pub(crate) alarm: Option<Alarm>,
+pub struct Attempt {
+    pub story: Vec<Line>,
+    pub alarm: Option<Alarm>,
     /// The last lines that the user's code has printed.
-    pub(crate) output: Vec<String>,
+    pub output: Vec<String>,
 }
 
 impl Attempt {
     /// The steps that took place, with all their choices.
-    pub(crate) fn steps(&self) -> Vec<Step> {
+    pub fn steps(&self) -> Vec<Step> {
         self.story.iter().filter_map(Line::own_step).cloned().collect()
     }
 

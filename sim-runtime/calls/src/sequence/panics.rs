@@ -125,9 +125,7 @@ pub(super) fn ignore(code: impl FnOnce()) {
 }
 
 /// Turns a panic of `future` into an alarm.
-pub(super) async fn catch(
-    mut future: Pin<Box<dyn Future<Output = Result<(), Alarm>> + '_>>,
-) -> Result<(), Alarm> {
+pub async fn catch(mut future: Pin<Box<dyn Future<Output = Result<(), Alarm>> + '_>>) -> Result<(), Alarm> {
     let _watch = Watch::begin();
     take();
 

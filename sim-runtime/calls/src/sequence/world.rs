@@ -150,6 +150,9 @@ impl<'a> World<'a> {
     pub(super) async fn apply(&mut self, step: &Step) -> Result<bool, Alarm> {
         let is_possible = match step {
             Step::Choose { .. } => true,
+            Step::Close | Step::Stop(_) | Step::DiskError(_) => {
+                return Err(Alarm::invalid(format!("the step `{step}` needs the crash test of a store")));
+            }
             Step::OnThread(_) | Step::InParallel(_) => {
                 return Err(Alarm::invalid(format!(
                     "`{step}` needs a test with `#[sim_tokio::test(flavor = \"multi_thread\")]`"

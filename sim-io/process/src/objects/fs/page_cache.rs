@@ -25,6 +25,7 @@ use rustix::fs::{FallocateFlags, SeekFrom, fallocate, seek};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use sim_guard::unwatched;
 use sim_ordered::{OrderedMap, OrderedSet};
+use sim_world::fs::FileId;
 use sim_world::fs::inodes::{Cache, Inode, Medium};
 
 use super::node::{BLOCK_BYTES, Key};
@@ -195,10 +196,19 @@ impl Mirror {
 
     /// The same without the node's clock, which only its own tasks can read.
     fn write_data(&self, range: &Range<u64>) -> Result<u64> {
+        self.compare(range, self.inode.size(), &mut |offset, bytes| self.write_difference(offset, bytes))
+    }
+
+    /// Calls `store` with the bytes of each page that differ from the disk, up to `size`. Returns the number of bytes compared.
+    fn compare(
+        &self,
+        range: &Range<u64>,
+        size: u64,
+        store: &mut dyn FnMut(u64, &[u8]) -> Result<()>,
+    ) -> Result<u64> {
         if !self.pages.may_differ.get() {
             return Ok(0);
         }
-        let size = self.inode.size();
         let pages = range.start / BLOCK_BYTES * BLOCK_BYTES
             ..range.end.min(size).next_multiple_of(BLOCK_BYTES).min(size);
         let mut compared = 0;
@@ -208,7 +218,10 @@ impl Mirror {
             self.inode.read_at(&mut old, start);
             let pages = new.chunks(BLOCK_BYTES as usize).zip(old.chunks(BLOCK_BYTES as usize));
             for (index, (new, old)) in pages.enumerate().filter(|(_, (new, old))| new != old) {
-                self.write_difference(start + index as u64 * BLOCK_BYTES, new, old)?;
+                let differs = |(new, old): (&u8, &u8)| new != old;
+                let first = new.iter().zip(old).position(differs).unwrap_or(0);
+                let last = new.iter().zip(old).rposition(differs).unwrap_or(first);
+                store(start + index as u64 * BLOCK_BYTES + first as u64, &new[first..=last])?;
             }
             compared += len as u64;
         }
@@ -243,12 +256,10 @@ impl Mirror {
         holes
     }
 
-    fn write_difference(&self, offset: u64, new: &[u8], old: &[u8]) -> Result<()> {
-        let differs = |(new, old): (&u8, &u8)| new != old;
-        let mut first = new.iter().zip(old).position(differs).unwrap_or(0);
-        let last = new.iter().zip(old).rposition(differs).unwrap_or(first);
-        while first <= last {
-            first += self.inode.write_at(&new[first..=last], offset + first as u64)?;
+    fn write_difference(&self, offset: u64, bytes: &[u8]) -> Result<()> {
+        let mut written = 0;
+        while written < bytes.len() {
+            written += self.inode.write_at(&bytes[written..], offset + written as u64)?;
         }
         self.pages.has_new_stores.set(true);
         Ok(())
@@ -337,7 +348,8 @@ impl PageCache {
     /// Drops the mirrors that no process maps, and so frees removed files. Returns whether there was one.
     pub(crate) fn release_unmapped(&self) -> bool {
         let mapped: OrderedSet<u64> = self.mappings().iter().filter_map(Mapping::file).collect();
-        let mut mirrors = self.mirrors.borrow_mut();
+        // A write-back can have the disk copied, which reads the map.
+        let mut mirrors = self.mirrors.borrow().clone();
         let before = mirrors.len();
         mirrors.retain(|number, mirror| {
             mapped.contains(number)
@@ -345,7 +357,8 @@ impl PageCache {
         });
         self.background.borrow_mut().retain(|number| mirrors.contains_key(number));
         self.kept.set(mirrors.len());
-        mirrors.len() < before
+        self.mirrors.replace(mirrors);
+        self.kept.get() < before
     }
 
     /// Writes back the stores to `range` of one file.
@@ -399,6 +412,18 @@ impl Cache for PageCache {
         {
             // No process is left to learn of a full disk.
             _ = mirror.write_data(&(0..u64::MAX));
+        }
+    }
+
+    fn show_stores(&self, store: &mut dyn FnMut(FileId, u64, &[u8])) {
+        for mirror in self.mirrors.borrow().values().filter(|mirror| mirror.inode.medium() == Medium::Disk) {
+            // Within a call that changes the length, the two differ.
+            let size = mirror.inode.size().min(seek(mirror.memory(), SeekFrom::End(0)).unwrap_or(0));
+            let mut show = |offset, bytes: &[u8]| {
+                store(mirror.inode.id(), offset, bytes);
+                Ok(())
+            };
+            mirror.compare(&(0..size), size, &mut show).expect("a memory file can be read");
         }
     }
 }

@@ -8,10 +8,15 @@ use sim_ordered::OrderedMap;
 use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::{Handle, NodeId};
 
+use crate::fs::FileId;
+
 /// Written data that the disk has not seen yet, such as stores to a mapped file.
 pub trait Cache: Debug {
     /// Writes the data to its files. The node is about to go down.
     fn write_back(&self);
+
+    /// Shows `store` the file, the offset and the bytes of each write that [`Cache::write_back`] would make. It changes nothing.
+    fn show_stores(&self, store: &mut dyn FnMut(FileId, u64, &[u8]));
 }
 
 #[derive(Default)]
@@ -21,6 +26,10 @@ impl Caches {
     pub(super) fn replace(&self, node: NodeId, cache: Rc<dyn Cache>) {
         self.release(node);
         self.0.borrow_mut().insert(node, cache);
+    }
+
+    pub(in crate::fs) fn of(&self, node: NodeId) -> Option<Rc<dyn Cache>> {
+        self.0.borrow().get(&node).cloned()
     }
 
     /// Writes the node's cache back, and drops it.

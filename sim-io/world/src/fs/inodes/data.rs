@@ -114,6 +114,7 @@ impl Inode {
                 len: count,
                 payload: hash_bytes(0, bytes),
             });
+            self.process.pass_written(self.id, offset..offset + count);
         }
         Ok(bytes.len())
     }

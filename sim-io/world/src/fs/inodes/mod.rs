@@ -87,7 +87,7 @@ pub struct InodeExtras {
 }
 
 /// The state of a disk that only node processes use.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct DiskExtras {
     memory: Option<Box<Disk>>,
     /// The paths of initial files that the disk has received.

@@ -10,7 +10,7 @@ use super::{Inode, Medium, exists};
 use crate::fs::disk::Disk;
 use crate::fs::names::FileId;
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Numbers {
     taken: OrderedMap<FileId, u64>,
     /// With the removed inodes that have them. A number is free once nothing holds its inode.

@@ -29,7 +29,7 @@ pub struct Space {
     pub free_bytes: u64,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Budget {
     limit_bytes: u64,
     left_bytes: u64,

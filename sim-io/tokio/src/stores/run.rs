@@ -1,0 +1,238 @@
+//! The run of one incarnation: a world with one node, which begins with a given disk.
+
+use std::backtrace::Backtrace;
+use std::cell::RefCell;
+use std::fs::OpenOptions;
+use std::io::Write;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use sim_io::Category;
+use sim_io::fs::Disks;
+use sim_io::runtime::observer::RunContext;
+use sim_io::runtime::time::sleep;
+use sim_io::runtime::verdict::{Failure, NEEDS_PROCESS};
+use sim_io::runtime::waiting_loops::FoundLoops;
+use sim_io::runtime::{Handle, Options};
+use sim_process::Activity;
+use sim_runner::isolation::isolated;
+use sim_runner::variables::TokioNode;
+use sim_world::fs::{ChangeId, DiskCopy, follow_files};
+
+use super::declaration::Declaration;
+use super::program::{self, FOLDER, Note, Plan, Problem};
+use super::recording::{NODE, Recorder, Recording, Stack};
+
+/// A process writes its notes to this file, which is in memory and so has no crash points.
+const NOTES_FILE: &str = "/dev/shm/sim-notes";
+
+/// The time from a crash to the next start. A store may name its files by the second.
+const DOWN: Duration = Duration::from_secs(1);
+/// A stage that takes longer in virtual time hangs.
+pub(super) const PATIENCE: Duration = Duration::from_secs(60);
+const LOOKS_EVERY: Duration = Duration::from_millis(20);
+
+/// Work is counted in units of about a microsecond in a debug build. `results/stores.md` has the times.
+struct Costs {
+    run: u64,
+    system_call: u64,
+}
+
+const OF_TASK: Costs = Costs { run: 3_000, system_call: 40 };
+const OF_PROCESS: Costs = Costs { run: 15_000, system_call: 100 };
+const COST_OF_RECORD: u64 = 20;
+const COST_OF_POINT: u64 = 60;
+/// The bytes of the disk are copied, hashed, and mostly read by the store.
+const BYTES_PER_COST: u64 = 20;
+/// A hang in real time takes the 20 s of the watchdog.
+const COST_OF_HANG: u64 = 20_000_000;
+
+/// The work for a crash before its run: the copy of its disk, and the digest.
+pub(super) fn cost_of_crash(disk: &DiskCopy) -> u64 {
+    4 * COST_OF_POINT + disk.stored_bytes() / (4 * BYTES_PER_COST)
+}
+
+/// Why a run says nothing about its store.
+pub(super) enum Obstacle {
+    /// The text says what a task node cannot do.
+    NeedsProcess(String),
+    Other(String),
+}
+
+pub(super) struct Ran {
+    pub(super) recording: Recording,
+    pub(super) work: u64,
+    pub(super) obstacle: Option<Obstacle>,
+}
+
+pub(super) struct Run<'a> {
+    pub(super) declaration: &'a Arc<Declaration>,
+    pub(super) node: TokioNode,
+    pub(super) loops: &'a FoundLoops,
+    pub(super) plan: &'a Plan,
+    pub(super) start: Option<&'a Arc<DiskCopy>>,
+    pub(super) wanted_stacks: &'a [ChangeId],
+}
+
+impl Run<'_> {
+    pub(super) fn make(&self) -> Ran {
+        self.loops.until_known(self.plan.seed, || isolated(|context| self.make_in(&context)))
+    }
+
+    fn make_in(&self, context: &RunContext) -> Ran {
+        let options = Options {
+            hold_per_million: 0,
+            long_hold_per_million: 0,
+            panic_ends_run: false,
+            ..Options::default()
+        };
+        let mut world = context.world(self.plan.seed, options);
+        let handle = world.handle();
+        handle.use_waiting_loops(self.loops);
+
+        let take_stack = if self.node == TokioNode::Task { stack_of_task } else { stack_of_process };
+        let recording = Recording::new(self.plan.clone(), self.start.cloned());
+        let recorder = Rc::new(Recorder::new(recording, self.wanted_stacks.to_vec(), take_stack));
+        self.add_node(&handle, &recorder);
+
+        // A reference begins later than the run that it is compared with, so that contents with the time differ.
+        let begins = match self.start {
+            Some(disk) => Duration::from_nanos(disk.time_ns) + DOWN,
+            None if self.plan.is_reference => DOWN * (1 + self.plan.seed % 7) as u32,
+            None => Duration::ZERO,
+        };
+        let calls = world.run(supervise(recorder.clone(), begins));
+
+        let has_ended = recorder.0.borrow().has_ended;
+        let mut recording = recorder.0.borrow_mut().recording.take().expect("only this takes it");
+        let mut work = self.work(&handle, &recording, calls.unwrap_or_default());
+        let refused = handle.calls_refused_to(NODE);
+        drop(handle);
+
+        let failures = world.finish().findings.failures;
+        if failures.iter().any(|failure| failure.category == Category::Hung) {
+            work += COST_OF_HANG;
+        }
+        if !has_ended {
+            recording.problem.get_or_insert((recording.progress.stage, problem_of(&failures)));
+        }
+        Ran { recording, work, obstacle: obstacle_of(&failures, &refused) }
+    }
+
+    fn add_node(&self, world: &Handle, recorder: &Rc<Recorder>) {
+        let (declaration, plan, node) = (self.declaration.clone(), self.plan.clone(), self.node);
+        let of_node = recorder.clone();
+        let added = world
+            .add_node("store", move || in_node(declaration.clone(), plan.clone(), node, of_node.clone()));
+        assert_eq!(added, NODE);
+
+        let disks = world.device::<Disks>();
+        disks.configure(self.declaration.disk.clone());
+        match self.start {
+            Some(disk) => disk.install(world, NODE),
+            None => disks.create_initial_folders(NODE, &[FOLDER]).expect("the disk is empty"),
+        }
+        follow_files(world, recorder.clone());
+    }
+
+    fn work(&self, world: &Handle, recording: &Recording, system_calls: u64) -> u64 {
+        let costs = if self.node == TokioNode::Task { OF_TASK } else { OF_PROCESS };
+        costs.run
+            + costs.system_call * system_calls
+            + COST_OF_RECORD * world.record_count()
+            + COST_OF_POINT * recording.points.len() as u64
+            + DiskCopy::of(world, NODE).stored_bytes() / BYTES_PER_COST
+    }
+}
+
+/// Starts the node, and waits until its program has ended or hangs. Returns the number of its system calls.
+async fn supervise(recorder: Rc<Recorder>, begins: Duration) -> u64 {
+    let world = Handle::current();
+    sleep(begins).await;
+    recorder.0.borrow_mut().latest_note_ns = world.now_ns();
+    world.boot(NODE);
+
+    let is_over = || {
+        let state = recorder.0.borrow();
+        state.has_ended || Duration::from_nanos(world.now_ns() - state.latest_note_ns) > PATIENCE + DOWN
+    };
+    while !is_over() {
+        sleep(LOOKS_EVERY).await;
+    }
+    Activity::of_run().calls
+}
+
+async fn in_node(declaration: Arc<Declaration>, plan: Plan, node: TokioNode, recorder: Rc<Recorder>) {
+    if node == TokioNode::Task {
+        let notes = Rc::new(move |note| recorder.hear(note));
+        return crate::on_tokio_task(async move { program::run(&declaration, &plan, notes).await }).await;
+    }
+
+    let process = crate::on_tokio(async move {
+        let file =
+            OpenOptions::new().create(true).append(true).open(NOTES_FILE).expect("a node has that folder");
+        let write = move |note| {
+            let line = serde_json::to_string(&note).expect("a note is plain data") + "\n";
+            (&file).write_all(line.as_bytes()).expect("the simulator takes the bytes");
+        };
+        program::run(&declaration, &plan, Rc::new(write)).await;
+    });
+
+    let listener = recorder.clone();
+    let line = RefCell::new(Vec::new());
+    let receive = move |bytes: &[u8]| {
+        line.borrow_mut().extend_from_slice(bytes);
+        if bytes.ends_with(b"\n") {
+            listener.hear(serde_json::from_slice(&line.take()).expect("each write is one note"));
+        }
+    };
+    let ending = match process.on_file_write(NOTES_FILE, receive).await {
+        Ok(()) => "exited with status 0".to_owned(),
+        Err(error) => error.to_string().lines().next().unwrap_or_default().to_owned(),
+    };
+    // The recorder ignores both if the program has come to its end.
+    recorder.hear(Note::Fails(Problem::Death(ending)));
+    recorder.hear(Note::Ends);
+}
+
+/// Of a program that has not come to its end.
+fn problem_of(failures: &[Failure]) -> Problem {
+    let crash = failures.iter().find(|failure| failure.category == Category::Crash);
+    crash.map_or(Problem::Hang, |crash| Problem::Death(first_line(crash)))
+}
+
+fn obstacle_of(failures: &[Failure], refused: &[String]) -> Option<Obstacle> {
+    if let Some(failure) = failures.iter().find(|failure| failure.property == NEEDS_PROCESS) {
+        return Some(Obstacle::NeedsProcess(first_line(failure)));
+    }
+    if let Some(failure) = failures.iter().find(|failure| failure.category == Category::Undecided) {
+        return Some(Obstacle::Other(format!("{}: {}", failure.property, failure.evidence)));
+    }
+    let text = || format!("the store makes system calls that are not simulated: {}", refused.join(", "));
+    (!refused.is_empty()).then(|| Obstacle::Other(text()))
+}
+
+fn first_line(failure: &Failure) -> String {
+    failure.evidence.lines().next().unwrap_or_default().to_owned()
+}
+
+fn stack_of_task() -> Stack {
+    Stack::OfTask(Backtrace::force_capture())
+}
+
+fn stack_of_process() -> Stack {
+    #[cfg(nodes)]
+    let callers = sim_process::inspect::Location::of_calling_thread().callers;
+    #[cfg(not(nodes))]
+    let callers = Vec::<sim_process::inspect::Caller>::new();
+
+    let mut text = String::new();
+    for (number, caller) in callers.iter().enumerate() {
+        text += &format!("{number}: {}\n", caller.function);
+        if !caller.file.is_empty() {
+            text += &format!("at {}:{}:0\n", caller.file, caller.line);
+        }
+    }
+    Stack::OfProcess(text)
+}

@@ -1,0 +1,206 @@
+//! The calls and crashes of one seed.
+//!
+//! ```text
+//!   first incarnation ──each crash──► second ones ──some crashes──► third ones ──some crashes──► fourth ones, which only open
+//! ```
+//!
+//! The crashes of a level are tried in rounds, as in a sweep: each round has one more of each class, until the work of the level is spent.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::time::Duration;
+
+use sim_calls::parts::{Attempt, Draws, Random, Rule, SIZES_BYTES, Step, Stop};
+use sim_io::runtime::rng::mix;
+
+use super::coverage::Result as Tried;
+use super::crash::{Crash, Incarnation, Way};
+use super::declaration::{Declaration, Survives};
+use super::program::{Plan, Stage};
+use super::replay::{self, SCHEDULES};
+use super::run::cost_of_crash;
+use super::tester::{Failed, Tester, Verdict, call_step};
+use super::{digest, story};
+
+/// What the crashes of one level may cost. The search has 12,000,000, so an expensive store still gets a dozen seeds: most bugs need
+/// certain calls, and then fail at many points.
+#[derive(Copy, Clone)]
+struct Quota {
+    work: u64,
+    /// So many are tried, whatever they cost.
+    least_crashes: u64,
+}
+
+const LEVELS: [Quota; 3] = [
+    Quota { work: 450_000, least_crashes: 8 },
+    Quota { work: 250_000, least_crashes: 3 },
+    Quota { work: 50_000, least_crashes: 1 },
+];
+/// The creation is alike in all seeds, so only one seed in so many crashes it.
+const SEEDS_PER_CREATION: u64 = 4;
+const CREATION: Quota = Quota { work: 350_000, least_crashes: 10 };
+
+/// The plans of the incarnations of `seed`, one more than it has levels.
+fn draw_plans(declaration: &Declaration, seed: u64) -> Vec<Plan> {
+    let mut random = Random::new(mix(seed, 1));
+    let schedule = 1 + seed % SCHEDULES;
+    let size_bytes = seed.is_multiple_of(2).then(|| SIZES_BYTES[(seed / 2 + 2) as usize % SIZES_BYTES.len()]);
+    let draws = Some(Draws { seed: mix(seed, 2), size_bytes });
+
+    // A bug that needs one operation three times is likelier among few operations.
+    let operations = &declaration.operations;
+    let quarters_left_out = if operations.len() < 3 { 0 } else { random.below(2) };
+    let kept = operations
+        .iter()
+        .enumerate()
+        .filter(|(index, _)| *index == 0 || random.below(4) >= quarters_left_out);
+    let mix =
+        Vec::from_iter(kept.flat_map(|(_, operation)| std::iter::repeat_n(operation.name, operation.weight)));
+
+    let lengths = [3 + random.below(8), 1 + random.below(3), 1, 0];
+    let mut calls = 0;
+    let mut plans = Vec::new();
+    for (depth, length) in lengths.into_iter().enumerate() {
+        let mut steps = Vec::new();
+        for _ in 0..length {
+            calls += 1;
+            // Most operations do nothing to an empty store.
+            let name = if calls == 1 && random.below(8) > 0 { mix[0] } else { mix[random.below(mix.len())] };
+            steps.push(call_step(calls, name));
+        }
+        plans.push(Plan { steps, draws, seed: replay::seed_of_run(schedule, depth), is_reference: false });
+    }
+
+    let first = &mut plans[0].steps;
+    if declaration.has_disk_errors && !seed.is_multiple_of(3) {
+        first.insert(first.len() - 1 - random.below(2), Step::DiskError(1 + random.below(4) as u32));
+    } else if random.below(6) == 0 {
+        // For a store that flushes or compacts by a timer.
+        first.insert(1 + random.below(first.len()), Step::Wait(Duration::from_secs(1)));
+    }
+    plans
+}
+
+/// Returns one attempt for each alarm.
+pub(super) fn run_seed(tester: &mut Tester, seed: u64) -> Vec<Attempt> {
+    let plans = draw_plans(&tester.declaration, seed);
+    tester.tally.seeds += 1;
+    let mut search = Search { tester, seed, failures: Vec::new(), seen: BTreeSet::new() };
+
+    let (first, _) = search.tester.start(None, &plans[0], true);
+    let verdict = search.tester.judge(&first);
+    // The calls before one that fails still have their crash points.
+    search.note(verdict);
+
+    let mut parents = vec![first];
+    for (level, quota) in LEVELS.into_iter().enumerate() {
+        let has_power_losses = search.tester.declaration.strongest_promise() == Survives::PowerLoss;
+        let crashes = parents.iter().flat_map(|parent| parent.crashes(has_power_losses));
+        let (of_creation, others): (Vec<_>, Vec<_>) =
+            crashes.partition(|crash| level == 0 && crash.point().progress.stage == Stage::Open);
+
+        let next = search.try_crashes(others, &plans[level + 1], level, quota);
+        let of_creation = if seed % SEEDS_PER_CREATION == 1 { of_creation } else { Vec::new() };
+        parents = [next, search.try_crashes(of_creation, &plans[level + 1], level, CREATION)].concat();
+    }
+    search.into_attempts(1 + seed % SCHEDULES)
+}
+
+struct Search<'a> {
+    tester: &'a mut Tester,
+    seed: u64,
+    failures: Vec<Failed>,
+    /// The crashes so far, by their incarnation, their disk and their promises.
+    seen: BTreeSet<(u64, Stop)>,
+}
+
+impl Search<'_> {
+    /// Returns the incarnations whose own crashes can be tried.
+    fn try_crashes(
+        &mut self,
+        crashes: Vec<Crash>,
+        plan: &Plan,
+        level: usize,
+        quota: Quota,
+    ) -> Vec<Rc<Incarnation>> {
+        let before = self.tester.work;
+        let mut tried = 0;
+        let mut next = Vec::new();
+        for crash in self.in_rounds(crashes) {
+            let is_spent = self.tester.work - before >= quota.work && tried >= quota.least_crashes;
+            if is_spent || self.tester.obstacle.is_some() {
+                self.tester.tally.note(&crash, level, Tried::Not);
+                continue;
+            }
+
+            let disk = self.tester.power_losses.disk_after(&crash).0;
+            self.tester.work += cost_of_crash(&disk);
+            let lineage =
+                Vec::from_iter(crash.of.parts().iter().filter_map(|part| part.crash).map(Crash::identity));
+            let key = digest((lineage, disk.digest(), crash.point().progress));
+            // All calls that must survive a power loss must also survive a kill.
+            if self.seen.contains(&(key, Stop::Kill)) || !self.seen.insert((key, crash.stop())) {
+                self.tester.tally.note(&crash, level, Tried::Equal);
+                continue;
+            }
+
+            tried += 1;
+            let (incarnation, has_points) = self.tester.start(Some((&crash, &disk)), plan, false);
+            let verdict = self.tester.judge(&incarnation);
+            let result = if matches!(verdict, Verdict::Fails(_)) { Tried::Fails } else { Tried::Holds };
+            self.tester.tally.note(&crash, level, result);
+            if matches!(verdict, Verdict::Holds) && has_points {
+                next.push(incarnation);
+            }
+            self.note(verdict);
+        }
+        next
+    }
+
+    fn in_rounds(&self, crashes: Vec<Crash>) -> Vec<Crash> {
+        let mut shuffled =
+            Vec::from_iter((0..).zip(crashes).map(|(index, crash)| (mix(self.seed, index), crash)));
+        shuffled.sort_by_key(|entry| entry.0);
+
+        let mut rounds = BTreeMap::new();
+        let mut ranked = Vec::new();
+        for (_, crash) in shuffled {
+            // A recovery has most to repair after a crash within a call, or one that has torn a write.
+            let before = crash
+                .of
+                .after
+                .as_ref()
+                .map(|it| (it.stop(), it.point().progress.is_done, matches!(it.way, Way::Drawn(_))));
+            let round: &mut u64 =
+                rounds.entry((before, crash.stage_name().to_owned(), crash.place(), crash.way)).or_default();
+            // The end of a call has the most promises, and a store has many more other points.
+            *round += if crash.point().operation.is_none() { 1 } else { 3 };
+            ranked.push((*round, crash));
+        }
+        ranked.sort_by_key(|entry| entry.0);
+        ranked.into_iter().map(|entry| entry.1).collect()
+    }
+
+    fn note(&mut self, verdict: Verdict) {
+        if let Verdict::Fails(failed) = verdict
+            && self.failures.iter().all(|earlier| !earlier.alarm.is_like(&failed.alarm))
+        {
+            self.failures.push(failed);
+        }
+    }
+
+    fn into_attempts(mut self, schedule: u64) -> Vec<Attempt> {
+        let worst_stop = |failed: &Failed| {
+            failed.incarnation.parts().iter().filter_map(|part| part.crash).map(Crash::stop).max()
+        };
+        self.failures.sort_by_key(|failed| (failed.alarm.rule == Rule::Creation, worst_stop(failed)));
+
+        // A failure that a mild crash shows mostly follows the worse ones too.
+        let mut shown = BTreeSet::new();
+        self.failures
+            .retain(|failed| shown.insert((failed.alarm.rule as usize, failed.breach.detail.clone())));
+
+        self.tester.hints = self.failures.iter().map(replay::Hint::of).collect();
+        self.failures.iter().map(|failed| story::of_failure(self.tester, failed, schedule, false)).collect()
+    }
+}

@@ -1,0 +1,168 @@
+//! Crash tests of stores: correct ones of several styles pass, and each defect fails with a short story.
+
+mod styles;
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Mutex;
+
+use sim_tokio::stores::{Store, Survives};
+
+use self::styles::*;
+
+/// The report of a store that is no pass.
+#[track_caller]
+fn report_of<S: 'static>(store: Store<S>) -> String {
+    let payload = catch_unwind(AssertUnwindSafe(|| store.run())).expect_err("the store must not pass");
+    *payload.downcast().expect("a report is text")
+}
+
+/// The first story of `store` has the kind, and at most so many calls. Returns that story.
+#[track_caller]
+fn expect<S: 'static>(store: Store<S>, kind: &str, most_calls: usize) -> String {
+    let report = report_of(store);
+    let story =
+        report.split("\n\n").find(|story| story.lines().next().is_some_and(|line| line.contains(kind)));
+    let story = story.unwrap_or_else(|| panic!("expected `{kind}`"));
+    assert!(story.lines().filter(|line| line.starts_with("    call ")).count() <= most_calls, "{story}");
+    story.to_owned()
+}
+
+#[sim_tokio::test]
+fn correct_stores_pass() {
+    log(Defect::None).seeds(1).run();
+    files(Defect::None).posix().seeds(1).run();
+    log_on_thread(Defect::None).seeds(1).run();
+    raft_log(Defect::None).seeds(1).run();
+}
+
+#[sim_tokio::test]
+#[ignore = "slow"]
+fn slow_correct_stores_pass_with_all_their_work() {
+    log(Defect::None).posix().run();
+    files(Defect::None).posix().run();
+    files_with_clear(Defect::None).not_atomic().run();
+    log_on_thread(Defect::None).run();
+    raft_log(Defect::None).posix().run();
+}
+
+#[sim_tokio::test]
+#[ignore = "slow"]
+fn slow_seeds_find_each_defect() {
+    expect(log(Defect::NoFlush), "lost call: write, after a kill", 1);
+    expect(log(Defect::NoChecksum), "after a power loss", 3);
+    expect(log(Defect::KeepsTornTail), "lost call", 3);
+    expect(log(Defect::SyncsOnlyOwnWrites), "lost call: write, after a power loss", 2);
+    expect(log(Defect::RewritesAtOpen), "lost call: write, after a kill", 1);
+    expect(log(Defect::NoFolderSync).posix(), "lost call", 2);
+    expect(log(Defect::BadClose), "does not open: bad header, after a close", 0);
+    expect(log(Defect::IgnoresSyncError).failing_disk(), "after an error of the disk", 2);
+    expect(log_on_thread(Defect::NoSync), "lost call: append", 1);
+    expect(files(Defect::NoSync), "after a power loss", 1);
+    expect(files(Defect::NoFolderSync), "lost call", 1);
+    expect(files(Defect::WritesInPlace), "within put, after a kill", 1);
+    expect(files_with_clear(Defect::None), "wrong contents: within clear", 3);
+    expect(files_with_clear(Defect::NoSync).not_atomic(), "after a power loss", 1);
+    expect(raft_log(Defect::UnsyncedVote), "broken log: lost vote", 1);
+    expect(raft_log(Defect::NoChecksum), "after a power loss", 2);
+    expect(raft_log(Defect::TruncatesInMemory), "broken log", 3);
+    expect(raft_log(Defect::PurgesWithoutNote), "broken log: hole", 3);
+}
+
+#[sim_tokio::test]
+fn a_failure_names_the_call_the_bytes_and_the_code_and_replays() {
+    let story = expect(log(Defect::NoSync).seeds(1), "lost call: write, after a power loss", 2);
+    for words in [
+        "call 1 is lost, although call 2 has returned",
+        "not synced, and lost: bytes 0..32 of /data/log",
+        "flush`",
+    ] {
+        assert!(story.contains(words), "{words}: {story}");
+    }
+
+    expect(log(Defect::NoSync).replay(&story), "lost call", 2);
+    log(Defect::None).replay(&story).run();
+}
+
+#[sim_tokio::test]
+fn replays_reach_a_recovery_a_close_a_second_crash_and_a_failing_sync() {
+    for (defect, story, kind) in [
+        (Defect::RewritesAtOpen, "call 1: store.write()\nkill\nkill", "lost call"),
+        (Defect::BadClose, "close\nstart again", "does not open"),
+        (
+            Defect::SyncsOnlyOwnWrites,
+            "call 1: store.write()\nkill\ncall 2: store.sync()\nlose power",
+            "lost call",
+        ),
+        (
+            Defect::IgnoresSyncError,
+            "call 1: store.write()\nfail write or sync 1\ncall 2: store.sync()\nlose power",
+            "lost call",
+        ),
+    ] {
+        expect(log(defect).replay(story), kind, 2);
+        log(Defect::None).replay(story).run();
+    }
+}
+
+#[sim_tokio::test]
+fn a_call_may_be_half_done_only_if_it_is_marked() {
+    let story = "call 1: store.put(\"a\")\ncall 2: store.put(\"b\")\ncall 3: store.clear()\nkill";
+    expect(files_with_clear(Defect::None).replay(story), "wrong contents: within clear", 3);
+    files_with_clear(Defect::None).not_atomic().replay(story).run();
+}
+
+#[sim_tokio::test]
+fn a_crash_during_the_creation_is_a_kind_of_its_own() {
+    expect(log(Defect::NeedsHeader).seeds(1), "crash during creation: bad header, after a kill", 0);
+    log(Defect::NeedsHeader).seeds(1).known_failure("crash during creation").run();
+}
+
+#[sim_tokio::test]
+fn the_model_of_raft_finds_a_lost_vote_and_a_truncation_that_is_undone() {
+    expect(raft_log(Defect::UnsyncedVote).replay("call 1: store.vote()\nlose power"), "lost vote", 1);
+    let story = "call 1: store.append()\ncall 2: store.truncate()\ncall 3: store.append()\nkill";
+    expect(raft_log(Defect::TruncatesInMemory).replay(story), "broken log", 3);
+}
+
+#[sim_tokio::test]
+fn a_store_that_cannot_be_judged_is_no_pass() {
+    let open = async |folder: &std::path::Path| Ok(Log::open(folder, Defect::None)?);
+    let write = async |log: &mut Log, call: sim_tokio::stores::Call| {
+        Ok(log.append(&call.bytes()).and_then(|()| log.flush())?)
+    };
+
+    let blind = Store::new(open, async |_| Ok(vec![0])).op("write", Survives::Kill, write);
+    assert!(report_of(blind.seeds(1)).starts_with("not a pass: no call has changed the contents"));
+    let timed = Store::new(open, async |_| Ok(vec![sim_tokio::time::wall_now().as_secs()])).op(
+        "write",
+        Survives::Kill,
+        write,
+    );
+    assert!(report_of(timed).starts_with("not a pass: the same calls give different contents"));
+}
+
+#[sim_tokio::test]
+fn a_mapped_file_moves_the_test_to_processes() {
+    let story = "call 1: store.store()\nkill\ncall 2: store.sync()\nlose power";
+    mapped(Defect::None).replay(story).run();
+    expect(mapped(Defect::NoSync).replay(&story.replace("kill", "")), "lost call", 2);
+}
+
+#[sim_tokio::test]
+#[ignore = "slow"]
+fn slow_correct_stores_pass_as_processes() {
+    mapped(Defect::None).run();
+    log_on_thread(Defect::None).run();
+}
+
+/// In task nodes, the static would keep each record.
+#[sim_tokio::test]
+fn a_cache_in_a_static_does_not_hide_a_loss() {
+    static CACHE: Mutex<Vec<Vec<u8>>> = Mutex::new(Vec::new());
+    let store = Store::new(async |_| Ok(()), async |()| Ok(CACHE.lock().unwrap().clone()));
+    let store = store.op("write", Survives::Kill, async |(), call| {
+        CACHE.lock().unwrap().push(call.bytes());
+        Ok(())
+    });
+    expect(store.replay("call 1: store.write()\nkill"), "lost call", 1);
+}

@@ -196,18 +196,32 @@ fn a_broken_rule_names_its_functions_in_the_story_and_the_page() {
     for text in [story, page] {
         assert_has(
             &text,
-            &["The code behind these records", "`receive_append` at raft-async/src/server/follower.rs:"],
+            &["The code behind the failure", "raft-async/src/server/follower.rs:", "`receive_append` at"],
         );
     }
-    assert_has(&checked("raft", "read_index_no_noop").story, &["confirms a read", "server/leader.rs:"]);
+    assert_has(
+        &checked("raft", "read_index_no_noop").story,
+        &["confirms a read", "`confirm_rounds` at leader.rs:"],
+    );
 }
 
+/// Outside the workspace, a backtrace has absolute paths.
 #[test]
-fn the_first_screen_of_shrink_names_the_code() {
+fn the_first_screen_of_shrink_names_the_code_once_and_by_relative_paths() {
+    let outside = std::env::temp_dir().join(format!("first-screen-{}", std::process::id()));
+    fs::create_dir_all(&outside).unwrap();
     let arguments = ["shrink", "1", "--mutant", "ack_before_fsync", "--time", "1ms"];
-    let printed = stdout(&command(&arguments).current_dir(folder("first-screen")).output().unwrap());
+    let printed = stdout(&command(&arguments).current_dir(&outside).output().unwrap());
+    fs::remove_dir_all(&outside).unwrap();
+
     let screen = Vec::from_iter(printed.lines().take(24)).join("\n");
-    assert_has(&screen, &["`receive_append` at raft-async/src/server/follower.rs:"]);
+    assert_has(&screen, &["at raft-async/src/server/follower.rs:", "`receive_append` at follower.rs:"]);
+    assert!(!printed.contains("/raft-async/"), "{printed}");
+
+    let evidence = printed.lines().nth(1).unwrap().rsplit(": ").next().unwrap().trim();
+    let first_frame = printed.lines().find(|line| line.trim_start().starts_with("in `")).unwrap();
+    assert_eq!(flat(&printed).matches(evidence).count(), 1, "{printed}");
+    assert_eq!(printed.lines().filter(|line| line.trim() == first_frame.trim()).count(), 1, "{printed}");
 }
 
 /// The summary within the first 40 lines of `shrink`, as one line. The search that follows it takes seconds, and is not awaited.
@@ -234,14 +248,20 @@ fn the_first_screen_of_a_slowdown_names_the_holder_of_a_lock() {
 }
 
 #[test]
-fn a_stall_names_the_code_that_repeats_and_the_code_that_has_ceased() {
+fn a_stall_names_the_code_of_the_stuck_server_alone() {
     let Texts { story, page, .. } = checked("raft", "log_write_timeout");
     for text in [story, page] {
-        assert_has(
-            &text,
-            &["The code that repeats without progress", "`send_due`", "The code that no longer runs"],
-        );
+        assert_has(&text, &["Cause: n2 lacks entry", "task `log writer` of n2 had dropped a future"]);
+        assert_has(&text, &["The code that repeats without progress", "The code that no longer runs"]);
+        assert!(!text.contains("replicator.rs") && !text.contains("leader.rs"), "{text:.4000}");
     }
+}
+
+#[test]
+fn a_wrong_entry_names_the_code_that_has_sent_it() {
+    let screen =
+        Vec::from_iter(checked("raft", "entry_cache_stale_suffix").story.lines().take(25)).join("\n");
+    assert_has(&screen, &["That follows from a message of", "`send_entries`"]);
 }
 
 #[test]

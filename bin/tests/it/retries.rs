@@ -46,15 +46,17 @@ fn a_patient_client_finds_a_read_that_nothing_wakes() {
         &story,
         &["c1 has waited for s2#1 get k2 since", "c1→n2 s2#1 get k2", "are idle or still run"],
     );
-    let (waits, _) = story.split_once("The code behind the lost work").expect("a stall has its code");
-    assert!(!waits.contains("task `main`") && !waits.contains("task `role`"), "{story}");
+    assert_has(&story, &["Cause: n2 has read s2#1 get k2", "The last signal to it came at"]);
+    assert!(!story.contains("task `main`") && !story.contains("task `role` of n2 waits"), "{story}");
 }
 
 #[test]
 #[ignore = "slow"]
 fn slow_a_dropped_read_breaks_a_connection_without_a_cause() {
     let read = line_of!("streams.rs", "match race(outbox.take(");
-    let parts = ["nothing has corrupted that stream", "dropped a future in the middle of a read", &read];
+    // An inner frame has shown its folder.
+    let read = read.rsplit('/').next().unwrap();
+    let parts = ["nothing has corrupted that stream", "dropped a future in the middle of a read", read];
     assert_has(&story("half_read_frame", "9"), &parts);
 }
 
@@ -72,12 +74,21 @@ fn slow_a_stall_has_states_one_round_and_waits() {
     let story = story("purged_no_snapshot", "8");
     let parts = [
         "n4 becomes LEADER of term 5",
-        "n5 is follower in term 5: its log ends 13/1",
+        "n4 has sent it neither entries nor a snapshot",
+        "n4 is leader in term 5: its log ends 109/5",
         "n5 has sent n4 462 messages. The last: AppendReply t5: matches up to 0",
         "are idle or still run",
     ];
     assert_has(&story, &parts);
     assert!(!story.contains("different course"), "{story}");
+}
+
+#[test]
+fn a_lost_wake_up_names_the_waiter_and_its_waker() {
+    let applier = line_of!("server/applier.rs", "node.committed.notified().await");
+    let story = story("lost_wakeup", "11");
+    let (opening, _) = story.split_once("Further evidence").expect(&story);
+    assert_has(opening, &["and does not apply it", &applier, "The last signal to it", "`advance_commit`"]);
 }
 
 #[test]

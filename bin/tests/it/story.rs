@@ -44,10 +44,10 @@ const SNAPSHOT: &str = include_str!("story.txt");
 #[cfg(feature = "mutants")]
 #[test]
 fn a_story_to_the_letter() {
-    // The lines of the frames move with each edit of the Raft.
+    // The stacks move with each edit of the Raft.
     let story = tell(&forgetful()).1.to_string();
-    let is_frame = |line: &&str| line.starts_with("    in `") || line.starts_with("    from `");
-    let text = String::from_iter(story.split_inclusive('\n').filter(|line| !is_frame(line)));
+    let text =
+        Vec::from_iter(story.split("\n\n").filter(|part| !part.starts_with("The code behind"))).join("\n\n");
     assert_eq!(text, SNAPSHOT, "the story is now:\n{text}");
 }
 
@@ -75,6 +75,19 @@ fn everything_is_a_line_a_record_and_fits_the_screen() {
     ] {
         assert!(all.iter().any(|line| line.contains(what)), "{what}");
     }
+}
+
+#[test]
+fn no_server_has_heard_a_leader_before_the_first_election() {
+    let mut timeline =
+        Raft { duration_ms: Some(600), ..Raft::of(Profile::Reference) }.simulation().timeline(4);
+    let raft = &mut timeline.config.parameters.raft;
+    (raft.protect_leader, raft.pre_vote) = (true, true);
+
+    let lines = tell(&timeline).1.plain_lines().join("\n");
+    let (before, after) = lines.split_once("becomes LEADER").expect("there is an election");
+    assert!(before.contains("a pre-vote, ") && before.contains("ms after its start"), "{before}");
+    assert!(!before.contains("a leader") && after.contains("takes a leader to be alive"), "{before}");
 }
 
 /// Over streams, messages are found in the bytes as they are in datagrams.

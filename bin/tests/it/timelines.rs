@@ -50,7 +50,8 @@ fn a_failure_shrinks_to_a_small_file_that_fails_alike() {
     let limited = whole.split("\n\n").filter(|part| !part.starts_with("The code behind"));
     let height = Vec::from_iter(limited).join("\n\n").lines().count();
     assert!((5..=60).contains(&height) && told.contains("ELECTION SAFETY: "), "{told}");
-    assert!(stdout(&shrunk).contains(&whole), "{}", stdout(&shrunk));
+    let events = whole.split("\n\n").find(|part| part.contains("  record   time ms")).expect(&whole);
+    assert!(stdout(&shrunk).contains(events), "{}", stdout(&shrunk));
 
     let timeline: serde_json::Value =
         serde_json::from_str(&fs::read_to_string(file).expect("it was written")).expect("it is JSON");

@@ -11,7 +11,7 @@ use crate::story::Story;
 
 impl<P: Parameters> Simulation<P> {
     /// [`Simulation::tell`], with the moment after which nearly all reruns of the run fail in the same way. The explanation then
-    /// begins with the program's lines at that moment, and its page plots the share of failing reruns.
+    /// has the program's lines at that moment, and its page plots the share of failing reruns.
     ///
     /// This takes some hundred runs, or fewer if they are long. The result depends only on the timeline.
     pub fn tell_with_certainty(&self, timeline: &SimulationTimeline<P>) -> (RunReport, Story) {

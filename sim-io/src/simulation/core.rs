@@ -35,7 +35,7 @@ use super::{
 };
 use crate::diagnoser::{Diagnoser, ThreadCheck};
 use crate::draw::Choices;
-use crate::story::{Framing, Reads, Story, Tape};
+use crate::story::{Cause, Framing, Reads, Story, Tape};
 
 /// A finished run of a [`Core`].
 pub type CoreRecorded = Recorded<AnyParameters>;
@@ -52,7 +52,7 @@ type Observer = Arc<dyn Fn(&CoreRun, &mut World) + Send + Sync>;
 type Check = Arc<dyn Fn(&CoreTimeline) -> Result<(), String> + Send + Sync>;
 type NodeNames = Arc<dyn Fn(&CoreConfig) -> BTreeMap<NodeId, String> + Send + Sync>;
 /// Gives the run back, because it has to own it to change its type.
-type ReadStory = Arc<dyn Fn(CoreRecorded) -> (CoreRecorded, Story) + Send + Sync>;
+pub(super) type ReadRun<T> = Arc<dyn Fn(CoreRecorded) -> (CoreRecorded, T) + Send + Sync>;
 
 /// What a [`Simulation`](super::Simulation) consists of. The methods of that type describe the fields.
 #[derive(Clone)]
@@ -80,7 +80,8 @@ pub struct Core {
     pub(super) signature: fn() -> Box<dyn Signature>,
     pub(super) reads: Option<Reads>,
     pub(super) framing: Option<Framing>,
-    pub(super) story: Option<ReadStory>,
+    pub(super) story: Option<ReadRun<Story>>,
+    pub(super) find_cause: Option<ReadRun<Option<Cause>>>,
     pub(super) tell_state: Option<TellState>,
     pub(super) node_names: Option<NodeNames>,
     pub(super) check: Check,
@@ -135,6 +136,7 @@ impl Core {
             reads: None,
             framing: None,
             story: None,
+            find_cause: None,
             tell_state: None,
             node_names: None,
             check: Arc::new(|timeline| check::values(timeline, None)),

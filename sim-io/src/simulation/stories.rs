@@ -10,7 +10,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 use sim_runner::callers::callers_at;
-use sim_runner::hang::{Examiner, View};
+use sim_runner::hang::{self, Examiner, View};
 use sim_runner::isolation::{as_repeat, isolated};
 use sim_runner::overrun::{self, Cutoff};
 use sim_runner::scenario::{Scenario, run_in};
@@ -22,7 +22,7 @@ use sim_runtime::trace::{NodeDown, Payload};
 use sim_runtime::verdict::{Category, Failure, RunReport};
 use sim_runtime::{Handle, NodeId, World};
 
-use super::core::TellState;
+use super::core::{ReadRun, TellState};
 use super::struck::Struck;
 use super::{
     Core, CoreConfig, CoreRecorded, CoreTimeline, Parameters, Recorded, Simulation, SimulationConfig,
@@ -34,19 +34,16 @@ use crate::plan::{self, FaultKind};
 use crate::story::code::Code;
 use crate::story::diagnosis::{Case, Reruns, Subject, note_answers};
 use crate::story::necessity::explain;
-use crate::story::stall;
+use crate::story::suspects::{Suspects, is_about_recovery};
 use crate::story::traffic::decode_sessions;
 use crate::story::{
-    Framing, Outline, Plain, Proof, Reads, Removable, Rerun, Story, Tape, TimelineEntries, removable,
+    Cause, Framing, Outline, Plain, Proof, Reads, Removable, Rerun, Story, Tape, TimelineEntries, removable,
 };
 
 /// A run of node processes with at least so many steps or records can take a second or more.
 const COSTLY_STEPS: u64 = 2_000;
 /// Such a run is repeated without at most so many faults and conditions, unless it was shrunk.
 const MOST_TRIED: usize = 4;
-
-/// A failure of these properties says that the program has not recovered after the faults.
-const ABOUT_RECOVERY: [&str; 2] = ["settling", "liveness"];
 
 impl<P: Parameters> Simulation<P> {
     /// What its messages say in words, for explanations: datagrams, and the messages of streams. Text, HTTP/1 and frames that begin with
@@ -92,12 +89,25 @@ impl<P: Parameters> Simulation<P> {
     /// [`crate::story::Program`], which knows their records.
     #[must_use]
     pub fn story(mut self, read: impl Fn(&Recorded<P>) -> Story + Send + Sync + 'static) -> Self {
-        self.core.story = Some(Arc::new(move |recorded| {
-            let (timeline, run) = (recorded.timeline.clone(), recorded.run.clone());
-            let typed = recorded.typed();
-            let story = read(&typed);
-            (typed.with(timeline, run), story)
-        }));
+        self.core.story = Some(reader(read));
+        self
+    }
+
+    /// Lets the program name the cause of a failure: the nodes that are stuck, or the records at which a wrong state was produced.
+    ///
+    /// `find` is called for each failing run that is explained. Without a cause, the explanation goes by the tasks that are blocked, and by
+    /// the records that the invariant has named.
+    ///
+    /// ```
+    /// # use sim_io::{Simulation, story::Cause};
+    /// let simulation = Simulation::new("queue").cause(|run| {
+    ///     let full = run.tape.events.iter().rfind(|event| event.name == "queue is full")?;
+    ///     Some(Cause::new(format!("{} does not empty its queue.", full.node)).stuck([full.node]).in_task("consumer"))
+    /// });
+    /// ```
+    #[must_use]
+    pub fn cause(mut self, find: impl Fn(&Recorded<P>) -> Option<Cause> + Send + Sync + 'static) -> Self {
+        self.core.find_cause = Some(reader(find));
         self
     }
 
@@ -115,6 +125,16 @@ impl<P: Parameters> Simulation<P> {
     ) -> T {
         self.core.record(&erase_timeline(timeline), |recorded| read(recorded.typed()))
     }
+}
+
+/// `read`, for runs whose parameters have lost their type.
+fn reader<P: Parameters, T>(read: impl Fn(&Recorded<P>) -> T + Send + Sync + 'static) -> ReadRun<T> {
+    Arc::new(move |recorded: CoreRecorded| {
+        let (timeline, run) = (recorded.timeline.clone(), recorded.run.clone());
+        let typed = recorded.typed();
+        let result = read(&typed);
+        (typed.with(timeline, run), result)
+    })
 }
 
 #[doc(hidden)]
@@ -270,22 +290,31 @@ impl Core {
     fn tell_waits(&self, timeline: &CoreTimeline, report: &RunReport, tape: &Tape, story: &mut Story) {
         let run = |context: &RunContext| run_in(self, timeline, context);
         let examiner = Examiner { run: &run, report, node_name: &|node| story.entries.name(node) };
-        let stall = stall_of(timeline, report, story);
-        story.diagnosis.code.lost_work = examiner.lost_work(stall.as_ref());
-        let of_progress = report.findings.first().and_then(|failure| failure.details().part::<Stall>());
-        story.diagnosis.code.request =
-            of_progress.and_then(|it| stall::waiting_request(it, &story.entries, &story.proof));
-
-        if let Some(view) =
-            examiner.of_stuck_run().or_else(|| examiner.of_stall()).or_else(|| examiner.of_timeout())
-        {
-            story.proof.show_waits(&view, &report.findings, &story.entries);
-        }
-
         let goes_down = |node, time_ns| {
             tape.records.iter().any(|it| (it.kind, it.node, it.time_ns) == (NodeDown::KIND, node, time_ns))
         };
-        story.diagnosis.tell_dropped_io(examiner.dropped_io(&goes_down));
+
+        let mut of_stall = None;
+        if let Some(stall) = stall_of(timeline, report, story) {
+            let cause = story.cause.as_ref();
+            let nodes = cause.map_or(&[][..], |cause| &cause.nodes);
+            let suspects = hang::Suspects { nodes, task: cause.and_then(|cause| cause.task) };
+            let found = examiner.of_stall(&stall, suspects, &goes_down);
+
+            let code = &mut story.diagnosis.code;
+            (code.stuck, code.blocked, code.lost_work) = (found.nodes, found.cause, found.sentences);
+            // Only the check of progress knows that the other tasks of these nodes have work.
+            of_stall = found
+                .other_waits
+                .filter(|_| report.findings.first().is_some_and(|it| it.details().has::<Stall>()));
+        } else {
+            story.diagnosis.code.lost_work = examiner.of_slowdown();
+            story.diagnosis.tell_dropped_io(examiner.dropped_io(&goes_down));
+        }
+
+        if let Some(view) = examiner.of_stuck_run().or(of_stall).or_else(|| examiner.of_timeout()) {
+            story.proof.show_waits(&view, &report.findings, &story.entries);
+        }
     }
 
     /// The tasks that wait after everything up to `time_ns`. `None` if the run has only programs whose tasks we do not know.
@@ -334,8 +363,12 @@ impl Core {
             Some(read) => read(recorded),
             None => self.read_plainly(recorded, subject),
         };
-        story.proof.begin_with_origin(&recorded.report.findings, &story.entries);
-        (recorded, story)
+        story.begin_with_origin(&recorded.report.findings);
+
+        let has_failed = recorded.report.findings.first().is_some();
+        let Some(find) = self.find_cause.as_ref().filter(|_| has_failed) else { return (recorded, story) };
+        let (recorded, cause) = find(recorded);
+        (recorded, cause.into_iter().fold(story, Story::with_cause))
     }
 
     fn read_plainly(&self, recorded: CoreRecorded, subject: Subject) -> (CoreRecorded, Story) {
@@ -362,7 +395,7 @@ impl Core {
 /// Only the check of progress knows nodes and a time. Other failures to make progress concern the time after the faults.
 fn stall_of(timeline: &CoreTimeline, report: &RunReport, story: &Story) -> Option<Stall> {
     let failure = report.findings.first()?;
-    if !story.diagnosis.code.stacks.is_empty() {
+    if story.diagnosis.code.has_blame() {
         return None;
     }
     if let Some(stall) = failure.details().part::<Stall>() {
@@ -370,7 +403,7 @@ fn stall_of(timeline: &CoreTimeline, report: &RunReport, story: &Story) -> Optio
     }
 
     let since_ns = timeline.plan.heal_at_ns;
-    if !ABOUT_RECOVERY.contains(&failure.property.as_str()) || failure.time_ns <= since_ns {
+    if !is_about_recovery(failure) || failure.time_ns <= since_ns {
         return None;
     }
     let cited =
@@ -424,9 +457,10 @@ impl Told {
             story.diagnosis.tell_decisions(blame);
             story.proof.needs = needs;
 
-            let suspects = Code::suspects(&report.findings, &story.proof, &story.entries, &tape);
-            let callers = callers_at(&|context| run_in(core, &timeline, context), &report, &suspects);
-            story.diagnosis.code = Code::new(&suspects, &callers);
+            let run = |context: &RunContext| run_in(core, &timeline, context);
+            let find = |records: &[u64], before| callers_at(&run, &report, records, before);
+            let suspects = Suspects::of(&report.findings, &story, &tape, subject.last_server, &find);
+            story.diagnosis.code = Code::new(&suspects, &story.entries);
             core.tell_waits(&timeline, &report, &tape, &mut story);
         }
         (timeline, report, story)

@@ -7,18 +7,25 @@ use std::fmt;
 
 use serde_json::Value;
 use sim_runner::certainty::Certainty;
+use sim_runtime::verdict::{Failure, Findings};
 
 use super::causal_slice::{Limit, select_with};
+use super::cause::Cause;
 use super::certainty;
-use super::columns::{Style, draw, wrap};
+use super::columns::{Style, draw, faults, wrap};
 use super::description::Program;
 use super::diagnosis::Diagnosis;
 use super::entries::TimelineEntries;
+use super::evidence;
 use super::lines::{as_plain_lines, json_lines_with};
+use super::opening::{Opening, Restated};
 use super::operations::TimedOperation;
 use super::page::as_page;
 use super::perfetto::as_trace_events;
 use super::proof::Proof;
+
+/// A summary indents its lines, which then have the width of a story.
+const WIDTH_OF_SUMMARY: usize = 98;
 
 /// The explanation of a run.
 pub struct Story {
@@ -27,6 +34,9 @@ pub struct Story {
     /// Why the run is a failure; empty for one that passes.
     pub proof: Proof,
     program: Box<dyn Program + Send>,
+    /// What the program says about its failure.
+    pub(crate) cause: Option<Cause>,
+    pub(super) restated: Restated,
     pub(crate) diagnosis: Diagnosis,
     /// Operations of clients that left no records.
     pub(crate) operations: Vec<TimedOperation>,
@@ -35,16 +45,18 @@ pub struct Story {
 }
 
 impl Story {
-    /// For a terminal: a column for each node, the events that led to the failure, and the evidence.
+    /// For a terminal: the broken rule, its cause and its code, then the events that led to it in a column for each node, and the faults.
     pub fn lines(&self, limit: Limit, style: Style) -> Vec<String> {
-        let mut lines = Vec::new();
-        if let Some(found) = &self.certainty {
-            let sentences = certainty::sentences(found, &self.entries);
-            lines.extend(sentences.iter().flat_map(|sentence| wrap(sentence, style.width)));
-            lines.push(String::new());
-        }
-        lines.extend(draw(&self.entries, &self.proof, &self.diagnosis, &*self.program, limit, style));
-        lines
+        self.lines_after(&|opening| opening.paragraphs(style), limit, style)
+    }
+
+    /// The same explanation, which begins with `cause`.
+    #[must_use]
+    pub fn with_cause(mut self, cause: Cause) -> Self {
+        let is_new = |record: &&u64| **record < self.entries.len() && !self.proof.roots.contains(record);
+        let records = Vec::from_iter(cause.records.iter().filter(is_new).copied());
+        self.proof.roots.extend(records);
+        Self { cause: Some(cause), ..self }
     }
 
     /// The whole run as an HTML page that needs no other file.
@@ -52,6 +64,77 @@ impl Story {
         let told = select_with(&self.entries, &self.proof, &self.diagnosis, Limit::default(), BTreeSet::len);
         as_page(self, &told, title)
     }
+
+    /// Puts the rule that was broken first before the failure, and notes what the report of the run says already.
+    pub(crate) fn begin_with_origin(&mut self, found: &Findings) {
+        self.proof.begin_with_origin(found, &self.entries);
+        let sentences = |failure: Option<&Failure>| {
+            failure.map(|it| evidence::sentences(it, &self.entries)).unwrap_or_default()
+        };
+        self.restated =
+            Restated { first: sentences(found.origin().or(found.first())), harm: sentences(found.first()) };
+    }
+
+    /// The program's sentence, and that about a blocked wait. Without both, a rule that was broken earlier is the likeliest cause.
+    pub(super) fn cause_in_words(&self) -> Option<String> {
+        let code = &self.diagnosis.code;
+        // A blocked wait may have cleared some of the nodes that the program has suspected.
+        let own = self.cause.as_ref().filter(|it| code.blocked.is_none() || it.nodes == code.stuck);
+        let sentences =
+            Vec::from_iter(own.map(|it| it.sentence.as_str()).into_iter().chain(code.blocked.as_deref()));
+        if sentences.is_empty() { self.diagnosis.first_breach().cloned() } else { Some(sentences.join(" ")) }
+    }
+
+    /// `begin` returns the paragraphs before the events.
+    fn lines_after(
+        &self,
+        begin: &dyn Fn(&Opening) -> Vec<Vec<String>>,
+        limit: Limit,
+        style: Style,
+    ) -> Vec<String> {
+        let Self { entries, proof, diagnosis, .. } = self;
+        let is_brief = !limit.all && limit.until.is_none();
+        let mut opening = Opening::of(self);
+        let certainty =
+            Vec::from_iter(certainty::sentences(self).iter().flat_map(|it| wrap(it, style.width)));
+        let overlap = diagnosis.overlap.iter().filter(|_| limit.until.is_none());
+        let overlap = Vec::from_iter(overlap.flat_map(|overlap| overlap.lines(style.width)));
+
+        if diagnosis.is_about_threads && is_brief {
+            // A path that is broken cannot be opened.
+            return joined(vec![diagnosis.observations.clone(), certainty]);
+        }
+        if diagnosis.whole_overlap().is_some() && is_brief {
+            // The notes have commands, which the report prints without breaking their lines.
+            opening.rule.truncate(1);
+            opening.evidence.clear();
+            return joined([begin(&opening), vec![overlap, certainty]].concat());
+        }
+
+        let faults = faults(entries, proof, diagnosis, style);
+        // The code is not counted: the events of a story must not depend on the debug information of its executable.
+        let other_lines =
+            joined([Opening::without_code(self).paragraphs(style), vec![faults.clone()]].concat());
+        // The evidence that follows the code gets an empty line and a heading.
+        let room = (limit, other_lines.len() + if proof.roots.is_empty() { 0 } else { 2 });
+        let events = draw(entries, proof, diagnosis, &*self.program, room, style);
+        if limit.until.is_some_and(|until| proof.roots.iter().any(|root| *root > until)) {
+            return events;
+        }
+
+        // Without other code, the step that has decided the failure is the best lead.
+        let rest = match opening.code.is_empty() {
+            true => vec![certainty, events, faults, overlap],
+            false => vec![events, faults, overlap, certainty],
+        };
+        joined([begin(&opening), rest].concat())
+    }
+}
+
+/// With an empty line between two paragraphs.
+fn joined(mut paragraphs: Vec<Vec<String>>) -> Vec<String> {
+    paragraphs.retain(|lines| !lines.is_empty());
+    paragraphs.join(&String::new())
 }
 
 #[doc(hidden)]
@@ -62,6 +145,8 @@ impl Story {
             entries,
             proof,
             program: Box::new(program),
+            cause: None,
+            restated: Restated::default(),
             diagnosis: Diagnosis::default(),
             operations: Vec::new(),
             certainty: None,
@@ -79,16 +164,25 @@ impl Story {
         &self.diagnosis.observations
     }
 
-    /// For a summary: the records of the violation, each with the innermost functions of the program that have made it. For a
-    /// stall or a slowdown, it is the code that waits, repeats or has ceased.
-    pub fn code_lines(&self) -> Vec<String> {
-        self.diagnosis.code.summary(&self.entries)
+    /// For a summary, after the evidence of the first broken rule: the cause and the code.
+    pub fn summary_lines(&self) -> Vec<String> {
+        Opening::of(self).summary(WIDTH_OF_SUMMARY)
+    }
+
+    /// Whether those lines begin with better words for that evidence, such as the lines at which the tasks of a hang wait.
+    pub fn summary_has_evidence(&self) -> bool {
+        Opening::of(self).has_own_words
+    }
+
+    /// [`Story::lines`] without all that such a summary has.
+    pub fn lines_after_summary(&self, style: Style) -> Vec<String> {
+        self.lines_after(&|opening| opening.after_summary(&self.restated, style), Limit::default(), style)
     }
 
     /// The same events as JSON, one a line; see [`crate::story::lines`].
     pub fn json_lines(&self, limit: Limit) -> Vec<String> {
         let shown = select_with(&self.entries, &self.proof, &self.diagnosis, limit, BTreeSet::len);
-        json_lines_with(&self.entries, &shown, &self.proof, &self.diagnosis)
+        json_lines_with(&self.entries, &shown, &self.proof, &self.diagnosis, self.cause_in_words())
     }
 
     /// Every record in a line, without columns.

@@ -6,6 +6,7 @@ use sim_runner::certainty::{Action, Certainty, Cut, Event, Onset, Point, Rise};
 use sim_runtime::NodeId;
 use sim_runtime::words::shortened;
 
+use super::account::Story;
 use super::description::Weight;
 use super::devices::millis;
 use super::entries::{Passage, TimelineEntries};
@@ -13,31 +14,36 @@ use super::entries::{Passage, TimelineEntries};
 /// A record may quote a whole message.
 const LONGEST_RECORD: usize = 100;
 
-/// The sentences of the section. Those of events are indented.
-pub(super) fn sentences(certainty: &Certainty, entries: &TimelineEntries) -> Vec<String> {
+/// The sentences of the section, if `story` has a search. Those of events are indented.
+pub(super) fn sentences(story: &Story) -> Vec<String> {
+    let Some(certainty) = &story.certainty else { return Vec::new() };
+    let code = &story.diagnosis.code;
     let events = &certainty.events;
-    let of_run = |event: &Event| format!("  {}", event_in_words(event, entries, Run::Failing));
+
+    // The healthy nodes of a stall are left out.
+    let is_shown = |event: &&Event| {
+        code.stuck.is_empty() || event.node == NodeId::HOST || code.stuck.contains(&event.node)
+    };
+    let list = |heading: Option<String>, events: &[Event], run| {
+        let in_words = |event| format!("  {}", event_in_words(event, &story.entries, run));
+        let lines = Vec::from_iter(events.iter().filter(is_shown).map(in_words));
+        Vec::from_iter(heading.filter(|_| !lines.is_empty()).into_iter().chain(lines))
+    };
 
     let mut sentences = vec![headline(certainty)];
-    if let Some(rise) = certainty.earlier_rise {
-        sentences.push(format!("It became likely at {}: {}.", millis(rise.after.time_ns), shares(rise)));
-    }
-    sentences.extend(events.deciding.iter().map(of_run));
-
-    if !events.following.is_empty() {
-        sentences.push("Then:".to_owned());
-        sentences.extend(events.following.iter().map(of_run));
-    }
+    sentences.extend(list(None, &events.deciding, Run::Failing));
+    sentences.extend(list(Some("Then:".to_owned()), &events.following, Run::Failing));
     let until = millis(events.until_ns);
-    if !events.last.is_empty() {
-        sentences.push(format!("For the last time, up to {until}:"));
-        sentences.extend(events.last.iter().map(of_run));
+    // The lost work has the code that has ceased.
+    if code.lost_work.is_empty() {
+        sentences.extend(list(
+            Some(format!("For the last time, up to {until}:")),
+            &events.last,
+            Run::Failing,
+        ));
     }
-    if !events.missing.is_empty() {
-        sentences.push(format!("Only in reruns without the failure, up to {until}:"));
-        let of_other = |event: &Event| format!("  {}", event_in_words(event, entries, Run::Passing));
-        sentences.extend(events.missing.iter().map(of_other));
-    }
+    let heading = format!("Only in reruns without the failure, up to {until}:");
+    sentences.extend(list(Some(heading), &events.missing, Run::Passing));
     sentences
 }
 
@@ -50,26 +56,36 @@ fn headline(certainty: &Certainty) -> String {
         Some(Cut::Stopped) => " The time limit or a signal has ended the search.",
     };
 
+    let became = |how: &str, rise: Rise| {
+        let after = millis(rise.after.time_ns);
+        let when = if rise.is_one_step() {
+            format!("at {after}")
+        } else {
+            format!("between {} and {after}", millis(rise.before.time_ns))
+        };
+        let lead = millis(failure.time_ns - rise.after.time_ns);
+        format!("{name} became {how} {when}, {lead} before its symptom: {}.", shares(rise))
+    };
+    if let Some(rise) = certainty.earlier_rise {
+        return became("likely", rise) + cut;
+    }
+
     let finding = match certainty.onset {
         Onset::FromStart(start) => {
             format!("{name} is certain from the start: {} fail.", continuations(start))
         }
-        Onset::Within(rise) => {
-            let after = millis(rise.after.time_ns);
-            let when = if rise.is_one_step() {
-                format!("at {after}")
-            } else {
-                format!("between {} and {after}", millis(rise.before.time_ns))
-            };
-            let lead = millis(failure.time_ns - rise.after.time_ns);
-            format!("{name} became certain {when}, {lead} before its symptom: {}.", shares(rise))
-        }
+        Onset::Within(rise) => became("certain", rise),
+        Onset::Gradual(before) => format!(
+            "{name} has no deciding step: {} fail already from {}.",
+            continuations(before),
+            millis(before.time_ns)
+        ),
         Onset::AtSymptom(before) => format!(
             "{name} is not certain before its symptom: at {}, only {} fail.",
             millis(before.time_ns),
             continuations(before)
         ),
-        Onset::Unknown => "It is not known when the failure became certain.".to_owned(),
+        Onset::Unknown => "It is not known which step has decided the failure.".to_owned(),
     };
     finding + cut
 }

@@ -6,11 +6,17 @@ use sim_runner::certainty::{Certainty, Onset, Point};
 
 use super::devices::millis;
 
-/// The area of the curve, within a picture of 900 by 130.
+/// The area of the curve, within a picture of 450 by 130.
 const LEFT: u64 = 50;
-const WIDTH: u64 = 830;
+const WIDTH: u64 = 385;
 const TOP: u64 = 20;
 const HEIGHT: u64 = 88;
+
+/// Whether the plot shows a step of the shares. Two points, or a flat line, say no more than the sentence does.
+pub(super) fn has_content(certainty: &Certainty) -> bool {
+    let has_rise = matches!(certainty.onset, Onset::Within(_)) || certainty.earlier_rise.is_some();
+    has_rise && certainty.points.len() > 2
+}
 
 /// `None` if the search has no points.
 pub(super) fn svg(certainty: &Certainty) -> Option<String> {
@@ -62,7 +68,7 @@ pub(super) fn svg(certainty: &Certainty) -> Option<String> {
 
     let description = "The share of failing reruns, by the step from which they make new random choices";
     Some(format!(
-        r#"<svg viewBox="0 0 900 130" role="img" aria-label="{description}">{}</svg>"#,
+        r#"<svg viewBox="0 0 450 130" role="img" aria-label="{description}">{}</svg>"#,
         parts.concat()
     ))
 }

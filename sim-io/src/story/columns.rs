@@ -14,10 +14,10 @@ use sim_runtime::NodeId;
 use sim_runtime::words::{counted, escaped, printable};
 
 use super::causal_slice::{FEW_FAULTS, Limit, select_with};
-use super::code::Section;
 use super::description::{Program, Span};
 use super::diagnosis::Diagnosis;
 use super::entries::TimelineEntries;
+use super::opening::titled;
 use super::page::is_steering;
 use super::proof::Proof;
 use super::rows::{Row, arrange};
@@ -37,6 +37,12 @@ impl Default for Style {
     }
 }
 
+impl Style {
+    pub(super) fn paint(self, colour: &str, text: &str) -> String {
+        if self.colour && !text.is_empty() { format!("{colour}{text}{PLAIN}") } else { text.to_owned() }
+    }
+}
+
 /// Beyond so many nodes there is no room for columns.
 const MOST_COLUMNS: usize = 16;
 /// A longer name does not head a column: the node's number does, and a line says which node that is.
@@ -50,35 +56,22 @@ const GAP_NS: u64 = 20_000_000;
 const MOST_GAPS: usize = 6;
 
 const DIM: &str = "\x1b[2m";
-const BOLD: &str = "\x1b[1m";
-const RED: &str = "\x1b[31m";
+pub(super) const BOLD: &str = "\x1b[1m";
+pub(super) const RED: &str = "\x1b[31m";
 const PLAIN: &str = "\x1b[0m";
 
-/// The account of a run, a string a line: legend, columns, and the proof, in as many as `reach` allows.
+/// The legend and the columns. `limit` has to leave room for so many `other_lines`.
 pub(super) fn draw(
     entries: &TimelineEntries,
     proof: &Proof,
     diagnosis: &Diagnosis,
     program: &dyn Program,
-    limit: Limit,
+    (limit, other_lines): (Limit, usize),
     style: Style,
 ) -> Vec<String> {
-    if diagnosis.is_about_threads && !limit.all && limit.until.is_none() {
-        // A path that is broken cannot be opened.
-        return [String::new()].into_iter().chain(diagnosis.observations.clone()).collect();
-    }
     let page = |shown: &BTreeSet<u64>| {
         Page::new(entries, arrange(entries, shown, &diagnosis.captions, limit.all), proof, style)
     };
-    let overlap = diagnosis.overlap.iter().filter(|_| limit.until.is_none());
-    let overlap = overlap.flat_map(|overlap| [String::new()].into_iter().chain(overlap.lines(style.width)));
-    if diagnosis.whole_overlap().is_some() && !limit.all && limit.until.is_none() {
-        // The notes have commands, which the report above this story prints without breaking their lines.
-        let headline =
-            Proof { sentences: proof.sentences.iter().take(1).cloned().collect(), ..proof.clone() };
-        let evidence = page(&BTreeSet::new()).proof(&headline, &Section::default(), &diagnosis.observations);
-        return evidence.into_iter().chain(overlap).collect();
-    }
     let calls = if diagnosis.follows_calls && !limit.all { "  c7: connection 7  ⇒ its answer" } else { "" };
     let legend = wrap(&(program.legend() + calls), style.width);
     // Counts of messages that mean nothing to a reader are not worth their lines.
@@ -88,10 +81,7 @@ pub(super) fn draw(
         (MOST_GAPS, limit.lines)
     };
     let head = legend.len() + key(entries, entries.names().keys().copied(), style).len() + 2;
-    // The code is not counted: the events of a story must not depend on the debug information of its executable.
-    let around = head
-        + most_gaps
-        + page(&BTreeSet::new()).proof(proof, &Section::default(), &diagnosis.observations).len();
+    let around = head + most_gaps + other_lines;
     // Long evidence must not displace the calls that explain it.
     let least = match (diagnosis.follows_calls, diagnosis.is_opaque) {
         (true, _) => limit.lines,
@@ -107,25 +97,32 @@ pub(super) fn draw(
         gaps(entries, &shown, &page.rows, program, page.text_width())
     };
     let key = key(entries, page.columns.iter().map(|(node, _)| *node), style);
-    let mut lines: Vec<String> = legend.iter().chain(&key).map(|line| page.paint(DIM, line)).collect();
+    let mut lines: Vec<String> = legend.iter().chain(&key).map(|line| style.paint(DIM, line)).collect();
     lines.push(page.head());
     lines.extend(page.body(&gaps));
-    if limit.until.is_none_or(|until| proof.roots.iter().all(|root| *root <= until)) {
-        let code = diagnosis.code.section(entries);
-        lines.extend(page.proof(proof, &code, &diagnosis.observations));
-        let faults =
-            entries.faults().take_while(|fault| proof.noticed.is_some_and(|noticed| *fault < noticed));
-        let faults: Vec<_> = faults.map(|fault| &entries[fault].description.span).collect();
-        if !diagnosis.is_shrunk && (faults.len() > FEW_FAULTS || diagnosis.has_untried_faults) {
-            let is_counted = |span: &&Span| !matches!(span, Span::Begins(_, name) if is_steering(name));
-            let faults = counted(faults.into_iter().filter(is_counted).count() as u64, "fault");
-            let line = format!(
-                "{faults} took effect before the failure, which is too many to test each. Shrinking removes those that it can."
-            );
-            lines.extend(wrap(&line, style.width));
-        }
+    lines
+}
+
+/// What is different without each fault, or why that is not known.
+pub(super) fn faults(
+    entries: &TimelineEntries,
+    proof: &Proof,
+    diagnosis: &Diagnosis,
+    style: Style,
+) -> Vec<String> {
+    let needs = proof.needs.iter().flat_map(|need| [need.fault.clone(), format!("    {}", need.without)]);
+    let mut lines = titled("Each fault, and what is different without it:", &Vec::from_iter(needs), style);
+
+    let faults = entries.faults().take_while(|fault| proof.noticed.is_some_and(|noticed| *fault < noticed));
+    let faults: Vec<_> = faults.map(|fault| &entries[fault].description.span).collect();
+    if !diagnosis.is_shrunk && (faults.len() > FEW_FAULTS || diagnosis.has_untried_faults) {
+        let is_counted = |span: &&Span| !matches!(span, Span::Begins(_, name) if is_steering(name));
+        let faults = counted(faults.into_iter().filter(is_counted).count() as u64, "fault");
+        let line = format!(
+            "{faults} took effect before the failure, which is too many to test each. Shrinking removes those that it can."
+        );
+        lines.extend(wrap(&line, style.width));
     }
-    lines.extend(overlap);
     lines
 }
 
@@ -208,10 +205,6 @@ impl Page {
         Self { rows, columns, pitch, roots: proof.roots.iter().copied().collect(), changes, style }
     }
 
-    fn paint(&self, colour: &str, text: &str) -> String {
-        if self.style.colour && !text.is_empty() { format!("{colour}{text}{PLAIN}") } else { text.to_owned() }
-    }
-
     fn text_width(&self) -> usize {
         self.style.width.saturating_sub(LEFT + self.columns.len() * self.pitch + 1).max(LEAST_TEXT)
     }
@@ -224,7 +217,7 @@ impl Page {
     fn head(&self) -> String {
         let names: String =
             self.columns.iter().map(|(_, name)| format!("{name:<width$}", width = self.pitch)).collect();
-        self.paint(BOLD, format!("  record   time ms  {names}").trim_end())
+        self.style.paint(BOLD, format!("  record   time ms  {names}").trim_end())
     }
 
     fn body(&self, gaps: &BTreeMap<u64, String>) -> Vec<String> {
@@ -236,7 +229,7 @@ impl Page {
             }
             if let Some(gap) = gaps.get(&row.ordinal) {
                 let line = format!("{:LEFT$}{} {gap}", "", self.still(&drawn));
-                lines.push(self.paint(DIM, &line));
+                lines.push(self.style.paint(DIM, &line));
             }
             let (us, is_root) = (row.time_ns / 1_000, self.roots.contains(&row.ordinal));
             let left = format!("{:>8} {:>5}.{:03} ", format!("#{}", row.ordinal), us / 1_000, us % 1_000);
@@ -244,9 +237,9 @@ impl Page {
             let nodes = [row.node].into_iter().chain(row.also.iter().copied());
             drawn.extend(nodes.filter_map(|node| Some((node, row.line?))));
             for (at, text) in wrap(&row.text, self.text_width()).into_iter().enumerate() {
-                let text = if is_root { self.paint(BOLD, &text) } else { text };
+                let text = if is_root { self.style.paint(BOLD, &text) } else { text };
                 lines.push(if at == 0 {
-                    format!("{}{cells} {text}", self.paint(DIM, &format!("{left:<LEFT$}")))
+                    format!("{}{cells} {text}", self.style.paint(DIM, &format!("{left:<LEFT$}")))
                 } else {
                     format!("{:LEFT$}{} {text}", "", self.still(&drawn))
                 });
@@ -300,34 +293,17 @@ impl Page {
         };
         let mut cells: String = cells.into_iter().collect();
         if self.style.colour && row.mark != 'o' {
-            cells = cells.replacen(row.mark, &self.paint(BOLD, &row.mark.to_string()), 1);
+            cells = cells.replacen(row.mark, &self.style.paint(BOLD, &row.mark.to_string()), 1);
         }
         cells
     }
+}
 
-    fn proof(&self, proof: &Proof, code: &Section, observations: &[String]) -> Vec<String> {
-        let lines = proof.sentences.iter().flat_map(|sentence| wrap(sentence, self.style.width));
-        let mut lines: Vec<String> = lines.map(|line| self.paint(RED, &line)).collect();
-        if !lines.is_empty() {
-            lines.insert(0, String::new());
-        }
-        if !code.lines.is_empty() {
-            lines.extend([String::new(), self.paint(BOLD, code.heading)]);
-        }
-        lines.extend(code.lines.iter().flat_map(|line| wrap(line, self.style.width)));
-        if !observations.is_empty() {
-            lines.extend([String::new(), self.paint(BOLD, "Observations:")]);
-        }
-        lines.extend(observations.iter().flat_map(|observation| wrap(observation, self.style.width)));
-        if !proof.needs.is_empty() {
-            lines.extend([String::new(), self.paint(BOLD, "Each fault, and what is different without it:")]);
-        }
-        for need in &proof.needs {
-            lines.extend(wrap(&need.fault, self.style.width));
-            lines.extend(wrap(&format!("    {}", need.without), self.style.width));
-        }
-        lines
-    }
+/// A path that is broken cannot be opened, so a long one widens the lines.
+pub(super) fn wrap_between_words(sentence: &str, width: usize) -> Vec<String> {
+    let longest_word = sentence.split(' ').map(str::len).max().unwrap_or(0);
+    let indent = sentence.len() - sentence.trim_start().len();
+    wrap(sentence, width.max(longest_word + indent + 2))
 }
 
 /// Breaks a text into lines at spaces; words that are too long are broken anywhere. Spaces at the beginning stay.

@@ -13,6 +13,7 @@
 //! "without": ".."}, ..], "observations": ["sentence", ..]}`, all empty where nothing is wrong. If the code behind the violation is known,
 //! that line also has `"code": [{"records": [..], "frames": [{"function": "..", "file": "..", "line": 7}, ..]}, ..]`, with the
 //! innermost frame first, and null for a part that is not known. A stall or a slowdown has `"lost_work": ["sentence", ..]`.
+//! `"cause"` is a sentence, if one is known.
 
 use std::collections::BTreeSet;
 
@@ -26,7 +27,7 @@ use super::proof::Proof;
 
 /// The entries that are shown, and the proof.
 pub fn as_json_lines(entries: &TimelineEntries, shown: &BTreeSet<u64>, proof: &Proof) -> Vec<String> {
-    json_lines_with(entries, shown, proof, &Diagnosis::default())
+    json_lines_with(entries, shown, proof, &Diagnosis::default(), None)
 }
 
 pub(super) fn json_lines_with(
@@ -34,12 +35,16 @@ pub(super) fn json_lines_with(
     shown: &BTreeSet<u64>,
     proof: &Proof,
     diagnosis: &Diagnosis,
+    cause: Option<String>,
 ) -> Vec<String> {
     let of = |ordinal: &u64| object(entries, *ordinal, proof.roots.contains(ordinal)).to_string();
     let needs = proof.needs.iter().map(|need| json!({ "fault": need.fault, "without": need.without }));
     let needs: Vec<Value> = needs.collect();
     let observations = &diagnosis.observations;
     let mut last = json!({ "violation": proof.sentences, "roots": proof.roots, "needs": needs, "observations": observations });
+    if let Some(cause) = cause {
+        last["cause"] = cause.into();
+    }
     if !diagnosis.code.stacks.is_empty() {
         last["code"] = diagnosis.code.stacks.iter().map(stack).collect();
     }
@@ -49,8 +54,8 @@ pub(super) fn json_lines_with(
     shown.iter().map(of).chain([last.to_string()]).collect()
 }
 
-fn stack(Stack { records, callers }: &Stack) -> Value {
-    let frame = |Caller { function, source }: &Caller| {
+fn stack(Stack { records, callers, .. }: &Stack) -> Value {
+    let frame = |Caller { function, source, .. }: &Caller| {
         let (file, line) = source.clone().unzip();
         json!({ "function": function, "file": file, "line": line })
     };

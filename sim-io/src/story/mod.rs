@@ -20,11 +20,14 @@
 // | `evidence` | the text of a failure: its sentences, and the nodes and values that it names |
 // | `proof` | the records that show a violation: the events that an invariant compared |
 // | `stall` | those of a stall: the request that waits, and the last round of its messages |
+// | `cause` | what a program says about its own failure |
+// | `suspects` | the records whose code can explain a violation |
 // | `code` | the functions of the program that have made those records |
 // | `causal_slice` | the causal past of the violation, as far as it fits |
 // | `removable`, `necessity`, `difference` | a run without each of the faults, and what matters first in it |
 // | `diagnosis` | the entries that connect faults and failure in any program, and observations about them |
 // | `certainty`, `certainty_plot` | when the failure became certain, in words and as a plot |
+// | `opening` | the broken rule, its cause and its code, with which every form begins |
 // | `rows` | entries that are told in one line: a message with its receipt, one message to many |
 // | `columns` | a column a node, the text at the right, time downwards |
 // | `side_by_side` | two overlapping requests, a column each |
@@ -59,7 +62,9 @@ mod search;
 pub(crate) mod traffic;
 mod evidence;
 pub(crate) mod proof;
-pub(crate) mod stall;
+mod stall;
+mod cause;
+pub(crate) mod suspects;
 pub(crate) mod code;
 pub(crate) mod causal_slice;
 pub(crate) mod removable;
@@ -68,6 +73,7 @@ pub(crate) mod necessity;
 pub(crate) mod diagnosis;
 mod certainty;
 mod certainty_plot;
+mod opening;
 mod rows;
 pub(crate) mod columns;
 pub(crate) mod side_by_side;
@@ -82,6 +88,7 @@ mod outline;
 
 pub use account::Story;
 pub use causal_slice::Limit;
+pub use cause::Cause;
 pub use columns::Style;
 pub use description::{Description, Origin, Program, Seen, Span, Weight};
 pub use entries::{Passage, TimelineEntries, TimelineEntry};

@@ -9,7 +9,6 @@
 //! Invariants: everything that comes from a run is escaped; the page loads nothing.
 
 use std::collections::BTreeSet;
-use std::fmt::Write;
 
 use linearizability::html::{STYLE, escaped};
 use serde_json::{Value, json};
@@ -18,13 +17,13 @@ use sim_runtime::NodeId;
 
 use super::account::Story;
 use super::cited::Mention;
-use super::code::Section;
 use super::description::{Origin, Weight};
 use super::devices::millis;
 use super::entries::{Passage, TimelineEntries, TimelineEntry};
 use super::labels::Track;
+use super::opening::Opening;
 use super::operations::TimedOperation;
-use super::proof::Proof;
+use super::proof::{LEADS_TO, Proof};
 use super::side_by_side::SideBySide;
 use super::spans::{TimelineSpan, spans};
 use super::{certainty, certainty_plot};
@@ -34,8 +33,8 @@ use crate::plan::{IDLE, MomentFault, PROBING};
 pub(super) fn as_page(story: &Story, told: &BTreeSet<u64>, title: &str) -> String {
     let Story { entries, proof, .. } = story;
     let operations = [TimedOperation::of_entries(entries), story.operations.clone()].concat();
-    let (verdict, rest) =
-        proof.sentences.split_first().map_or(("No failure.", &[][..]), |(first, rest)| (first, rest));
+    let opening = Opening::of(story);
+    let verdict = opening.rule.first().map_or("No failure.", String::as_str);
     let data = json!({
         "nodes": entries.names().iter().map(|(node, name)| json!([node.0, name])).collect::<Vec<_>>(),
         "records": entries.iter().map(|(ordinal, entry)| record(ordinal, entry, told)).collect::<Vec<_>>(),
@@ -44,14 +43,13 @@ pub(super) fn as_page(story: &Story, told: &BTreeSet<u64>, title: &str) -> Strin
         "operations": operations.iter().map(plotted).collect::<Vec<_>>(),
     });
     let overlap = story.diagnosis.overlap.as_ref().map(SideBySide::html).unwrap_or_default();
-    let code = story.diagnosis.code.section(entries);
     let parts = [
         ("title", escaped(title)),
         ("style", [STYLE, include_str!("page/page.css")].concat()),
         ("script", [include_str!("page/page.js"), include_str!("page/plot.js")].concat()),
         ("verdict", linked(verdict)),
         ("certainty", certainty_section(story)),
-        ("failure", explanation(rest, &code, &story.diagnosis.observations, proof) + &overlap),
+        ("failure", explanation(&opening, proof) + &overlap),
         // A text in a run must not end the script.
         ("data", data.to_string().replace('<', "\\u003c")),
     ];
@@ -147,39 +145,54 @@ fn lasting(entries: &TimelineEntries, span: &TimelineSpan) -> Value {
 /// When the failure became certain. It is empty unless that was searched for.
 fn certainty_section(story: &Story) -> String {
     let Some(found) = &story.certainty else { return String::new() };
-    let plot = certainty_plot::svg(found).unwrap_or_default();
-    let paragraph = |sentence: &String| format!("<p>{}</p>", linked(sentence.trim()));
-    let text = String::from_iter(certainty::sentences(found, &story.entries).iter().map(paragraph));
+    let text = titled("The deciding step", &certainty::sentences(story));
+    let Some(plot) = certainty_plot::svg(found) else { return text };
 
-    let summary = "<summary>Share of reruns that fail</summary>";
-    format!(r#"<details id="certainty" open>{summary}<div>{plot}<section>{text}</section></div></details>"#)
+    let open = if certainty_plot::has_content(found) { " open" } else { "" };
+    format!(
+        r#"{text}<details id="certainty"{open}><summary>Share of reruns that fail</summary>{plot}</details>"#
+    )
 }
 
-/// The rest of the evidence, and what the failure needs.
-fn explanation(sentences: &[String], code: &Section, observations: &[String], proof: &Proof) -> String {
-    let mut html = String::new();
-    for sentence in sentences {
-        write!(html, "<p>{}</p>", linked(sentence.trim())).expect("a string takes it");
+/// All but the first sentence of `opening`, and what the failure needs.
+fn explanation(opening: &Opening, proof: &Proof) -> String {
+    let Opening { rule, cause, code, evidence, observations, .. } = opening;
+    let mut html = paragraphs(rule.get(1..).unwrap_or_default());
+    html.extend(cause.iter().map(|cause| format!(r#"<p class="cause"><b>Cause:</b> {}</p>"#, linked(cause))));
+
+    if !code.is_empty() {
+        html += &format!("<h2>{}</h2>", code.heading.trim_end_matches(':'));
     }
-    if !code.lines.is_empty() {
-        let heading = code.heading.trim_end_matches(':');
-        let lines = Vec::from_iter(code.lines.iter().map(|line| linked(line))).join("\n");
-        write!(html, r#"<h2>{heading}</h2><p class="code">{lines}</p>"#).expect("a string takes it");
+    for (sentence, frames) in code.sentences.iter().zip(&code.frames) {
+        let class = if sentence.starts_with(' ') { "item" } else { "lead" };
+        let frames =
+            String::from_iter(frames.iter().map(|frame| format!("<br><code>{}</code>", escaped(frame))));
+        html += &format!(r#"<p class="{class}">{}{frames}</p>"#, linked(sentence.trim()));
     }
-    if !observations.is_empty() {
-        html += "<h2>Observations</h2>";
-    }
-    for observation in observations {
-        write!(html, "<p>{}</p>", linked(observation)).expect("a string takes it");
-    }
+
+    html += &match evidence.split_first() {
+        Some((first, harm)) if first == LEADS_TO => titled(LEADS_TO.trim_end_matches(':'), harm),
+        _ if cause.is_none() && code.is_empty() => paragraphs(evidence),
+        _ => titled("Further evidence", evidence),
+    };
+    html += &titled("Observations", observations);
+
     if !proof.needs.is_empty() {
         html += "<h2>Each fault, and what is different without it</h2>";
     }
-    for need in &proof.needs {
-        write!(html, "<p>{}<br>{}</p>", linked(&need.fault), linked(&need.without))
-            .expect("a string takes it");
-    }
+    html.extend(
+        proof.needs.iter().map(|it| format!("<p>{}<br>{}</p>", linked(&it.fault), linked(&it.without))),
+    );
     html
+}
+
+/// Without sentences, it has no heading either.
+fn titled(heading: &str, sentences: &[String]) -> String {
+    if sentences.is_empty() { String::new() } else { format!("<h2>{heading}</h2>{}", paragraphs(sentences)) }
+}
+
+fn paragraphs(sentences: &[String]) -> String {
+    sentences.iter().map(|sentence| format!("<p>{}</p>", linked(sentence.trim()))).collect()
 }
 
 /// A text as HTML, in which `#76` leads to that record.

@@ -45,6 +45,9 @@ pub struct Proof {
     pub needs: Vec<Need>,
 }
 
+/// Stands between a broken rule and the harm that follows it.
+pub(super) const LEADS_TO: &str = "This leads to:";
+
 /// At most so many events are told as those that an invariant compared.
 const MOST_COMPARED: usize = 6;
 
@@ -136,7 +139,7 @@ impl Proof {
 
         let mut sentences = evidence::sentences(origin, entries);
         sentences.extend(records.iter().map(|record| cited(*record, entries)));
-        sentences.push("This leads to:".to_owned());
+        sentences.push(LEADS_TO.to_owned());
         self.sentences.splice(0..0, sentences);
 
         self.roots.retain(|root| !records.contains(root));
@@ -145,7 +148,7 @@ impl Proof {
 }
 
 /// A record as a line of evidence.
-fn cited(record: u64, entries: &TimelineEntries) -> String {
+pub(super) fn cited(record: u64, entries: &TimelineEntries) -> String {
     format!("  {}, at {} ({})", entries.sentence(record), millis(entries[record].time_ns), Mention(record))
 }
 

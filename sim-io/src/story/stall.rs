@@ -49,11 +49,6 @@ pub(super) fn last_round(stall: &Stall, entries: &TimelineEntries, noticed: u64)
     proof
 }
 
-/// The sentence about the request that waits, if one does.
-pub(crate) fn waiting_request(stall: &Stall, entries: &TimelineEntries, proof: &Proof) -> Option<String> {
-    Some(has_waited(&waiting_operation(stall, entries, proof.noticed?)?, entries))
-}
-
 fn has_waited(operation: &TimelineSpan, entries: &TimelineEntries) -> String {
     let TimelineSpan { node, name, begins, from_ns, .. } = operation;
     format!(

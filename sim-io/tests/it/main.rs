@@ -46,6 +46,7 @@ mod story_causes;
 mod story_of_applications;
 mod story_of_servers;
 mod story_of_values;
+mod story_opening;
 mod story_reasons;
 mod sweep;
 mod third_party;

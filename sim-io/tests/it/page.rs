@@ -110,9 +110,12 @@ fn the_first_view_has_the_messages_of_the_violation_and_a_long_wait_takes_little
         shown.some((record) => record.words.includes("gives up")),
         byId("operations").dataset.shares.split(" ").at(-2),
         byId("legend").textContent.includes("operation of a client"),
+        shown.filter((record) => record.way?.[0]).every((record) => labelled.includes(record.at)),
+        byId("operations").open,
+        byId("failure").parentElement.clientHeight === innerHeight,
     ].join(" ");"#;
     let page = simulation.page(&simulation.timeline(1)).expect("there is one");
-    assert_eq!(used(&page, script), "true false 0.75 true");
+    assert_eq!(used(&page, script), "true false 0.75 true true false true");
 }
 
 #[needs(chromium)]

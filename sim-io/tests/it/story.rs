@@ -79,7 +79,7 @@ fn width(line: &str) -> usize {
 }
 
 #[test]
-fn the_account_of_any_program_ends_with_its_violation_and_fits_the_screen() {
+fn the_account_of_any_program_has_its_violation_and_fits_the_screen() {
     let lines = told(Limit::default(), Style::default());
     let text = lines.join("\n");
     let limited = Vec::from_iter(text.split("\n\n").filter(|part| !part.starts_with("The code behind")));

@@ -1,26 +1,25 @@
 //! The functions of the program that have made a record.
 //!
-//! ```text
-//!   the run again ──observer counts records──► a backtrace at each wanted one ──after the run──► functions and lines
-//! ```
-//!
-//! A seed repeats, so only a run that is explained pays for this.
-//!
-//! Invariant: frames come only from a run with the digest of the explained one.
+//! | module | contents |
+//! |---|---|
+//! | `stacks` | repeats a run, and takes the stacks at its records |
+//! | `sources` | the source files: short paths, and the names that an executable lacks |
+//! | `shown` | the words for several stacks that share a screen |
 
-use std::backtrace::Backtrace;
-use std::cell::{Cell, RefCell};
-use std::rc::Rc;
-use std::{env, fmt, fs};
+mod stacks;
+mod sources;
+mod shown;
 
-use sim_ordered::OrderedMap;
-use sim_runtime::NodeId;
+use std::fmt;
+use std::path::PathBuf;
+
 use sim_runtime::frames::{Call, Frames, Owner};
-use sim_runtime::observer::{RunContext, RunObserver};
-use sim_runtime::trace::Record;
-use sim_runtime::verdict::{Category, RunReport};
 
-use crate::isolation::{as_repeat, isolated};
+pub use self::shown::Shown;
+use self::sources::Name;
+pub(crate) use self::sources::relative;
+pub(crate) use self::stacks::recent_and_rare_first;
+pub use self::stacks::{RecordCallers, callers_at};
 
 /// Without debug information, only its crate tells whose a function is. These are the beginnings of the names of other crates.
 const NOT_OF_PROGRAM: [&str; 11] = [
@@ -47,13 +46,17 @@ pub struct Caller {
     pub function: Option<String>,
     /// The file and the line, if the executable has debug information.
     pub source: Option<(String, u32)>,
+    /// The whole path of the file, if only that could name the function, and it is newer than the executable.
+    pub changed_source: Option<PathBuf>,
 }
 
 impl Caller {
     /// Whether both are of one function, at any lines.
     pub(crate) fn is_in_function_of(&self, other: &Self) -> bool {
         let file = |caller: &Self| caller.source.clone().map(|(file, _)| file);
-        self.function == other.function && file(self) == file(other)
+        // Two functions of one file may both lack a name.
+        let has_same_name = self.function == other.function && self.changed_source.is_none();
+        self == other || has_same_name && file(self) == file(other)
     }
 }
 
@@ -66,60 +69,6 @@ impl fmt::Display for Caller {
         match &self.source {
             Some((file, line)) => write!(f, " at {file}:{line}"),
             None => Ok(()),
-        }
-    }
-}
-
-/// Repeats the run of `report` with `run`, and returns the program's frames at each of `records`, the innermost first.
-///
-/// A record has no entry if a timer or a device has made it, or if its node runs a process, whose stack is not ours.
-pub fn callers_at(
-    run: &(dyn Fn(&RunContext) -> RunReport + Sync),
-    report: &RunReport,
-    records: &[u64],
-) -> OrderedMap<u64, Vec<Caller>> {
-    let hosts = &report.findings.hosts;
-    // A run of servers in other languages is long, and has only our own clients to show.
-    let has_only_processes = hosts.runtimes.is_empty() && !hosts.programs.is_empty();
-    let is_repeatable = !matches!(report.findings.category(), Category::Hung | Category::Nondeterministic);
-    if records.is_empty() || has_only_processes || !is_repeatable {
-        return OrderedMap::new();
-    }
-
-    let observed = |context: RunContext| {
-        let observer = Rc::new(StackObserver { wanted: records.to_vec(), ..StackObserver::default() });
-        let digest = run(&context.with_observer(observer.clone())).digest();
-        (digest, observer.stacks.take())
-    };
-    let (digest, stacks) = as_repeat(|| isolated(observed));
-    if digest != report.digest() {
-        return OrderedMap::new();
-    }
-
-    let mut callers = OrderedMap::new();
-    for (record, node, backtrace) in stacks {
-        let of_program = of_program(&Frames::parse(&backtrace.to_string()));
-        if !of_program.is_empty() && !hosts.programs.contains(&node) {
-            callers.insert(record, of_program);
-        }
-    }
-    callers
-}
-
-#[derive(Default)]
-struct StackObserver {
-    wanted: Vec<u64>,
-    /// The ordinal of the next record.
-    next: Cell<u64>,
-    /// Their names are looked up after the run, since that reads files.
-    stacks: RefCell<Vec<(u64, NodeId, Backtrace)>>,
-}
-
-impl RunObserver for StackObserver {
-    fn on_record(&self, record: &Record) {
-        let ordinal = self.next.replace(self.next.get() + 1);
-        if self.wanted.contains(&ordinal) {
-            self.stacks.borrow_mut().push((ordinal, record.node, Backtrace::force_capture()));
         }
     }
 }
@@ -151,8 +100,14 @@ fn caller_of(call: &Call) -> Option<Caller> {
         Some((Owner::Program, file, line)) => {
             // With line tables alone, an inlined async function or closure is only called `{async_fn#0}`.
             let own_name = path.rsplit("::").next().filter(|name| !name.is_empty());
-            let function = own_name.map(str::to_owned).or_else(|| function_at(&read_source(file)?, *line));
-            Some(Caller { function, source: Some((file.clone(), *line)) })
+            let name =
+                own_name.map_or_else(|| sources::name_at(file, *line), |it| Name::Known(it.to_owned()));
+            let (function, changed_source) = match name {
+                Name::Known(function) => (Some(function), None),
+                Name::Changed(path) => (None, Some(path)),
+                Name::Unknown => (None, None),
+            };
+            Some(Caller { function, source: Some((relative(file), *line)), changed_source })
         }
         Some(_) => None,
         None => {
@@ -160,7 +115,7 @@ fn caller_of(call: &Call) -> Option<Caller> {
             if !has_crate || NOT_OF_PROGRAM.iter().any(|name| path.starts_with(name)) {
                 return None;
             }
-            Some(Caller { function: Some(path), source: None })
+            Some(Caller { function: Some(path), source: None, changed_source: None })
         }
     }
 }
@@ -187,34 +142,6 @@ fn path_of(symbol: &str) -> String {
     Vec::from_iter(parts).join("::")
 }
 
-/// `file` is absolute, or relative to the workspace.
-fn read_source(file: &str) -> Option<String> {
-    env::current_dir().ok()?.ancestors().find_map(|folder| fs::read_to_string(folder.join(file)).ok())
-}
-
-/// The name of the function around a line, by the indentation of the source.
-fn function_at(source: &str, line: u32) -> Option<String> {
-    let lines = Vec::from_iter(source.lines().take(line as usize));
-    let mut least_indent = usize::MAX;
-    for text in lines.into_iter().rev() {
-        let code = text.trim_start();
-        let indent = text.len() - code.len();
-        // The end of a long signature is indented as its beginning is.
-        let ends_signature = code.starts_with([')', '{']) || code.starts_with("where");
-        if code.is_empty() || code.starts_with("//") || ends_signature || indent >= least_indent {
-            continue;
-        }
-        // A guard is dropped at a closing brace, whose block begins at the same indentation.
-        least_indent = if code.starts_with('}') && least_indent == usize::MAX { indent + 1 } else { indent };
-
-        let mut words = code.split([' ', '(', '<']).skip_while(|word| *word != "fn");
-        if let Some(name) = words.nth(1).filter(|name| !name.is_empty()) {
-            return Some(name.to_owned());
-        }
-    }
-    None
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -231,26 +158,5 @@ mod tests {
         ] {
             assert_eq!(path_of(symbol), path);
         }
-    }
-
-    #[test]
-    fn the_source_names_the_function_around_a_line() {
-        let source = "\
-impl Cart {
-    pub(crate) async fn add<T>(
-        item: T,
-    ) -> u8 {
-        fn helper() {}
-        if full {
-            // A fn in a comment.
-            report();
-        }
-    }
-}
-static LIMIT: u8 = 1;";
-        assert_eq!(function_at(source, 8).as_deref(), Some("add"));
-        assert_eq!(function_at(source, 10).as_deref(), Some("add"));
-        assert_eq!(function_at(source, 5).as_deref(), Some("helper"));
-        assert_eq!(function_at(source, 12), None);
     }
 }

@@ -15,7 +15,10 @@ pub(super) struct Beliefs {
 
 #[derive(Debug, Default)]
 struct Server {
-    heard_ns: Option<u64>,
+    /// It has recovered, and has no role yet.
+    is_starting: bool,
+    /// Since when it takes a leader to be alive, and the reason in words.
+    heard: Option<(u64, &'static str)>,
     pre_votes: Vec<u64>,
     lease: Option<u64>,
     /// The latest change of its configuration, and the latest cut or install of its log since then.
@@ -31,10 +34,21 @@ impl Beliefs {
         name: impl Fn(u64) -> String,
     ) -> Option<Description> {
         let server = self.servers.entry(record.node.0.into()).or_default();
+        if record.get::<raft::Recovered>().is_some() {
+            (server.is_starting, server.heard) = (true, None);
+        } else if record.get::<raft::Became>().is_some() {
+            server.is_starting = false;
+        }
+
         let (weight, text) = if let Some(raft::LeaderHeard {}) = record.get() {
-            server.heard_ns = Some(record.time_ns);
+            // A server that starts acts as if it had heard one, since it may have before it went down.
+            let (reason, text) = match server.is_starting {
+                true => ("its start", "ignores candidates for a while after its start"),
+                false => ("it heard a leader", "takes a leader to be alive"),
+            };
+            server.heard = Some((record.time_ns, reason));
             server.pre_votes.clear();
-            (Weight::Detail, "takes a leader to be alive".to_owned())
+            (Weight::Detail, text.to_owned())
         } else if let Some(raft::ConfigurationAdopted { digest }) = record.get() {
             server.configuration = vec![at];
             let text = format!("now uses the configuration: {}", name(digest));
@@ -42,8 +56,10 @@ impl Beliefs {
         } else if let Some(raft::SnapshotConfigured { digest }) = record.get() {
             (Weight::Detail, format!("has a snapshot with the configuration: {}", name(digest)))
         } else if let Some(raft::PreVoteGranted { to }) = record.get() {
-            let since_ms = server.heard_ns.map(|heard_ns| (record.time_ns - heard_ns) / 1_000_000);
-            let since = since_ms.map(|ms| format!(", {ms} ms after it heard a leader")).unwrap_or_default();
+            let since = |(at_ns, reason): (u64, &str)| {
+                format!(", {} ms after {reason}", (record.time_ns - at_ns) / 1_000_000)
+            };
+            let since = server.heard.map(since).unwrap_or_default();
             self.servers.entry(to).or_default().pre_votes.push(at);
             (Weight::Cause, format!("grants n{to} a pre-vote{since}"))
         } else if let Some(raft::LeaseUsed { term }) = record.get() {

@@ -6,7 +6,7 @@
 //!
 //! Not here: messages (`messages.rs`), reads (`reads.rs`), crashes and disks (`restarts.rs`).
 
-use oracles::internal::records::{Acknowledged, Invoked, Unknown};
+use oracles::internal::records::{Acknowledged, Invoked, Saved, Unknown};
 use oracles::internal::{Cluster, Event, HardState, Prefix, Replica, decode};
 use raft_async::membership::{Configuration, Members};
 use raft_async::trace as raft;
@@ -21,6 +21,7 @@ use sim_runtime::trace::Record;
 use super::beliefs::Beliefs;
 use super::history::{History, Receipt, records};
 use super::inputs;
+use super::stuck::Stalled;
 use super::words::{self, Call};
 
 /// Describes runs of Raft. Numbers without another meaning are ordinals of records.
@@ -52,6 +53,10 @@ pub(super) struct Describer {
     pub states: OrderedMap<NodeId, String>,
     /// The receipt of the oldest request that each server had not answered then.
     pub unanswered: OrderedMap<NodeId, u64>,
+    /// Only if that failure is a stall.
+    pub stalled: Option<Stalled>,
+    /// By digest of a state of the state machine: the record that has encoded it first, and the entries that were applied then.
+    pub encoded: OrderedMap<u64, (u64, u64)>,
     /// The time of each record so far.
     pub times_ns: Vec<u64>,
 }
@@ -139,6 +144,8 @@ impl Describer {
             failed_at: None,
             states: OrderedMap::new(),
             unanswered: OrderedMap::new(),
+            stalled: None,
+            encoded: OrderedMap::new(),
             times_ns: Vec::new(),
         }
     }
@@ -226,6 +233,9 @@ impl Describer {
             self.history(node).entry_written(index, file);
         } else if let Some(named) = record.get() {
             self.name_configuration(&named);
+        } else if let Some(Saved { digest }) = record.get() {
+            let applied = self.replica(node).applied;
+            self.encoded.entry(digest).or_insert((at, applied));
         }
     }
 
@@ -266,6 +276,7 @@ impl Describer {
             Event::SnapshotStored => self.snapshot_stored(at, record, &decode(record)),
             Event::SnapshotInstalled => self.snapshot_installed(at, record, &decode(record)),
             Event::LogCompacted => self.compacted(record, &decode(record)),
+            Event::Saved => Description::new(Weight::Cause, "encodes the state of its state machine"),
             Event::Restored => self.restored(record, &decode(record)),
             Event::Invoked => {
                 let Invoked { session, sequence, .. } = decode(record);
@@ -404,6 +415,7 @@ impl Program for Describer {
         let (at, record) = (seen.ordinal, seen.record);
         self.times_ns.resize(at as usize + 1, record.time_ns);
         self.update(at, record);
+        self.note_traffic(seen);
         self.note_states(at);
         if !seen.messages.is_empty() {
             return Some(self.messages(seen));

@@ -3,7 +3,8 @@
 //! The oracles name the records that prove a violation. Not here: sentences about these records (`sim_io::story`).
 
 use linearizability::Violation;
-use sim_io::story::{Proof, TimelineEntries};
+use oracles::internal::records::Restored;
+use sim_io::story::{Cause, Proof, Tape, TimelineEntries};
 use sim_runtime::verdict::Failure;
 use sim_runtime::words::counted;
 
@@ -20,8 +21,16 @@ const MOST_LOSSES: usize = 3;
 type Evidence = (Vec<u64>, String);
 
 impl Describer {
-    /// Adds votes that break a rule, and acknowledged entries that were lost before `failure`.
-    pub(super) fn add_evidence(&self, failure: &Failure, proof: &mut Proof) {
+    /// Adds votes that break a rule, states of the state machine, and acknowledged entries that were lost before `failure`.
+    ///
+    /// Returns the first of these as its cause, if it `needs_cause`.
+    pub(super) fn add_evidence(
+        &self,
+        failure: &Failure,
+        needs_cause: bool,
+        tape: &Tape,
+        proof: &mut Proof,
+    ) -> Option<Cause> {
         let until = failure.record;
         let leaders: Vec<&Leader> = self.leaders.iter().filter(|l| proof.roots.contains(&l.at)).collect();
         let mut evidence: Vec<Evidence> = Vec::new();
@@ -32,15 +41,32 @@ impl Describer {
             evidence.extend(self.double_votes(one, other, until));
         }
         evidence.extend(leaders.iter().flat_map(|leader| self.wrong_votes(leader, until)));
+        evidence.extend(proof.roots.iter().filter_map(|root| self.origin_of_state(*root, tape)));
         let lost = self.lost.iter().filter(|lost| lost.at < until).take(MOST_LOSSES);
         evidence.extend(lost.map(|Lost { node, entry, acknowledged, at }| {
             let sentence = format!("n{node} acknowledged {entry} (#{acknowledged}) and lost it (#{at}).");
             (vec![*acknowledged, *at], sentence)
         }));
+
+        let first = evidence.first().filter(|_| needs_cause);
+        let cause =
+            first.map(|(records, sentence)| Cause::new(sentence).produced_at(records.iter().copied()));
         for (records, sentence) in evidence {
             proof.roots.extend(records);
             proof.sentences.push(sentence);
         }
+        cause
+    }
+
+    /// Who has encoded the state, if `record` restores one. It may have passed through other servers since.
+    fn origin_of_state(&self, record: u64, tape: &Tape) -> Option<Evidence> {
+        let Restored { index, digest } = tape.records.get(record as usize)?.get()?;
+        let (at, applied) = *self.encoded.get(&digest).filter(|(at, _)| *at < record)?;
+        let node = tape.records[at as usize].node;
+        let sentence = format!(
+            "{node} encoded the state of the snapshot up to entry {index} after it had applied entry {applied} (#{at})."
+        );
+        Some((vec![at], sentence))
     }
 
     fn vote(&self, voter: u64, leader: &Leader, until: u64) -> Option<&Granted> {

@@ -90,8 +90,6 @@ fn of_log(record: &Record) -> Option<String> {
         let members = raft_async::membership::Members::from_words([low, high]);
         let members = if members.is_empty() { "none".to_owned() } else { members.to_string() };
         format!("names the {group} of a configuration: {members}")
-    } else if let Some(oracles::internal::records::Saved { .. }) = record.get() {
-        "encodes the state of its state machine".to_owned()
     } else if let Some(oracles::internal::records::Quiesced {}) = record.get() {
         "clients begin no more operations".to_owned()
     } else {

@@ -9,6 +9,7 @@
 //! | `inputs` | text of the records that only oracles read |
 //! | `evidence` | votes, losses and operations that explain a failure |
 //! | `states` | the servers at the end of a stall |
+//! | `stuck` | the one among them that is at fault |
 //!
 //! Messages are decoded from the bytes that were sent; the state of disks comes from records of the devices. The planted
 //! defect is never read.
@@ -27,27 +28,31 @@ mod restarts;
 mod inputs;
 mod evidence;
 mod states;
+mod stuck;
 
 use linearizability::{Options, Verdict};
 use oracles::internal::{Property, Recorder};
 use sim_io::simulation::Recorded;
 use sim_io::story::{Proof, Story, TimelineEntries};
 use sim_runtime::details::Stall;
-use sim_runtime::verdict::Category;
+use sim_runtime::verdict::{Category, Failure};
 
 use super::flapping;
 use super::parameters::Parameters;
 use describer::Describer;
+use stuck::Stalled;
 
 /// The story of a recorded run.
 pub(super) fn read(recorded: &Recorded<Parameters>) -> Story {
     let Recorded { report, tape, run, .. } = recorded;
     let mut describer = Describer::new(&run.processes());
     describer.failed_at = report.findings.first().map(|first| first.record.min(tape.records.len() as u64));
+    describer.stalled = report.findings.first().and_then(|first| stalled(first, recorded));
     describer.read_operations(tape);
     describer.read_power_losses(tape);
     let entries = TimelineEntries::read(tape, &mut describer);
     let mut proof = Proof::of_first(&report.findings, &entries, tape);
+    let mut cause = None;
     if let Some(failure) = report.findings.first() {
         if failure.category == Category::Linearizability
             && let Verdict::Violation(violation) = run.shared::<Recorder>().judge(&Options::default())
@@ -55,16 +60,38 @@ pub(super) fn read(recorded: &Recorded<Parameters>) -> Story {
             let noticed = proof.noticed;
             proof = Proof { noticed, ..describer.operations_without_order(&violation, &entries) };
         }
-        describer.add_evidence(failure, &mut proof);
+        // A rule that was broken first is the cause, and all else follows from it.
+        let has_earlier_rule = report.findings.origin().is_some();
+        let needs_cause = !has_earlier_rule && describer.stalled.is_none();
+        cause = describer.add_evidence(failure, needs_cause, tape, &mut proof);
+
+        let (stuck, of_stall) = describer.stalled.take().and_then(|stalled| stalled.found).unzip();
+        cause = cause.or(of_stall.filter(|_| !has_earlier_rule));
         if let Some(stall) = failure.details().part::<Stall>() {
-            proof.sentences.splice(1..1, describer.states_of(&stall.nodes));
+            let stuck = stuck.as_ref().unwrap_or(&stall.nodes);
+            proof.sentences.splice(1..1, describer.states_of(stuck));
             proof.roots.extend(describer.election_among(&stall.nodes));
-            proof.roots.extend(describer.unanswered_among(&stall.nodes));
-        }
-        if failure.property == Property::Liveness.name() {
-            proof.sentences.extend(describer.states_of(&run.processes()));
+            proof.roots.extend(describer.unanswered_among(stuck));
+        } else if failure.property == Property::Liveness.name() {
+            proof.sentences.extend(describer.states_of(&stuck.unwrap_or_else(|| run.processes())));
             proof.sentences.extend(flapping::sentence(tape, failure.record));
         }
     }
-    Story::new(entries, proof, describer)
+    cause.into_iter().fold(Story::new(entries, proof, describer), Story::with_cause)
+}
+
+/// `None` unless `failure` says that work does not advance.
+fn stalled(failure: &Failure, recorded: &Recorded<Parameters>) -> Option<Stalled> {
+    let mut servers = recorded.run.processes();
+    if let Some(Stall { nodes, since_ns }) = failure.details().part() {
+        servers.retain(|server| nodes.contains(server));
+        let driver = nodes.first().copied().filter(|node| servers.contains(node));
+        return Some(Stalled::new(servers, driver, since_ns.midpoint(failure.time_ns)));
+    }
+
+    let healed_ns = recorded.timeline.plan.heal_at_ns;
+    let is_about_recovery =
+        failure.property == Property::Liveness.name() || failure.category == Category::Stuck;
+    let is_stall = is_about_recovery && failure.time_ns > healed_ns;
+    is_stall.then(|| Stalled::new(servers, None, healed_ns.midpoint(failure.time_ns)))
 }

@@ -51,7 +51,7 @@ impl Describer {
         told
     }
 
-    fn time(&self, record: u64) -> String {
+    pub(super) fn time(&self, record: u64) -> String {
         millis(self.times_ns[record as usize])
     }
 }

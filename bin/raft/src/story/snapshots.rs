@@ -53,6 +53,9 @@ impl Describer {
 
     pub(super) fn restored(&mut self, record: &Record, restored: &Restored) -> Description {
         let text = format!("restores its state after entry {}", restored.index);
-        Description::new(Weight::Cause, text).after(self.history(record.node.0.into()).snapshot)
+        let encoded = self.encoded.get(&restored.digest).map(|(at, _)| *at);
+        Description::new(Weight::Cause, text)
+            .after(encoded)
+            .after(self.history(record.node.0.into()).snapshot)
     }
 }

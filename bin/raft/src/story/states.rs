@@ -17,6 +17,11 @@ impl Describer {
 
             let oldest = |node: u16| Some((NodeId(node), self.open_requests(node.into()).first()?.0));
             self.unanswered = (1..=self.servers).filter_map(oldest).collect();
+
+            if let Some(mut stalled) = self.stalled.take() {
+                stalled.found = self.find_stuck(&stalled);
+                self.stalled = Some(stalled);
+            }
         }
     }
 
@@ -39,7 +44,7 @@ impl Describer {
     }
 
     /// The requests that a server has not answered, each with its receipt, the oldest first.
-    fn open_requests(&self, node: u64) -> Vec<(u64, Call)> {
+    pub(super) fn open_requests(&self, node: u64) -> Vec<(u64, Call)> {
         let requests = self.nodes.get(&node).into_iter().flat_map(|history| history.life.requests.iter());
         let open = requests.filter(|(_, request)| !request.is_answered);
         let mut open = Vec::from_iter(open.map(|(call, request)| (request.receipt.received, *call)));

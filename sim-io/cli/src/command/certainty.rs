@@ -51,6 +51,7 @@ pub(super) fn to_json(certainty: &Certainty) -> Value {
     let (onset, at_ns) = match certainty.onset {
         Onset::FromStart(_) => ("start", None),
         Onset::Within(rise) => ("moment", Some(rise.after.time_ns)),
+        Onset::Gradual(_) => ("gradual", None),
         Onset::AtSymptom(_) => ("symptom", None),
         Onset::Unknown => ("unknown", None),
     };

@@ -34,7 +34,7 @@ use crate::files::{self, Kind};
 use crate::invocation::{command_line, reproduce_file};
 use crate::out::{Out, escaped, escaped_lines, print_error};
 use crate::progress::Progress;
-use crate::report::evidence::folded_with_harm;
+use crate::report::evidence::folded;
 use crate::report::failures::print_further;
 use crate::say;
 use crate::seed_or_file::SeedOrFile;
@@ -316,7 +316,10 @@ fn save_shortened(
     let failure = report.findings.first().expect("the shrunk run has failed").clone();
     let also = further_failures(&report.findings);
     say!(out, "seed {}: {}: {}", start.seed, failure.category, escaped(&failure.property));
-    say!(out, "  {}", escaped_lines(&failure.evidence));
+    if !story.summary_has_evidence() {
+        say!(out, "  {}", escaped_lines(&failure.evidence));
+    }
+    print_cause(&story, out);
     print_further(&also, out);
     say!(out, "  shrunk to {goal} in {}", counted(runs, "run"));
     crate::report::run::print_reproduction(&SeedOrFile::File(file.clone()), &[], out);
@@ -333,6 +336,28 @@ fn save_shortened(
         holds: [0; 2],
         causes: Vec::new(),
     })
+}
+
+/// Prints the rule that was broken first, its cause and its code, and then the harm, which begins at `harm_start`.
+fn print_opening(evidence: &str, harm_start: Option<usize>, story: Option<&Story>, out: &mut Out) {
+    let (first, harm) =
+        harm_start.and_then(|start| evidence.split_at_checked(start)).unwrap_or((evidence, ""));
+    if !story.is_some_and(Story::summary_has_evidence) {
+        say!(out, "  {}", escaped_lines(&folded(first.trim_end())));
+    }
+    if let Some(story) = story {
+        print_cause(story, out);
+    }
+    if !harm.is_empty() {
+        say!(out, "  {}", escaped_lines(&folded(harm)));
+    }
+}
+
+fn print_cause(story: &Story, out: &mut Out) {
+    for line in story.summary_lines() {
+        // A path that is broken cannot be opened.
+        out.verbatim(format!("  {}", escaped(&line)));
+    }
 }
 
 fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mut Out) {
@@ -357,11 +382,7 @@ fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mu
     if causes.is_empty() && Circumstances::of(&start.overrides).start.is_some() {
         say!(out, "  cause: unknown");
     }
-    say!(out, "  {}", escaped_lines(&folded_with_harm(evidence, *harm_start)));
-    for line in story.iter().flat_map(Story::code_lines) {
-        // A path that is broken cannot be opened.
-        out.verbatim(format!("  {}", escaped(&line)));
-    }
+    print_opening(evidence, *harm_start, story.as_ref(), out);
     print_further(also, out);
     say!(out, "  {}, {} of them for the explanation{cut_short}", counted(*runs, "run"), runs - shrunk.tried);
     let size = Size::of(&shrunk.timeline);

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
-use sim_io::story::{Limit, Story};
+use sim_io::story::Story;
 use sim_runtime::check::CheckTable;
 use sim_runtime::status;
 use sim_runtime::verdict::{Failure, Findings, RunReport};
@@ -129,9 +129,10 @@ pub(crate) fn to_json(seed: u64, report: &RunReport) -> Value {
     })
 }
 
-/// Prints the events of a run in about as many lines as fit a screen.
+/// Prints the rest of an explanation after its summary, in about as many lines as fit a screen.
 pub(crate) fn tell_briefly(story: &Story, out: &mut Out) {
-    for line in story.lines(Limit::default(), out.style()) {
+    out.verbatim("");
+    for line in story.lines_after_summary(out.style()) {
         out.verbatim(line);
     }
 }

@@ -66,10 +66,11 @@ fn failing(simulation: &Simulation) -> SimulationTimeline {
     simulation.timeline((1..200).find(has_failed).expect("a seed fails"))
 }
 
-/// The lines of the story before its events, as one.
+/// The paragraph of the search, as one line.
 fn section(story: &Story) -> String {
     let text = story.to_string();
-    Vec::from_iter(text.split("\n\n").next().unwrap().split_whitespace()).join(" ")
+    let is_search = |part: &&str| part.starts_with("The failure") || part.starts_with("It is not known");
+    Vec::from_iter(text.split("\n\n").find(is_search).expect(&text).split_whitespace()).join(" ")
 }
 
 fn section_of(simulation: &Simulation) -> String {
@@ -198,8 +199,22 @@ fn a_failure_that_chance_can_still_cure_shows_when_it_became_likely() {
     });
 
     let text = section_of(&simulation);
-    assert!(text.starts_with("The failure became certain at 1150.000 ms"), "{text}");
-    assert!(text.contains("It became likely at 300.000 ms") && text.contains("draws_bad_lot`"), "{text}");
+    assert!(text.starts_with("The failure became likely at 300.000 ms"), "{text}");
+    assert!(text.contains("draws_bad_lot`") && !text.contains("certain"), "{text}");
+}
+
+#[test]
+fn a_small_rise_is_no_moment() {
+    let simulation = Simulation::new("likely").workloads(1, |_| async {
+        let is_spared = before_the_moment().await.below(5) == 0;
+        sleep(LEAD).await;
+        assert!(is_spared, "most lots are bad");
+    });
+
+    let story = simulation.tell_with_certainty(&failing(&simulation)).1;
+    let text = section(&story);
+    assert!(text.starts_with("The failure has no deciding step") && !text.contains("draws"), "{text}");
+    assert!(story.page("likely").contains(r#"<details id="certainty">"#), "the plot is closed");
 }
 
 #[test]

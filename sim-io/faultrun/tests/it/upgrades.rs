@@ -89,7 +89,7 @@ fn an_upgrade_that_fails_without_a_fault_is_called_so_and_its_fix_is_checked() {
     let failure = ["seed 1", "migrate-1 exits with", "no such column", "upgrade fails even without a fault"];
     project.run("campaign --upgrade web=shop:2 --jobs 1").expect(1, &failure);
     project.run("sweep 1 --upgrade web=shop:2").expect(1, &["nothing was tried", failure[3]]);
-    let explained = format!("A DEPLOY FAILS: the {}", failure[3]);
+    let explained = format!("the {}", failure[3]);
     project.run("shrink 1 --upgrade web=shop:2 --out small.json").expect(1, &[&explained]);
     project.run("replay small.json").expect(1, &failure[1..]);
     project

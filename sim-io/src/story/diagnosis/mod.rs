@@ -84,6 +84,8 @@ pub(crate) struct Diagnosis {
     causes: Vec<Cited>,
     /// The place among those of the one that names the first broken rule.
     first_rule: Option<usize>,
+    /// The place among those of the first rule that was broken without failing the run.
+    first_breach: Option<usize>,
     /// Entries to show, each with the number of steps from the violation at which it counts.
     pub(super) chosen: OrderedMap<u64, u32>,
     /// Entries to leave out, unless they are chosen or prove the violation.
@@ -493,7 +495,18 @@ impl Diagnosis {
 
     /// Puts the futures that were dropped in the middle of I/O after the other observations.
     pub(crate) fn tell_dropped_io(&mut self, sentences: Vec<String>) {
-        self.observations.extend(sentences);
+        self.observations.extend(sentences.clone());
+        self.code.dropped = sentences;
+    }
+
+    /// The observation that only names the rule with which the proof begins.
+    pub(super) fn named_rule(&self) -> Option<&String> {
+        Some(&self.causes[self.first_rule?].full)
+    }
+
+    /// The observation about the first rule that was broken without failing the run.
+    pub(super) fn first_breach(&self) -> Option<&String> {
+        Some(&self.causes[self.first_breach?].full)
     }
 
     fn choose(&mut self, entry: u64, steps: u32) {

@@ -25,6 +25,7 @@ pub(super) fn tell(case: &Case<'_>, found: &Findings, diagnosis: &mut Diagnosis)
         .collect();
     broken.compact_sort_by_key(|(_, at_ns)| *at_ns);
     for (property, at_ns) in broken {
+        diagnosis.first_breach.get_or_insert(diagnosis.causes.len());
         let evidence = found.premise_evidence.get(property).map_or("", String::as_str);
         let evidence = without_middle(&evidence.replace(char::is_control, " "), LONGEST_EVIDENCE);
         let how = if evidence.is_empty() { evidence } else { format!(": {evidence}") };

@@ -31,6 +31,15 @@ if (offending.length) {
     for (const record of records.slice(span.begins, span.ends ?? last).filter(isOwn).slice(0, MESSAGES_OF_AN_OPERATION)) record.extent = 2;
   }
 }
+// A span can end without a record, as an operation does with the life of its client.
+for (const span of run.spans) {
+  let [low, high] = [span.begins, records.length - 1];
+  while (span.ends === null && low < high) {
+    const middle = (low + high + 1) >> 1;
+    if (records[middle].time <= span.to) low = middle; else high = middle - 1;
+  }
+  span.last = span.ends ?? low;
+}
 const lives = new Map(run.spans.filter((span) => span.track === "life").map((span) => [span.node + "/" + records[span.begins].life, span.begins]));
 
 const digits = (ns) => (ns % 1000 ? 6 : 3);
@@ -41,7 +50,7 @@ const firstNot = (isBefore) => {
   let [low, high] = [0, shown.length];
   while (low < high) {
     const middle = (low + high) >> 1;
-    if (isBefore(shown[middle])) low = middle + 1; else high = middle;
+    if (isBefore(shown[middle], middle)) low = middle + 1; else high = middle;
   }
   return low;
 };
@@ -71,7 +80,11 @@ const filter = () => {
   byId("count").textContent = shown.length + " of " + records.length + " records";
   list.firstElementChild.style.height = shown.length * ROW + "px";
   drawList();
-  draw();
+  const isWhole = view.to - view.from >= depth;
+  layOut();
+  if (isWhole) return set(0, Infinity);
+  const middle = selected === null ? 0 : depthOf(selected);
+  move(middle - (view.from + view.to) / 2);
 };
 
 // ---- List: only the rows in sight exist ----
@@ -115,7 +128,7 @@ const select = (at, keepsPath) => {
   if (row * ROW < list.scrollTop || (row + 1) * ROW > list.scrollTop + list.clientHeight) {
     list.scrollTop = row * ROW - list.clientHeight / 2;
   }
-  if (record.time < view.from || record.time > view.to) move(record.time - (view.from + view.to) / 2);
+  if (depthOf(at) < view.from || depthOf(at) > view.to) move(depthOf(at) - (view.from + view.to) / 2);
   describe(record);
   drawList();
   draw();
@@ -152,16 +165,47 @@ const describe = (record) => {
 
 // ---- Diagram ----
 
+// The vertical axis counts rows, not time: an election takes microseconds, and a stall seconds. A depth is a place on that axis.
 const TITLES = 24, TIMES = 92, LINE = 15;
-const view = { from: 0, to: end };
+// A row has so many pixels where it is to be read, and at most.
+const READABLE = 17, TALLEST = 26;
+// A longer time between two rows gets a row of its own, which says how long it is.
+const IDLE = 20_000_000;
+const view = { from: 0, to: 1 };
+// For each shown record, and of the end.
+let depths = [], depth = 0;
+// The text of an arrival is that of its sending, so it needs less room.
+const repeatsSending = (record) => record.way && !record.way[0] && record.way[2] !== null && !roots.has(record.at)
+  && shown[firstNot((other) => other.at < record.way[2])]?.at === record.way[2];
+const idleBefore = (row) => (row > 0 && shown[row].time - shown[row - 1].time >= IDLE ? shown[row].time - shown[row - 1].time : 0);
+const layOut = () => {
+  depth = 0;
+  depths = shown.map((record, row) => {
+    const rows = (record.isRepeat = repeatsSending(record)) ? 0.3 : 1;
+    depth += rows + (idleBefore(row) ? 1 : 0);
+    return depth - rows / 2;
+  });
+};
+// A record that is not shown lies between its neighbours.
+const depthOf = (at) => {
+  const row = firstNot((record) => record.at < at);
+  if (shown[row]?.at === at) return depths[row];
+  const [above, from] = row ? [shown[row - 1].at, depths[row - 1]] : [-1, -0.5];
+  const [below, to] = row < shown.length ? [shown[row].at, depths[row]] : [records.length, depth + 0.5];
+  return from + ((to - from) * (at - above)) / (below - above);
+};
+const rowAt = (wanted) => firstNot((_, row) => depths[row] < wanted);
 let areas = [];
+// The records whose texts are drawn.
+let labelled = [];
 const style = (name) => getComputedStyle(document.documentElement).getPropertyValue("--" + name).trim();
 const columns = run.nodes.filter(([node]) => node !== 0).map(([node]) => node);
 const places = new Map(columns.map((node, place) => [node, place]));
 // Of the diagram. To ask the document for them is slow.
 let width = 1, height = 1, lane = 1;
 const x = (node) => TIMES + ((places.get(node) ?? 0) + 0.5) * lane;
-const y = (time) => TITLES + ((time - view.from) / (view.to - view.from)) * (height - TITLES);
+const pixelOf = (place) => TITLES + ((place - view.from) / (view.to - view.from)) * (height - TITLES);
+const y = (record) => pixelOf(depthOf(record.at));
 // The roles of a cluster in the order in which they first occur: the usual one is grey.
 const roles = [...new Set(run.spans.filter((span) => span.track === "role").map((span) => span.name.split(" ")[0]))];
 const ROLE_COLOURS = ["muted", "part", "accent", "operation", "device", "fault"];
@@ -169,7 +213,7 @@ const ROLE_COLOURS = ["muted", "part", "accent", "operation", "device", "fault"]
 const draw = () => {
   const ratio = devicePixelRatio || 1;
   [width, height] = [diagram.clientWidth, diagram.clientHeight];
-  lane = Math.max(14, Math.min(90, (width * 0.5 - TIMES) / Math.max(1, columns.length)));
+  lane = Math.max(14, Math.min(60, (width * 0.4 - TIMES) / Math.max(1, columns.length)));
   [canvas.width, canvas.height] = [width * ratio, height * ratio];
   const pen = canvas.getContext("2d");
   pen.scale(ratio, ratio);
@@ -179,9 +223,8 @@ const draw = () => {
   pen.font = "12px system-ui, sans-serif";
   pen.textBaseline = "middle";
   areas = [];
-  drawTimes(pen, colour);
+  const [first, last] = [rowAt(view.from), rowAt(view.to)];
   drawSpans(pen, colour);
-  const [first, last] = [firstNot((record) => record.time < view.from), firstNot((record) => record.time <= view.to)];
   drawMessages(pen, colour, first, last);
   drawMarks(pen, kindColours, colour, first, last);
   drawLabels(pen, colour, first, last);
@@ -197,23 +240,10 @@ const draw = () => {
   });
 };
 
-const drawTimes = (pen, colour) => {
-  const least = ((view.to - view.from) / height) * 60;
-  const power = 10 ** Math.floor(Math.log10(least));
-  const step = [1, 2, 5, 10].map((factor) => factor * power).find((step) => step >= least);
-  const places = Math.max(0, Math.min(6, 6 - Math.floor(Math.log10(step))));
-  for (let time = Math.ceil(view.from / step) * step; time <= view.to; time += step) {
-    pen.fillStyle = colour.line;
-    pen.fillRect(TIMES - 6, y(time), width, 0.5);
-    pen.fillStyle = colour.muted;
-    pen.fillText(timeOf(time, places), 6, y(time), TIMES - 14);
-  }
-};
-
 const drawSpans = (pen, colour) => {
   for (const span of run.spans) {
-    if (span.to < view.from || span.from > view.to) continue;
-    const [top, bottom] = [Math.max(TITLES, y(span.from)), Math.min(height, y(span.to))];
+    const [top, bottom] = [Math.max(TITLES, y(records[span.begins])), Math.min(height, y(records[span.last]))];
+    if (bottom < top) continue;
     const bar = (left, across, fill, alpha) => {
       pen.globalAlpha = alpha;
       pen.fillStyle = fill;
@@ -235,7 +265,7 @@ const drawSpans = (pen, colour) => {
 const drawMessages = (pen, colour, first, last) => {
   const drawn = new Set();
   const arrow = (record, sent, received) => {
-    const [fromY, toY] = [y(sent.time), received ? y(received.time) : y(sent.time) + 6];
+    const [fromY, toY] = [y(sent), received ? y(received) : y(sent) + 6];
     const [fromX, toX] = [x(sent.node), received ? x(received.node) : x(sent.node) + (x(record.way[1]) - x(sent.node)) * 0.4];
     // Of arrows that lie on each other, one is enough.
     const place = (Math.round(fromY / 4) * 64 + sent.node) * 64 + record.way[1];
@@ -261,7 +291,7 @@ const drawMessages = (pen, colour, first, last) => {
     if (sends) {
       if (!other.length) arrow(record, record, null);
       for (const arrival of other) arrow(record, record, records[arrival]);
-    } else if (other !== null && records[other].time < view.from) arrow(records[other], records[other], record);
+    } else if (other !== null && (depthOf(other) < view.from || !record.isRepeat)) arrow(records[other], records[other], record);
   }
 };
 
@@ -269,7 +299,7 @@ const drawMarks = (pen, kindColours, colour, first, last) => {
   const drawn = new Set();
   for (let at = first; at < last; at++) {
     const record = shown[at];
-    const [left, top] = [record.node ? x(record.node) : TIMES - 6, y(record.time)];
+    const [left, top] = [record.node ? x(record.node) : TIMES - 6, pixelOf(depths[at])];
     const place = (Math.round(top / 2) * 64 + record.node) * 8 + record.kind;
     if (drawn.has(place) && !roots.has(record.at) && record.at !== selected) continue;
     drawn.add(place);
@@ -293,30 +323,46 @@ const drawMarks = (pen, kindColours, colour, first, last) => {
 const drawLabels = (pen, colour, first, last) => {
   const left = TIMES + columns.length * lane + 12;
   const taken = new Uint8Array(height + 2 * LINE);
+  const isFree = (top) => top >= TITLES + 6 && top <= height - 6 && !taken[top] && !taken[top + LINE - 1];
   const label = (record) => {
-    const top = Math.round(y(record.time));
-    if (top < TITLES + 6 || top > height - 6 || taken[top] || taken[top + LINE - 1]) return;
+    const top = Math.round(y(record));
+    if (!isFree(top)) return;
     taken.fill(1, top, top + LINE);
+    pen.fillStyle = colour.muted;
+    pen.fillText(timeOf(record.time, 3), 6, top, TIMES - 16);
     pen.fillStyle = record.at === selected ? colour.accent : roots.has(record.at) ? colour.bad : record.extent > 1 ? colour.text : colour.muted;
     pen.fillText(record.sentence.slice(0, 200), left, top);
     areas.push([left, top - LINE / 2, width - left, LINE, record.at]);
+    labelled.push(record.at);
   };
+  const labelIdle = (row) => {
+    const top = Math.round(pixelOf(depths[row] - (shown[row].isRepeat ? 0.65 : 1)));
+    if (!idleBefore(row) || !isFree(top)) return;
+    taken.fill(1, top, top + LINE);
+    pen.fillStyle = colour.line;
+    pen.fillRect(TIMES - 6, top, left - TIMES, 1);
+    pen.fillStyle = colour.muted;
+    pen.fillText("⋮ " + timeOf(idleBefore(row), 0), left, top);
+  };
+  labelled = [];
   pen.save();
   pen.beginPath();
   pen.rect(0, 0, width - 8, height);
   pen.clip();
-  const inSight = shown.slice(first, last);
+  const inSight = shown.slice(first, last).filter((record) => !record.isRepeat);
   const ranks = [(r) => r.at === selected, (r) => roots.has(r.at), (r) => r.extent > 1, (r) => r.extent === 1 && r.kind !== 1, () => true];
   for (const rank of ranks) for (const record of inSight) if (rank(record)) label(record);
+  for (let row = first; row < last; row++) labelIdle(row);
   pen.restore();
 };
 
 // ---- Moving and zooming ----
 
-const LEAST = 1_000;
+const rowsOf = (pixels) => (diagram.clientHeight - TITLES) / pixels;
 const set = (from, to) => {
-  const length = Math.min(end * 1.04, Math.max(LEAST, to - from));
-  view.from = Math.max(-end * 0.02, Math.min(end * 1.02 - length, from));
+  const length = Math.max(rowsOf(TALLEST), Math.min(depth + 2, to - from));
+  // The buttons lie over the last row.
+  view.from = Math.max(-0.5, Math.min(depth + 1.5 - length, from));
   view.to = view.from + length;
   draw();
 };
@@ -327,16 +373,19 @@ const zoom = (factor, share = 0.5) => {
   set(fixed - length * factor * share, fixed + length * factor * (1 - share));
 };
 const centred = () => {
-  const time = selected === null ? null : records[selected].time;
-  return time === null || time < view.from || time > view.to ? 0.5 : (time - view.from) / (view.to - view.from);
+  const place = selected === null ? null : depthOf(selected);
+  return place === null || place < view.from || place > view.to ? 0.5 : (place - view.from) / (view.to - view.from);
+};
+// Every row can be read. If there are too many, the last ones that prove the failure are in sight.
+const fit = () => {
+  if (!run.roots.length) return set(0, Infinity);
+  const bottom = Math.max(rowsOf(READABLE) - 0.5, depthOf(Math.max(...run.roots)) + 3);
+  set(bottom - rowsOf(READABLE), bottom);
 };
 const showFailure = () => {
-  const told = records.filter((record) => record.extent > 1 || roots.has(record.at));
-  if (!told.length) return set(0, end);
-  const [from, to] = [told[0].time, told.at(-1).time];
-  const margin = (to - from) * 0.05 + 10_000;
-  set(from - margin, to + margin);
+  fit();
   select(run.roots.at(-1));
+  drawList();
 };
 const next = (by) => {
   if (selected === null) return select(shown[0]?.at);
@@ -345,7 +394,7 @@ const next = (by) => {
   select(shown[by > 0 && shown[row]?.at !== selected ? row : row + by]?.at);
 };
 const actions = {
-  "+": () => zoom(1 / 1.5, centred()), "=": () => zoom(1 / 1.5, centred()), "-": () => zoom(1.5, centred()), 0: () => set(0, end), f: showFailure,
+  "+": () => zoom(1 / 1.5, centred()), "=": () => zoom(1 / 1.5, centred()), "-": () => zoom(1.5, centred()), 0: () => set(0, Infinity), f: showFailure,
   ArrowDown: () => next(1), ArrowUp: () => next(-1),
   ArrowLeft: () => selected !== null && select(reasons(records[selected])[0] ?? before(records[selected])),
   ArrowRight: () => path.length && select(path.pop(), true),
@@ -365,7 +414,7 @@ document.addEventListener("keydown", (event) => {
   action();
 });
 for (const button of document.querySelectorAll("[data-key]")) button.onclick = () => actions[button.dataset.key]();
-byId("failure").addEventListener("click", (event) => {
+document.querySelector("article").addEventListener("click", (event) => {
   const link = event.target.closest("[data-record]");
   if (link) select(Number(link.dataset.record));
 });
@@ -401,5 +450,3 @@ list.addEventListener("scroll", drawList);
 addEventListener("resize", () => { drawList(); draw(); });
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", draw);
 filter();
-showFailure();
-document.documentElement.dataset.ready = "yes";

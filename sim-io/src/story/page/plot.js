@@ -7,6 +7,9 @@
   const RESULTS = { ok: "operation", fail: "bad", info: "part" };
   const RESULT_NAMES = { ok: "succeeded", fail: "failed", info: "with unknown outcome" };
   const operations = run.operations.map(([name, kind, from, to, result, record]) => ({ name, kind, from, to, result, record, latency: (to ?? end) - from }));
+  // A few points show no trend, and their records are in the diagram.
+  const LEAST_OF_TREND = 20;
+  section.open = operations.length >= LEAST_OF_TREND;
   const kinds = [...new Set(operations.map((operation) => operation.kind))];
   const SHAPES = "●■▲◆▼";
   const shapeOf = (kind) => Math.min(kinds.indexOf(kind), SHAPES.length - 1);
@@ -30,6 +33,7 @@
   const factorOf = (gap) => restWithout(count) / 3 / gap.length;
   const drawnTime = (time) => shortened.reduce((drawn, gap) => drawn - (Math.min(gap.to, Math.max(gap.from, time)) - gap.from) * (1 - factorOf(gap)), time);
   const share = (time) => drawnTime(time) / drawnTime(end);
+  section.dataset.shares = knots.map((time) => share(time).toFixed(2)).join(" ");
   if (faultSpans.length) key("shaded: fault", "fault");
   if (evidence.length) key("○ evidence", "bad");
 
@@ -93,7 +97,6 @@
       line(left(gap.from), down - BOTTOM, left(gap.to) - left(gap.from), 3);
       label(duration(+gap.length.toPrecision(3)) + ", drawn shorter", (left(gap.from) + left(gap.to)) / 2, down - BOTTOM - 8, "center", "muted");
     }
-    section.dataset.shares = knots.map((time) => share(time).toFixed(2)).join(" ");
     const labelled = [];
     for (const fault of faults) {
       const [x, y, wide] = [left(fault.from), fault.row * FAULT_ROW, Math.max(2, left(fault.to) - left(fault.from))];
@@ -132,11 +135,11 @@
   };
   plot.addEventListener("pointermove", (event) => { plot.title = pointed(event)[0]; });
   plot.addEventListener("click", (event) => select(pointed(event)[1]));
-  section.addEventListener("toggle", () => { drawPlot(); drawList(); draw(); });
+  section.addEventListener("toggle", () => { drawPlot(); fit(); });
   addEventListener("resize", drawPlot);
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", drawPlot);
   drawPlot();
 })();
 // The diagram has the room that the plot leaves.
-drawList();
-draw();
+showFailure();
+document.documentElement.dataset.ready = "yes";

@@ -233,7 +233,7 @@ fn a_failure_becomes_certain_at_the_order_of_tokios_tasks() {
 
     let story =
         simulation.tell_with_certainty(&simulation.timeline(seed.expect("a seed fails"))).1.to_string();
-    assert!(story.starts_with("The failure became certain at 100"), "{story}");
+    assert!(story.contains("\nThe failure became certain at 100"), "{story}");
 }
 
 /// `tests/peers/tokio/versions` also runs this with an optimised tokio.

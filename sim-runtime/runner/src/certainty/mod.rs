@@ -83,6 +83,12 @@ impl Rise {
         self.after.steps == self.before.steps + 1
     }
 
+    /// Whether the shares differ by more than chance does. One or two passing reruns are a large share of a small sample.
+    fn is_clear(&self) -> bool {
+        const LEAST_PASSES: u32 = 4;
+        self.is_great() && self.before.runs - self.before.failed >= LEAST_PASSES
+    }
+
     /// A smaller rise does not explain a failure.
     fn is_great(&self) -> bool {
         const LEAST_PERCENT: u32 = 34;
@@ -124,8 +130,10 @@ pub fn decisive_step(trials: &dyn Trials) -> Option<Rise> {
 pub enum Onset {
     /// Nearly all reruns fail, even those that share no step with the run.
     FromStart(Point),
-    /// Within this rise, which ends before the instant of the symptom.
+    /// Within this rise, which is clear and ends before the instant of the symptom.
     Within(Rise),
+    /// By small steps. These are the last reruns of which several pass, and most of them fail already.
+    Gradual(Point),
     /// No earlier than the instant of the symptom. These are the last reruns of which several pass.
     AtSymptom(Point),
     /// The search has ended too soon to say.
@@ -148,7 +156,7 @@ pub struct Certainty {
     pub failure: Failure,
     /// When it has become certain.
     pub onset: Onset,
-    /// A greater rise before the onset, if the failure was likely by then. The events are then those of this rise.
+    /// A clear rise before an onset that has none. The events are then those of this rise.
     pub earlier_rise: Option<Rise>,
     /// What the program does there.
     pub events: Events,
@@ -184,10 +192,12 @@ fn find_in(subject: Subject<'_>, settings: Settings<'_>) -> Option<Certainty> {
     let onset = search.onset(last_rise, subject.failure.time_ns);
     let earlier_rise = last_rise.and_then(|rise| search.find_greater_rise(rise));
     let is_stopped = search.cut() == Some(Cut::Stopped);
-    let events = match (onset, earlier_rise.or(last_rise)) {
-        (Onset::Unknown, _) => Events::default(),
-        (_, Some(rise)) => Events::of(&subject, rise, &search.passing(rise.before.steps), settings),
-        (_, None) => Events::of_whole_run(&subject, settings),
+    let events = match (onset, earlier_rise, last_rise) {
+        (Onset::Unknown, ..) | (Onset::Gradual(_), None, _) => Events::default(),
+        (_, Some(rise), _) | (_, None, Some(rise)) => {
+            Events::of(&subject, rise, &search.passing(rise.before.steps), settings)
+        }
+        (_, None, None) => Events::of_whole_run(&subject, settings),
     };
 
     Some(Certainty {

@@ -91,7 +91,11 @@ impl<'a> Search<'a> {
         };
 
         if self.has_nearly_all(rise.after) && rise.after.time_ns < symptom_ns {
-            Onset::Within(rise)
+            match (rise.is_clear(), rise.before.runs == self.samples) {
+                (true, _) => Onset::Within(rise),
+                (false, true) => Onset::Gradual(rise.before),
+                (false, false) => Onset::Unknown,
+            }
         } else if rise.after.steps <= rise.before.steps + 1 {
             Onset::AtSymptom(rise.before)
         } else {

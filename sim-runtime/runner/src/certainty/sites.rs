@@ -97,12 +97,20 @@ impl Sites {
     }
 }
 
+/// The actions whose sites are collected in periods.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(crate) enum Actions {
+    EffectsAndWaits,
+    /// A server that ignores a message has no effect, but may make a record.
+    AlsoRecords,
+}
+
 /// The part of a run whose sites are collected.
 enum Scope {
     /// The run ends after these.
     Steps(Range<u64>),
-    /// Only the effects and the waits of these nodes.
-    Periods { nodes: Vec<NodeId>, periods_ns: [Range<u64>; 2] },
+    /// Only what the tasks of these nodes do.
+    Periods { nodes: Vec<NodeId>, periods_ns: [Range<u64>; 2], actions: Actions },
 }
 
 /// The sites of the steps that begin after a number of steps in `window`. All runs go through here, so that their stacks are equal.
@@ -115,15 +123,16 @@ pub(super) fn sites(subject: &Subject<'_>, window: Range<u64>, continuation: Opt
         .unwrap_or_default()
 }
 
-/// The effects and the waits of `nodes` in two periods of the run of `report`. There are none if `run` does not repeat it.
+/// The `actions` of `nodes` in two periods of the run of `report`. There are none if `run` does not repeat it.
 pub(crate) fn sites_in_periods(
     run: &(dyn Fn(&RunContext) -> RunReport + Sync),
     report: &RunReport,
     nodes: Vec<NodeId>,
     periods_ns: [Range<u64>; 2],
+    actions: Actions,
 ) -> Sites {
     let observed = |context: RunContext| {
-        let scope = Scope::Periods { nodes, periods_ns };
+        let scope = Scope::Periods { nodes, periods_ns, actions };
         let observer = Rc::new(SiteObserver { scope, continuation: None, state: RefCell::default() });
         let digest = run(&context.with_observer(observer.clone())).digest();
         (digest, observer.state.take().sites)
@@ -160,8 +169,10 @@ impl SiteObserver {
         let has_effect = woken.is_some() || record.is_some_and(|record| record.kind < FIRST_KIND_OF_PROGRAMS);
         let is_in_scope = match &self.scope {
             Scope::Steps(window) => window.contains(&state.steps),
-            Scope::Periods { nodes, periods_ns } => {
-                let is_telling = of_task.is_some() && (has_effect || matches!(action, Action::Wait(_)));
+            Scope::Periods { nodes, periods_ns, actions } => {
+                let is_wanted_record = record.is_some() && *actions == Actions::AlsoRecords;
+                let is_wanted = has_effect || is_wanted_record || matches!(action, Action::Wait(_));
+                let is_telling = of_task.is_some() && is_wanted;
                 is_telling && nodes.contains(&node) && periods_ns.iter().any(|it| it.contains(&time_ns))
             }
         };

@@ -1,6 +1,4 @@
 //! Sentences about stacks that share one screen.
-//!
-//! Invariant: a stack loses only frames that an earlier sentence has, and those beyond [`MOST_CALLERS`].
 
 use sim_runtime::NodeId;
 use sim_runtime::frames::Frames;
@@ -8,12 +6,9 @@ use sim_runtime::waits::{TaskKind, TaskLog};
 
 use super::site::{Place, Resource};
 use super::text::{at, own_name};
-use crate::callers::{Caller, of_program};
+use crate::callers::{Caller, Shown, of_program};
 use crate::certainty::Action;
 use crate::certainty::sites::Site;
-
-/// The inner half of a stack often only sends or stores. So many frames fill four lines.
-const MOST_CALLERS: usize = 9;
 
 /// The names of so many stacks are looked up for one list.
 const MOST_CANDIDATES: usize = 40;
@@ -22,13 +17,13 @@ pub(super) struct Excerpt<'a> {
     node_name: &'a dyn Fn(NodeId) -> String,
     /// The tasks of our executor on these nodes only serve those of tokio.
     runtimes: &'a [NodeId],
-    shown: Vec<Caller>,
+    shown: Shown,
     sentences: Vec<String>,
 }
 
 impl<'a> Excerpt<'a> {
     pub(super) fn new(node_name: &'a dyn Fn(NodeId) -> String, runtimes: &'a [NodeId]) -> Self {
-        Self { node_name, runtimes, shown: Vec::new(), sentences: Vec::new() }
+        Self { node_name, runtimes, shown: Shown::default(), sentences: Vec::new() }
     }
 
     pub(super) fn say(&mut self, sentence: impl Into<String>) {
@@ -36,7 +31,7 @@ impl<'a> Excerpt<'a> {
     }
 
     pub(super) fn into_sentences(self) -> Vec<String> {
-        self.sentences
+        [self.sentences, self.shown.warnings()].concat()
     }
 
     /// Tells the first of `candidates` that show other code, each after its figure. An empty list has no heading.
@@ -46,7 +41,7 @@ impl<'a> Excerpt<'a> {
             if told == most {
                 break;
             }
-            if !self.is_news(site) {
+            if !self.is_news(&frames_of(site)) {
                 continue;
             }
 
@@ -67,14 +62,13 @@ impl<'a> Excerpt<'a> {
             _ => "a task".to_owned(),
         };
 
-        let mut callers = of_program(&frames_of(site));
-        callers.truncate(MOST_CALLERS);
-        let known = callers.iter().position(|caller| !self.shown.contains(caller)).unwrap_or(0);
+        let callers = of_program(&frames_of(site));
+        let callers = self.shown.without_known(&callers);
         let wait = match site.first().action {
             Action::Wait(reason) => format!(" waits for {reason}"),
             _ => String::new(),
         };
-        format!("{task} of {node}{wait}{}", self.frames(callers.split_off(known)))
+        format!("{task} of {node}{wait}{}", self.frames(callers))
     }
 
     /// The words for a wait of `task`. `places` stand in for `frames` that have no function of the program.
@@ -85,47 +79,37 @@ impl<'a> Excerpt<'a> {
         frames: &Frames,
         places: &[Place],
     ) -> String {
-        // The key of a task is often an encoded address.
-        let kind = match task.kind {
-            TaskKind::Own(name, _, place) => TaskKind::Own(name, 0, place),
-            of_tokio => of_tokio,
-        };
-        let name = own_name(kind).unwrap_or_else(|| "a task".to_owned());
+        format!("{} waits for {}{}", self.task(task), resource.words(), self.place(frames, places))
+    }
 
+    /// Whether `frames` name code that no sentence has.
+    pub(super) fn is_news(&self, frames: &Frames) -> bool {
+        self.shown.is_news(&of_program(frames))
+    }
+
+    /// The name of `task`, with its node.
+    pub(super) fn task(&self, task: &TaskLog) -> String {
+        format!("{} of {}", name_of(task), (self.node_name)(task.owner.node))
+    }
+
+    /// The words for `frames`, or for `places` if those have no function of the program.
+    pub(super) fn place(&mut self, frames: &Frames, places: &[Place]) -> String {
         let callers = of_program(frames);
-        let place = if callers.is_empty() { at(places) } else { self.frames(callers) };
-        format!("{name} of {} waits for {}{place}", (self.node_name)(task.owner.node), resource.words())
+        if callers.is_empty() { at(places) } else { self.frames(&callers) }
     }
 
-    fn frames(&mut self, mut callers: Vec<Caller>) -> String {
-        callers.truncate(MOST_CALLERS);
-        // One known frame stays, and shows where the stack joins an earlier one.
-        let own = callers.iter().rposition(|caller| !self.shown.contains(caller)).unwrap_or(0);
-        callers.truncate(own + 2);
-        self.shown.extend(callers.clone());
-
-        let mut text = String::new();
-        for (depth, mut caller) in callers.into_iter().enumerate() {
-            if depth > 0
-                && let Some((file, _)) = &mut caller.source
-            {
-                // The innermost frame has shown the folder.
-                file.drain(..file.rfind('/').map_or(0, |slash| slash + 1));
-            }
-            text += &format!("{} {caller}", if depth == 0 { ", in" } else { ", from" });
-        }
-        text
+    fn frames(&mut self, callers: &[Caller]) -> String {
+        self.shown.frames(callers).iter().flat_map(|frame| [", ", frame]).collect()
     }
+}
 
-    /// Whether it names another function, or shares no line with the stacks so far.
-    fn is_news(&self, site: &Site) -> bool {
-        let mut callers = of_program(&frames_of(site));
-        callers.truncate(MOST_CALLERS);
-
-        let is_named = |caller: &Caller| self.shown.iter().any(|shown| shown.is_in_function_of(caller));
-        let shares_line = callers.iter().any(|caller| self.shown.contains(caller));
-        !callers.is_empty() && (!shares_line || !callers.iter().all(is_named))
-    }
+/// The key of a task is left out, since it is often an encoded address.
+pub(super) fn name_of(task: &TaskLog) -> String {
+    let kind = match task.kind {
+        TaskKind::Own(name, _, place) => TaskKind::Own(name, 0, place),
+        of_tokio => of_tokio,
+    };
+    own_name(kind).unwrap_or_else(|| "a task".to_owned())
 }
 
 pub(super) fn frames_of(site: &Site) -> Frames {

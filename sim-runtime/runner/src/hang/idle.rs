@@ -34,16 +34,23 @@ fn source_of(resource: Resource) -> Source {
     }
 }
 
-impl Task {
-    /// Whether it waits for something that another task or a device holds or owes.
+impl Located {
+    /// Whether it is for something that another task or a device holds or owes.
     pub(super) fn has_debtor(&self) -> bool {
-        self.waits.iter().any(|wait| source_of(wait.resource) == Source::Debtor)
+        source_of(self.resource) == Source::Debtor
     }
 
+    /// Whether a task or a timer of its own node has to end it.
+    pub(super) fn is_for_signal(&self) -> bool {
+        source_of(self.resource) == Source::Signal
+    }
+}
+
+impl Task {
     /// Whether it shows nothing of a stall that has lasted from `since_ns` to `now_ns`.
     pub(super) fn is_idle(&self, since_ns: u64, now_ns: u64) -> bool {
         let waits_for = |source| self.waits.iter().any(|wait| source_of(wait.resource) == source);
-        if self.log.is_running || self.has_debtor() {
+        if self.log.is_running || self.waits.iter().any(Located::has_debtor) {
             return false;
         }
 

@@ -8,7 +8,7 @@
 //! A server often keeps its waiting requests in a queue, and has no task that waits for them. Its stacks still show which work has
 //! ceased, and which has taken its place.
 //!
-//! Not here: the waits that have grown (`grown.rs`).
+//! Not here: the waits that have grown (`grown.rs`), and those of a stuck node (`stall.rs`).
 
 use std::cmp::Reverse;
 use std::ops::Range;
@@ -19,7 +19,8 @@ use sim_runtime::details::{Part, Stall};
 use sim_runtime::words::{counted, millis};
 
 use super::excerpt::Excerpt;
-use super::tasks::{Task, Tasks};
+use crate::callers::recent_and_rare_first;
+use crate::certainty::Action;
 use crate::certainty::sites::{Site, Sites};
 
 /// Two periods of a run with very different throughput.
@@ -35,10 +36,9 @@ pub struct Slowdown {
 
 impl Part for Slowdown {}
 
-/// The lengths of the lists. Together with the verdict, they fit a screen of 40 lines.
-const MOST_BLOCKED: usize = 3;
+/// The lengths of the lists. Together with the verdict, they fit a screen.
 const MOST_REPEATED: usize = 3;
-const MOST_CEASED: usize = 2;
+const MOST_CEASED: usize = 3;
 const MOST_INCREASED: usize = 3;
 
 /// Fewer visits in a period may be an accident.
@@ -47,6 +47,10 @@ const LEAST_VISITS: u64 = 3;
 const LEAST_VISITS_OF_WORK: u64 = 15;
 /// The rates of a site in two periods differ if one is so many times the other.
 const RATE_FACTOR: u64 = 2;
+/// Retries of a peer alone make the usual waits of a loop a few times as frequent.
+const RATE_FACTOR_OF_POLLING: u64 = 8;
+/// The work that was under way when a stall began ends within this part of its length.
+const ONSET_WITHIN_ONE_IN: u64 = 16;
 /// Shorter pauses, in percent of the period, are not the cause of a loss of 60 %.
 const LEAST_PAUSE_PERCENT: u64 = 25;
 
@@ -70,63 +74,30 @@ impl StallPeriods {
     }
 }
 
-/// The tasks that are blocked, the code that repeats without progress, and the code that has ceased when the stall began.
-pub(super) fn tell_stall(
-    tasks: Option<&Tasks>,
-    sites: &Sites,
-    stall: &Stall,
+/// The code among `sites` that repeats without progress. The first of `nodes` drives the work.
+pub(super) fn tell_repeated(
+    sites: &[&Site],
+    nodes: &[NodeId],
     periods: &StallPeriods,
     excerpt: &mut Excerpt<'_>,
 ) {
-    let (with_debtor, signalled): (Vec<_>, Vec<_>) =
-        standing(tasks, stall, periods).into_iter().partition(|task| task.has_debtor());
-
-    tell_waits(&with_debtor, MOST_BLOCKED, excerpt);
-    tell_repeated(sites, stall, periods, excerpt);
-    tell_ceased(sites, stall, periods, excerpt);
-    // Such a task may have missed a signal, but more often it only has no work.
-    tell_waits(&signalled, 1, excerpt);
-}
-
-/// The tasks that are not idle and have stood still, the latest first.
-fn standing<'a>(tasks: Option<&'a Tasks>, stall: &Stall, periods: &StallPeriods) -> Vec<&'a Task> {
-    let mut standing = Vec::from_iter(tasks.into_iter().flat_map(|tasks| tasks.all.values()));
-    standing.retain(|task| {
-        let is_of_stall = task.is_shown() && stall.nodes.contains(&task.log.owner.node);
-        let stands_still = task.log.polled_ns < periods.lasting_ns.start && !task.waits.is_empty();
-        is_of_stall && stands_still && !task.is_idle(stall.since_ns, periods.whole_ns.end)
-    });
-    standing.compact_sort_by_key(|task| Reverse(task.log.polled_ns));
-    standing
-}
-
-/// One task stands for all that wait at its lines.
-fn tell_waits(tasks: &[&Task], most: usize, excerpt: &mut Excerpt<'_>) {
-    let mut told = Vec::new();
-    for task in tasks {
-        let wait = &task.waits[0];
-        if told.len() == most || told.contains(&wait.key()) {
-            continue;
-        }
-        told.push(wait.key());
-
-        let wait = excerpt.wait(&task.log, wait.resource, &wait.site.frames, &wait.site.places);
-        excerpt.say(format!("Since {} ms, {wait}", millis(task.log.polled_ns)));
-    }
-}
-
-fn tell_repeated(sites: &Sites, stall: &Stall, periods: &StallPeriods, excerpt: &mut Excerpt<'_>) {
     let StallPeriods { before_ns, lasting_ns, .. } = periods;
     let repeats = |site: &&Site| {
-        // Every loop has its usual waits. One that has become frequent may poll for something.
-        let is_telling = site.has_effect || is_more_frequent(site, lasting_ns, before_ns);
+        // Every loop has its usual waits and records. One that has become frequent may poll for something, or ignore a message.
+        let is_telling =
+            site.has_effect || has_higher_rate(site, lasting_ns, before_ns, RATE_FACTOR_OF_POLLING);
         is_telling && visits(site, lasting_ns) >= LEAST_VISITS
     };
-    let mut repeated = Vec::from_iter(sites.all.iter().filter(repeats));
+    let mut repeated = Vec::from_iter(sites.iter().copied().filter(repeats));
+    // A task that has effects polls for nothing: its waits are those of its main loop.
+    let working = Vec::from_iter(repeated.iter().filter(|it| it.has_effect).map(|it| (it.node, it.task)));
+    repeated.retain(|site| !is_wait(site) || !working.contains(&(site.node, site.task)));
     repeated.compact_sort_by_key(|site| Reverse(growth(site, before_ns, lasting_ns)));
-    // The other nodes mostly answer the one that drives the work.
-    if let Some(place) = repeated.iter().position(|site| stall.nodes.first() == Some(&site.node)) {
-        repeated[..=place].rotate_right(1);
+    // Either side of an exchange may be at fault, so the first two nodes each get a place.
+    for node in nodes.iter().take(2).rev() {
+        if let Some(place) = repeated.iter().position(|site| site.node == *node) {
+            repeated[..=place].rotate_right(1);
+        }
     }
 
     let heading = format!("The code that repeats without progress, since {} ms:", millis(lasting_ns.start));
@@ -134,14 +105,16 @@ fn tell_repeated(sites: &Sites, stall: &Stall, periods: &StallPeriods, excerpt: 
     excerpt.list(&heading, repeated.into_iter().map(times).collect(), MOST_REPEATED);
 }
 
-fn tell_ceased(sites: &Sites, stall: &Stall, periods: &StallPeriods, excerpt: &mut Excerpt<'_>) {
-    let distance_ns = |site: &Site| site.last().time_ns.abs_diff(stall.since_ns);
-    let has_ceased = |site: &&Site| site.has_effect && distance_ns(site) < length_ns(&periods.lasting_ns);
-    let mut ceased = Vec::from_iter(sites.all.iter().filter(has_ceased));
-    ceased.compact_sort_by_key(|site| {
-        let is_of_driver = stall.nodes.first() == Some(&site.node);
-        (!is_of_driver, distance_ns(site))
-    });
+/// The code among `sites` that has run for the last time before the stall has settled.
+pub(super) fn tell_ceased(sites: &[&Site], periods: &StallPeriods, excerpt: &mut Excerpt<'_>) {
+    // An idle task has ceased to wait anew, too.
+    let has_ceased = |site: &&Site| site.last().time_ns < periods.lasting_ns.start && !is_wait(site);
+    // What has ceased long after the onset is a consequence.
+    let onset_ns = periods.whole_ns.start + length_ns(&periods.whole_ns) / ONSET_WITHIN_ONE_IN;
+    let (mut ceased, later): (Vec<_>, Vec<_>) =
+        sites.iter().copied().filter(has_ceased).partition(|site| site.last().time_ns <= onset_ns);
+    recent_and_rare_first(&mut ceased, &|site| (site.last().steps, site.visits.len() as u64));
+    ceased.extend(later);
 
     let last = |site| (site, format!("last at {} ms", millis(Site::last(site).time_ns)));
     excerpt.list("The code that no longer runs:", ceased.into_iter().map(last).collect(), MOST_CEASED);
@@ -204,6 +177,10 @@ fn after_pauses<'a>(sites: &'a Sites, slowdown: &Slowdown) -> Option<(&'a Site, 
     Some((site, format!("after {percent} % of the time")))
 }
 
+fn is_wait(site: &Site) -> bool {
+    matches!(site.first().action, Action::Wait(_))
+}
+
 fn visits(site: &Site, period_ns: &Range<u64>) -> u64 {
     site.visits.iter().filter(|visit| period_ns.contains(&visit.time_ns)).count() as u64
 }
@@ -213,8 +190,12 @@ fn length_ns(period_ns: &Range<u64>) -> u64 {
 }
 
 fn is_more_frequent(site: &Site, period_ns: &Range<u64>, other_ns: &Range<u64>) -> bool {
+    has_higher_rate(site, period_ns, other_ns, RATE_FACTOR)
+}
+
+fn has_higher_rate(site: &Site, period_ns: &Range<u64>, other_ns: &Range<u64>, factor: u64) -> bool {
     let scaled = |period_ns, by_ns| u128::from(visits(site, period_ns)) * u128::from(length_ns(by_ns));
-    scaled(period_ns, other_ns) > u128::from(RATE_FACTOR) * scaled(other_ns, period_ns)
+    scaled(period_ns, other_ns) > u128::from(factor) * scaled(other_ns, period_ns)
 }
 
 /// Ranks the sites. Code that carries the messages of several others has their mean growth, and so comes after the one that has changed.

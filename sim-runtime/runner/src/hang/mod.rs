@@ -18,7 +18,9 @@
 //! | `threads` | those for the threads that a task node has started |
 //! | `grown` | those for the waits that have grown in a slowdown |
 //! | `lost_work` | the code that repeats or ceases in a stall or a slowdown |
-//! | `excerpt` | the words for the stacks of both |
+//! | `blocked` | the waits in a stall that do not end, and the holders of their locks |
+//! | `stall` | the node that is stuck, and its code |
+//! | `excerpt` | the words for the stacks of these |
 //! | `dropped` | those for futures that were dropped in the middle of I/O |
 //! | `busy` | the view of a test that never comes to rest |
 //! | `idle` | the tasks that show nothing of a stall |
@@ -36,6 +38,8 @@ mod text;
 mod threads;
 mod grown;
 mod lost_work;
+mod blocked;
+mod stall;
 mod excerpt;
 mod dropped;
 mod busy;
@@ -48,7 +52,7 @@ use std::time::Instant;
 
 use sim_ordered::OrderedSet;
 use sim_runtime::NodeId;
-use sim_runtime::details::{Details, Part, Passage, Stall};
+use sim_runtime::details::{Details, Part, Passage};
 use sim_runtime::marks::PANICKED_AT;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, ENDLESS_COMMAND, ENDLESS_TEST, FAILED_TEST, Failure, RunReport};
@@ -57,12 +61,12 @@ use sim_runtime::waits::{Bounds, Examination, Plan, TaskLog, Until, WaitLog};
 use self::causes::Diagnosis;
 use self::excerpt::Excerpt;
 pub use self::lost_work::Slowdown;
-use self::lost_work::StallPeriods;
 use self::search::{Deadline, Limit, Search};
 use self::site::{Place, Resource};
+pub use self::stall::{StallCode, Suspects};
 use self::tasks::{Located, Task, Tasks};
 use self::text::Writer;
-use crate::certainty::sites::{Sites, sites_in_periods};
+use crate::certainty::sites::{Actions, Sites, sites_in_periods};
 use crate::isolation::{Oversight, as_repeat, hung_after, isolated_under};
 
 /// The properties of the runs that the executor ends as stuck.
@@ -200,28 +204,25 @@ impl Examiner<'_> {
         self.view(tasks, Some(limit))
     }
 
-    /// Sentences about the code of the failure, if that is a loss of throughput or a `stall`.
-    pub fn lost_work(&self, stall: Option<&Stall>) -> Vec<String> {
-        let findings = &self.report.findings;
-        let Some(failure) = findings.first() else { return Vec::new() };
+    /// Sentences about the code of the failure, if that is a loss of throughput.
+    pub fn of_slowdown(&self) -> Vec<String> {
+        let failure = self.report.findings.first();
+        let Some(slowdown) = failure.and_then(|it| it.details().part::<Slowdown>()) else {
+            return Vec::new();
+        };
 
-        let mut excerpt = Excerpt::new(self.node_name, &findings.hosts.runtimes);
-        if let Some(slowdown) = failure.details().part::<Slowdown>() {
-            let sites = self.sites(&slowdown.healthy, [slowdown.calm_ns.clone(), slowdown.slow_ns.clone()]);
-            if let Some(log) = self.log_of_slowdown(slowdown) {
-                grown::tell(&log, &sites, slowdown, &mut excerpt);
-            }
-            lost_work::tell_slowdown(&sites, slowdown, &mut excerpt);
-        } else if let Some(stall) = stall {
-            let periods = StallPeriods::new(stall, failure.time_ns);
-            let tasks = self
-                .tasks(Until::Time(failure.time_ns))
-                .filter(|(_, is_same)| *is_same)
-                .map(|(tasks, _)| tasks);
-            let sites = self.sites(&stall.nodes, [periods.before_ns.clone(), periods.whole_ns.clone()]);
-            lost_work::tell_stall(tasks.as_ref(), &sites, stall, &periods, &mut excerpt);
+        let mut excerpt = self.excerpt();
+        let periods_ns = [slowdown.calm_ns.clone(), slowdown.slow_ns.clone()];
+        let sites = self.sites(&slowdown.healthy, periods_ns, Actions::EffectsAndWaits);
+        if let Some(log) = self.log_of_slowdown(slowdown) {
+            grown::tell(&log, &sites, slowdown, &mut excerpt);
         }
+        lost_work::tell_slowdown(&sites, slowdown, &mut excerpt);
         excerpt.into_sentences()
+    }
+
+    fn excerpt(&self) -> Excerpt<'_> {
+        Excerpt::new(self.node_name, &self.report.findings.hosts.runtimes)
     }
 
     fn log_of_slowdown(&self, slowdown: &Slowdown) -> Option<WaitLog> {
@@ -234,14 +235,14 @@ impl Examiner<'_> {
         if is_same { Some(log) } else { None }
     }
 
-    fn sites(&self, nodes: &[NodeId], periods_ns: [Range<u64>; 2]) -> Sites {
+    fn sites(&self, nodes: &[NodeId], periods_ns: [Range<u64>; 2], actions: Actions) -> Sites {
         // The stacks on the node of a process are the simulator's, and its runs are long.
         let hosts = &self.report.findings.hosts;
         let nodes = Vec::from_iter(nodes.iter().copied().filter(|node| !hosts.programs.contains(node)));
         if nodes.is_empty() || hosts.runtimes.is_empty() && !hosts.programs.is_empty() {
             return Sites::default();
         }
-        sites_in_periods(self.run, self.report, nodes, periods_ns)
+        sites_in_periods(self.run, self.report, nodes, periods_ns, actions)
     }
 
     /// The view after everything up to this virtual time, without a cause.
@@ -261,67 +262,47 @@ impl Examiner<'_> {
         Vec::from_iter(OrderedSet::from_iter(own.map(|place| place.text.clone())))
     }
 
-    /// The view of the nodes whose work has not advanced, if that is the failure.
-    pub fn of_stall(&self) -> Option<View> {
-        let failure = self.report.findings.first()?;
-        let stall = failure.details().part::<Stall>()?;
-        let (mut tasks, is_same) = self.tasks(Until::Time(failure.time_ns))?;
-        tasks.all.retain(|_, task| task.is_shown() && stall.nodes.contains(&task.log.owner.node));
-        tasks.threads.retain(|(thread, _)| stall.nodes.contains(&thread.owner.node));
-        let all = tasks.all.len();
-        if all == 0 {
-            return None;
-        }
-
-        tasks.all.retain(|_, task| !task.is_idle(stall.since_ns, failure.time_ns));
-        let others = match all - tasks.all.len() {
-            0 => String::new(),
-            1 => "; 1 task is idle or still runs".to_owned(),
-            count => format!("; {count} tasks are idle or still run"),
-        };
-
-        // The lines name nodes only if they have several.
-        let nodes = OrderedSet::from_iter(tasks.all.values().map(|task| task.log.owner.node));
-        if nodes.is_empty() {
-            let headline = format!("no task is blocked{others}");
-            return Some(View { headline, lines: Vec::new(), ..View::unknown() });
-        }
-        let nodes = sim_runtime::words::listed(nodes.iter().map(|node| (self.node_name)(*node)), 5);
-        let view = self.view((tasks, is_same), None)?;
-        Some(View { headline: format!("on {nodes}, {}{others}", view.headline), ..view })
-    }
-
     /// The futures that tasks of our executor have dropped in the middle of I/O before the failure, as sentences.
     ///
     /// `goes_down` says whether a node goes down at a time. A program that ends after an error drops what it was doing, which is no defect.
     pub fn dropped_io(&self, goes_down: &dyn Fn(NodeId, u64) -> bool) -> Vec<String> {
-        let hosts = &self.report.findings.hosts;
+        let mut excerpt = self.excerpt();
+        if let Some(log) = self.log_of_drops(goes_down) {
+            dropped::tell(&log, &mut excerpt);
+        }
+        excerpt.into_sentences()
+    }
+
+    /// `is_exempt` says whether the drops on a node at a time are left out.
+    fn log_of_drops(&self, is_exempt: &dyn Fn(NodeId, u64) -> bool) -> Option<WaitLog> {
+        let findings = &self.report.findings;
         let is_repeatable = |first: &&Failure| {
             !matches!(first.category, Category::Hung | Category::Livelock | Category::Nondeterministic)
         };
-        let sentences = || {
-            let first =
-                self.report.findings.first().filter(is_repeatable).filter(|_| hosts.runtimes.is_empty())?;
-            let until = Until::Time(first.time_ns);
-            let (census, _) =
-                self.log(Plan { until, ..Plan::default() }).filter(|(log, _)| !log.dropped.is_empty())?;
+        let first = findings.first().filter(is_repeatable).filter(|_| findings.hosts.runtimes.is_empty())?;
+        let until = Until::Time(first.time_ns);
+        let (census, _) =
+            self.log(Plan { until, ..Plan::default() }).filter(|(log, _)| !log.dropped.is_empty())?;
 
-            let stacks = Some(census.dropped.iter().map(|dropped| dropped.wait).collect());
-            let (mut log, report) = self.log(Plan { until, stacks, ..Plan::default() })?;
-            log.dropped.retain(|dropped| !goes_down(log.tasks[dropped.task].owner.node, dropped.at_ns));
-            (report.digest() == self.report.digest()).then(|| dropped::sentences(&log, self.node_name))
-        };
-        sentences().unwrap_or_default()
+        let stacks = Some(census.dropped.iter().map(|dropped| dropped.wait).collect());
+        let (mut log, report) = self.log(Plan { until, stacks, ..Plan::default() })?;
+        log.dropped.retain(|dropped| !is_exempt(log.tasks[dropped.task].owner.node, dropped.at_ns));
+        (report.digest() == self.report.digest()).then_some(log)
+    }
+
+    /// Makes the runs of experiments, until their time is over.
+    #[expect(clippy::disallowed_methods, reason = "real time decides only how much a report explains")]
+    fn experimenter(&self) -> impl Fn(Plan) -> Option<WaitLog> {
+        let began = Instant::now();
+        move |plan| {
+            let log = if began.elapsed() < hung_after() { self.log(plan)?.0 } else { return None };
+            log.cut_off_at.is_none().then_some(log)
+        }
     }
 
     /// Without a `limit`, no cause is looked for.
-    #[expect(clippy::disallowed_methods, reason = "real time decides only how much a report explains")]
     fn view(&self, (tasks, is_same): (Tasks, bool), limit: Option<Limit>) -> Option<View> {
-        let began = Instant::now();
-        let run = |plan| {
-            let log = if began.elapsed() < hung_after() { self.log(plan)?.0 } else { return None };
-            log.cut_off_at.is_none().then_some(log)
-        };
+        let run = self.experimenter();
         let limit = limit.filter(|_| tasks.spinning.is_none() && !tasks.is_cut_off);
         let search = limit.map(|limit| Search { tasks: &tasks, run: &run, limit });
         let Diagnosis { cause, holders, doubt } = search.map(|search| search.diagnosis()).unwrap_or_default();

@@ -3,6 +3,8 @@
 use sim_runtime::frames::{Call, Frames, Owner};
 use sim_runtime::waits::POLL_FRAME;
 
+use crate::callers::relative;
+
 /// A report shows so many lines of one wait.
 const MOST_PLACES: usize = 5;
 
@@ -366,7 +368,7 @@ fn place_of(call: &Call) -> Option<Place> {
         Some((Owner::Std | Owner::Simulator, ..)) => None,
         Some((Owner::Dependency, ..)) if is_plumbing(&path_of(call)) => None,
         Some((owner, file, line)) => Some(Place {
-            text: format!("{file}:{line}"),
+            text: format!("{}:{line}", relative(file)),
             is_line: true,
             is_of_program: *owner == Owner::Program,
         }),

@@ -23,6 +23,7 @@ impl Located {
 }
 
 /// A task that has not ended.
+#[derive(Clone)]
 pub(super) struct Task {
     /// Its place in the log.
     pub(super) index: usize,
@@ -65,6 +66,7 @@ impl Task {
     }
 }
 
+#[derive(Clone)]
 pub(super) struct Tasks {
     /// By their indices.
     pub(super) all: OrderedMap<usize, Task>,

@@ -1,0 +1,226 @@
+//! Finds the server that is stuck in a stall, by following an entry on its way.
+//!
+//! | the first of these that has lasted through the second half of the stall | is the fault of |
+//! |---|---|
+//! | an entry is in a log and not durable | that server's log writer |
+//! | an entry is committed and not applied | that server's applier |
+//! | a follower is behind, and is sent nothing, or nothing that it lacks | the leader |
+//! | it gets the leader's messages, and does not answer them | the follower |
+//! | it gets entries or a commit index that fit its log, and does not take them | the follower |
+//! | it takes all that it gets, and refuses nothing | the leader |
+//! | it is behind although both send | either |
+//! | none of these | the server that had to answer or commit |
+//!
+//! Not here: the code of that server (`hang` in crate `sim-runner`).
+
+use oracles::internal::Replica;
+use raft_async::types::{RoleKind, ServerId};
+use raft_async::wire::{self, AppendOutcome, Message};
+use sim_io::story::{Cause, Seen};
+use sim_ordered::OrderedMap;
+use sim_runtime::NodeId;
+use sim_runtime::words::millis;
+
+use super::describer::Describer;
+
+/// The names that the Raft gives its tasks.
+const LOG_WRITER: &str = "log writer";
+const APPLIER: &str = "applier";
+
+/// What a link has carried in the second half of a stall.
+#[derive(Copy, Clone, Debug, Default)]
+struct Traffic {
+    is_used: bool,
+    has_arrivals: bool,
+    has_entries: bool,
+    has_snapshot: bool,
+    /// Of the AppendEntries that have fitted the log of their receiver: the highest last index, and commit index up to that.
+    fitting: u64,
+    commit: u64,
+    /// The highest index in a reply to one.
+    matched: Option<u64>,
+    has_refusals: bool,
+    has_snapshot_replies: bool,
+}
+
+/// A stall, as far as it is read.
+#[derive(Debug)]
+pub(super) struct Stalled {
+    /// The servers that it concerns.
+    servers: Vec<NodeId>,
+    /// The one that had to advance the work, if the check says that.
+    driver: Option<NodeId>,
+    /// The beginning of its second half, by which earlier work has ended.
+    lasting_ns: u64,
+    /// Since then, by sender and receiver.
+    traffic: OrderedMap<(NodeId, NodeId), Traffic>,
+    /// At the failure: the servers that are stuck, and why.
+    pub found: Option<(Vec<NodeId>, Cause)>,
+}
+
+impl Stalled {
+    pub fn new(servers: Vec<NodeId>, driver: Option<NodeId>, lasting_ns: u64) -> Self {
+        Self { servers, driver, lasting_ns, traffic: OrderedMap::new(), found: None }
+    }
+
+    fn traffic(&self, from: NodeId, to: NodeId) -> Traffic {
+        self.traffic.get(&(from, to)).copied().unwrap_or_default()
+    }
+}
+
+/// The servers that are stuck, and why.
+type Finding = (Vec<NodeId>, Cause);
+
+fn finding(nodes: &[NodeId], sentence: String) -> Finding {
+    (nodes.to_vec(), Cause::new(sentence).stuck(nodes.iter().copied()))
+}
+
+impl Describer {
+    /// Must see every record.
+    pub(super) fn note_traffic(&mut self, seen: &Seen<'_>) {
+        let (node, peer) = (seen.record.node, seen.peer);
+        let is_meant =
+            |stall: &&mut Stalled| seen.record.time_ns >= stall.lasting_ns && !seen.messages.is_empty();
+        let Some(stall) = self.stalled.as_mut().filter(is_meant) else { return };
+        let Some(server) = self.cluster.place(node).map(|place| self.cluster.server(place)) else { return };
+
+        let traffic =
+            stall.traffic.entry(if seen.arrives { (peer, node) } else { (node, peer) }).or_default();
+        traffic.is_used = true;
+        traffic.has_arrivals |= seen.arrives;
+        for message in seen.messages.iter().filter_map(|(frame, _)| wire::decode(frame).ok()) {
+            match message {
+                Message::Append(append) => {
+                    let previous = server.log_to(append.prev.index.0).map(|log| self.cluster.tree.term(log));
+                    if seen.arrives && previous == Some(append.prev.term.0) {
+                        let last = append.prev.index.0 + append.entries.len() as u64;
+                        traffic.fitting = traffic.fitting.max(last);
+                        traffic.commit = traffic.commit.max(append.commit.0.min(last));
+                    }
+                    traffic.has_entries |= !append.entries.is_empty();
+                }
+                Message::AppendReply(reply) => match reply.outcome {
+                    AppendOutcome::Matched(index) => traffic.matched = traffic.matched.max(Some(index.0)),
+                    AppendOutcome::Conflict { .. } => traffic.has_refusals = true,
+                },
+                Message::Snapshot(_) => traffic.has_snapshot = true,
+                Message::SnapshotReply(_) => traffic.has_snapshot_replies = true,
+                _ => {}
+            }
+        }
+    }
+
+    /// For the state of the cluster after the current record.
+    pub(super) fn find_stuck(&self, stall: &Stalled) -> Option<Finding> {
+        let servers = stall.servers.iter().map(|node| self.replica(node.0.into()));
+        let servers = Vec::from_iter(servers.filter(|server| server.up));
+        if let Some(found) = servers.iter().find_map(|server| self.lag_within(server, stall)) {
+            return Some(found);
+        }
+
+        let leaders = servers.iter().filter(|server| server.role == RoleKind::Leader);
+        let leader = leaders.max_by_key(|leader| leader.hard.term);
+        let lags = servers.iter().filter_map(|follower| self.lag_behind(leader?, follower, stall));
+        if let Some(found) = lags.min_by_key(|(nodes, _)| nodes.len()) {
+            return Some(found);
+        }
+
+        let node = stall.driver.or(leader.map(|leader| leader.node()))?;
+        let server = self.replica(node.0.into());
+        let requests = self.open_requests(node.0.into());
+        let sentence = if server.role == RoleKind::Leader
+            && self.is_old(self.appended_at(server, server.commit + 1), stall)
+        {
+            format!("{node} leads, and does not commit entry {}.", server.commit + 1)
+        } else if let Some((received, call)) = requests.iter().rfind(|(at, _)| self.is_old(Some(*at), stall))
+        {
+            format!(
+                "{node} has read {} at {} ms (#{received}), and does not answer.",
+                self.operation(*call),
+                self.time(*received)
+            )
+        } else {
+            stall.driver?;
+            format!("{node} does not go on, although no server lags behind.")
+        };
+        Some(finding(&[node], sentence))
+    }
+
+    /// Work that a server needs no other for.
+    fn lag_within(&self, server: &Replica, stall: &Stalled) -> Option<Finding> {
+        let node = server.node();
+        let history = self.nodes.get(&node.0.into())?;
+        let unwritten = history.durable() + 1;
+        let unapplied = server.applied + 1;
+
+        let (at, task, what) = if let Some(at) =
+            self.appended_at(server, unwritten).filter(|at| self.is_old(Some(*at), stall))
+        {
+            (at, LOG_WRITER, format!("appended entry {unwritten}"))
+        } else {
+            let at = history.commit_of(unapplied).filter(|at| self.is_old(Some(*at), stall))?;
+            (at, APPLIER, format!("committed entry {unapplied}"))
+        };
+        let omission = if task == LOG_WRITER { "make it durable" } else { "apply it" };
+        let (nodes, cause) = finding(
+            &[node],
+            format!("{node} has {what} at {} ms (#{at}), and does not {omission}.", self.time(at)),
+        );
+        Some((nodes, cause.in_task(task)))
+    }
+
+    fn lag_behind(&self, leader: &Replica, follower: &Replica, stall: &Stalled) -> Option<Finding> {
+        let (from, to) = (leader.node(), follower.node());
+        let is_member = self.cluster.tree.configuration(leader.log()).members().contains(ServerId(to.0));
+        let is_missing = |index: &u64| follower.log_to(*index) != leader.log_to(*index);
+        let missing = (follower.applied + 1..=leader.last_index()).find(is_missing);
+        // A leader that has restarted has no record of the entries that it has found on its disk.
+        let missing = missing
+            .filter(|index| self.appended_at(leader, *index).is_none_or(|at| self.is_old(Some(at), stall)));
+        let uncommitted =
+            self.nodes.get(&from.0.into())?.commit_of(follower.commit.max(follower.applied) + 1);
+        if from == to || !is_member || missing.is_none() && !self.is_old(uncommitted, stall) {
+            return None;
+        }
+
+        let (sent, answered) = (stall.traffic(from, to), stall.traffic(to, from));
+        let has_answers =
+            answered.matched.is_some() || answered.has_refusals || answered.has_snapshot_replies;
+        let (nodes, why): (&[NodeId], _) = if !sent.is_used {
+            (&[from], format!("{from} has sent it nothing"))
+        } else if !sent.has_arrivals {
+            (&[from, to], format!("no message of {from} has reached it"))
+        } else if !has_answers {
+            (&[to], format!("{to} has answered none of its messages"))
+        } else if sent.has_snapshot && !answered.has_snapshot_replies {
+            (&[to], format!("{to} has answered no part of its snapshot"))
+        } else if sent.fitting > answered.matched.unwrap_or(0) {
+            (
+                &[to],
+                format!("{to} has not acknowledged the entries up to {}, which fit its log", sent.fitting),
+            )
+        } else if sent.commit > follower.commit.max(follower.applied) {
+            (&[to], format!("{to} has not taken the commit index {}", sent.commit))
+        } else if missing.is_some() && !sent.has_entries && !sent.has_snapshot {
+            (&[from], format!("{from} has sent it neither entries nor a snapshot"))
+        } else if !sent.has_snapshot && !answered.has_refusals {
+            (&[from], format!("{from} has sent it only what it has"))
+        } else {
+            (&[from, to], "both have exchanged messages in vain".to_owned())
+        };
+
+        let lacks = missing.map_or("the commit index".to_owned(), |index| format!("entry {index}"));
+        let since = millis(stall.lasting_ns);
+        Some(finding(nodes, format!("{to} lacks {lacks} of the leader {from}. Since {since} ms, {why}.")))
+    }
+
+    /// The record at which a server has appended an entry of its log.
+    fn appended_at(&self, server: &Replica, index: u64) -> Option<u64> {
+        let history = self.nodes.get(&server.node().0.into())?;
+        history.stored(index).appended.filter(|_| index <= server.last_index())
+    }
+
+    fn is_old(&self, record: Option<u64>, stall: &Stalled) -> bool {
+        record.is_some_and(|at| self.times_ns[at as usize] < stall.lasting_ns)
+    }
+}

@@ -35,7 +35,7 @@ use sim_runtime::{Handle, NodeId, cancellable, task};
 use super::operator;
 use super::parameters::{self, Config, Node, Parameters};
 use super::patience::{self, Call, Requests};
-use sim_io::checks::{OPERATIONS_FAILED, OPERATIONS_OK, OPERATIONS_UNKNOWN};
+use sim_io::checks::{Latencies, OPERATIONS_FAILED, OPERATIONS_OK, OPERATIONS_UNKNOWN};
 
 pub(super) const OPERATION: Condition = Condition::new("client operation");
 pub(super) const THINK: Condition = Condition::new("client think time");
@@ -151,6 +151,7 @@ struct Lane {
     world: Handle,
     recorder: Recorder,
     requests: Rc<Requests>,
+    latencies: Rc<Latencies>,
     process: u32,
     /// Operations chosen so far.
     ordinal: u64,
@@ -163,7 +164,18 @@ impl Lane {
         let (process, recorder) = (shared.next_process(), Recorder::clone(&shared.me.shared()));
         let world = Handle::current();
         let requests = shared.me.shared();
-        Self { number, shared, world, recorder, requests, process, ordinal: 0, last_seen: RefCell::default() }
+        let latencies = shared.me.shared();
+        Self {
+            number,
+            shared,
+            world,
+            recorder,
+            requests,
+            latencies,
+            process,
+            ordinal: 0,
+            last_seen: RefCell::default(),
+        }
     }
 
     async fn work(&mut self) {
@@ -229,11 +241,13 @@ impl Lane {
         let call = self.recorder.begin(self.process, session.client.session(), sequence, op);
         session.next.set(Sequence(sequence.0 + 1));
         let id = (session.client.session().0, sequence.0);
+        let began_ns = self.world.now_ns();
         match race(self.ask(&session.client, id, op), give_up(&self.shared.me, id)).await {
             Either::Left(Some(Ok(reply))) => {
                 self.recorder.answered(call, &reply);
                 let is_failure = matches!(reply, OpReply::Mismatch(_) | OpReply::Refused);
                 self.world.count(if is_failure { OPERATIONS_FAILED } else { OPERATIONS_OK }, 1);
+                self.latencies.add(Duration::from_nanos(self.world.now_ns() - began_ns));
                 self.remember(&op, &reply);
                 Some(reply)
             }

@@ -8,6 +8,7 @@
 //! | `strikes` | its faults in combinations, and after broken premises |
 //! | `calm` | its seeds whose faults end early |
 //! | `throughput` | its seeds that compare throughput |
+//! | `load` | the clients of the calm runs that measure costs |
 //! | `lost_files`, `idle_connections` | faults of a server's folder and of its open files |
 //! | `settings` | a fault: other settings at each start |
 //! | `clients` | closed-loop clients of the key-value store |
@@ -37,6 +38,7 @@ mod plans;
 mod strikes;
 mod calm;
 mod throughput;
+mod load;
 mod lost_files;
 mod idle_connections;
 mod settings;
@@ -126,6 +128,8 @@ impl Raft {
             .bad_disks(if self.disk_errors { 100 } else { 0 });
         let rules = oracles::internal::assumptions().chain([footprint::RULE]);
         let raft = rules.fold(raft, |raft, (name, design)| raft.rule(name, design));
+        let flags = self.clone();
+        let raft = raft.draw_calm(move |draws, config| load::configure(draws, config, &flags));
         let raft = match self.profile {
             Profile::Reference => self.reference(raft),
             Profile::Swarm => self.swarm(raft),

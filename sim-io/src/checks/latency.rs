@@ -1,7 +1,8 @@
-//! A bound on the time that the operations of clients take.
+//! The time that the operations of clients take, and a bound on it.
 //!
 //! Not here: how clients report operations (`history.rs`).
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -9,9 +10,45 @@ use histories::Kind;
 use sim_ordered::OrderedMap;
 use sim_runtime::invariant::{Cursor, Invariant, View};
 use sim_runtime::verdict::Findings;
-use sim_runtime::{NodeId, Owner};
+use sim_runtime::{Handle, NodeId, Owner};
 
 use super::history::Log;
+
+/// The latencies of operations, for `campaign --baseline`. Only clients that count their operations themselves need it: the checks
+/// of histories know the latencies.
+///
+/// ```
+/// use sim_io::checks::{Latencies, OPERATIONS_OK};
+/// use sim_io::{Node, runtime::Handle, time::Instant};
+///
+/// async fn client(me: Node) {
+///     let began = Instant::now();
+///     // .. the request goes to a server, which answers:
+///     Handle::current().count(OPERATIONS_OK, 1);
+///     me.shared::<Latencies>().add(began.elapsed());
+/// }
+/// ```
+#[derive(Debug, Default)]
+pub struct Latencies(RefCell<Option<Vec<(u64, u64)>>>);
+
+impl Latencies {
+    /// An operation has ended now, after this time.
+    pub fn add(&self, latency: Duration) {
+        if let Some(kept) = &mut *self.0.borrow_mut() {
+            kept.push((Handle::current().now_ns(), u64::try_from(latency.as_nanos()).unwrap_or(u64::MAX)));
+        }
+    }
+
+    /// Only calm runs keep them.
+    pub(crate) fn keep(&self) {
+        self.0.replace(Some(Vec::new()));
+    }
+
+    /// The end and the latency of each operation, in nanoseconds.
+    pub(crate) fn take(&self) -> Vec<(u64, u64)> {
+        self.0.take().unwrap_or_default()
+    }
+}
 
 /// After the first `tracing` event named `from`, each operation ends within `limit`, with any outcome. The time of an operation that
 /// began earlier counts from that event.

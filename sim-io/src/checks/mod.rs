@@ -35,7 +35,7 @@ mod reported_operations;
 
 pub use events::{acknowledged_stays, at_most_once, exclusive, never_decreases, never_twice, unique};
 pub use history::{Invocation, history, recorded_history};
-pub use latency::returns_within;
+pub use latency::{Latencies, returns_within};
 pub(crate) use operations::KeptOperations;
 pub use operations::{
     Linearizable, OPERATIONS_FAILED, OPERATIONS_OK, OPERATIONS_UNKNOWN, Operation, Operations,

@@ -25,6 +25,7 @@ use sim_runtime::{NodeId, World};
 use sim_world::nemesis::Pacing;
 
 use super::attempts::Attempts;
+use super::costs::DrawCalm;
 use super::custom_fault::Definitions;
 use super::rules::Rules;
 use super::scripts::HostScript;
@@ -71,6 +72,9 @@ pub struct Core {
     pub(super) pacing: Option<Pacer>,
     pub(super) quorum: Quorum,
     pub(super) throughput: Option<ThroughputCheck>,
+    pub(super) draw_calm: Option<DrawCalm>,
+    /// Whether the timelines of its seeds are their calm runs.
+    pub(super) is_calm: bool,
     /// Crates whose assertions are the program's.
     pub(super) asserting: OrderedSet<&'static str>,
     pub(super) config: CoreConfig,
@@ -127,6 +131,8 @@ impl Core {
             pacing: None,
             quorum: Arc::new(lasting::majority),
             throughput: None,
+            draw_calm: None,
+            is_calm: false,
             asserting: OrderedSet::new(),
             config: SimulationConfig::new(parameters),
             choices: Choices::default(),

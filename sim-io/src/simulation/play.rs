@@ -272,6 +272,7 @@ impl Core {
             pacing: self.pacing.clone(),
             quorum: self.quorum.clone(),
             comparison: comparison.clone(),
+            may_drop_futures: !self.is_calm,
         };
         let planned = plan.clone();
         let has_ended = world.run(async move { director.lead(plan, table, deploy).await }).is_some();
@@ -449,6 +450,7 @@ struct Director {
     pacing: Option<Pacer>,
     quorum: Quorum,
     comparison: Option<Rc<Comparison>>,
+    may_drop_futures: bool,
 }
 
 impl Director {
@@ -457,11 +459,12 @@ impl Director {
         if let Some(comparison) = &self.comparison {
             comparison.note_start();
         }
+        world.permit_cancellation(self.may_drop_futures);
         (1..world.node_count()).for_each(|id| world.boot(NodeId(id)));
         if let Some(ready) = &self.readiness {
             world.permit_cancellation(false);
             ready(self.run.clone()).await;
-            world.permit_cancellation(true);
+            world.permit_cancellation(self.may_drop_futures);
             if world.now_ns() >= plan.heal_at_ns {
                 plan.faults.clear();
             }

@@ -40,7 +40,7 @@ impl Core {
         if draws.compares_throughput() {
             throughput::add_comparison(&draws, &self.config.faults, &mut timeline);
         }
-        timeline
+        if self.is_calm { self.calmed(&draws, &timeline) } else { timeline }
     }
 
     /// [`Scenario::concrete`] for a timeline whose faults are known to strike so.

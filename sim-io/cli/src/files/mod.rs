@@ -30,6 +30,7 @@ pub(crate) mod parts;
 pub(crate) mod faults;
 pub(crate) mod failed;
 pub(crate) mod suspicion;
+pub(crate) mod costs;
 pub(crate) mod outcome;
 pub(crate) mod verdict;
 mod campaign_part;

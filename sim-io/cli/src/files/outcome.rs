@@ -29,6 +29,7 @@ use sim_runtime::device::Coverage;
 use sim_runtime::verdict::Category;
 
 use super::corpus::CorpusOutcome;
+use super::costs::{self, Compared, Costs};
 use super::failed;
 pub use super::failed::Failed;
 pub(crate) use super::failed::{FailedTest, RunSize, ShrunkRun, further_failures};
@@ -209,6 +210,12 @@ pub struct Outcome {
     /// The failures of such a command that are only warnings.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<super::failed::ExcusedTest>,
+    /// The figures of the calm runs, for a later `--baseline`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) costs: Option<Costs>,
+    /// The result of `--baseline`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) baseline: Option<Compared>,
     /// The results of the corpus, if there is one.
     pub corpus: Option<CorpusOutcome>,
 }
@@ -347,6 +354,8 @@ impl Outcome {
         self.failures.extend(other.failures);
         self.failures.sort_by_key(|failed| failed.seed);
         self.keep_first_outlines();
+        self.costs = costs::merged(self.costs.take(), other.costs);
+        self.baseline = Compared::merged(self.baseline.take(), other.baseline);
         match (&mut self.corpus, other.corpus) {
             (Some(ours), Some(theirs)) => ours.merge(theirs),
             (ours, theirs) => *ours = ours.take().or(theirs),

@@ -8,6 +8,7 @@ use sim_runner::conclusion::{Conclusion, Evidence};
 use sim_runner::known;
 use sim_runtime::verdict::Category;
 
+use super::costs::{Compared, Costs};
 use super::outcome::Outcome;
 use super::suspicion;
 use crate::numbers::{counted, grouped, seed_list};
@@ -28,13 +29,16 @@ pub struct Verdict {
     suspicious_runs: BTreeMap<u64, String>,
     /// Whether the program has the option `--waive`.
     has_waivers: bool,
+    /// The report of a calm run that has failed, of a loss against the baseline, or of a comparison that is undecided.
+    of_costs: Vec<Line>,
 }
 
 impl Verdict {
     /// Explains the checks that keep the campaign from passing. `marking` says how the user accepts one without `--waive`.
     pub(crate) fn explanation_lines(&self, marking: Option<fn(&str) -> String>) -> Vec<Line> {
         let marking = if self.has_waivers { Some(waiver::accepting as _) } else { marking };
-        suspicion::explanation(&self.conclusion, &self.suspicious_runs, marking)
+        let of_checks = suspicion::explanation(&self.conclusion, &self.suspicious_runs, marking);
+        [of_checks, self.of_costs.clone()].concat()
     }
 
     /// The explanation for a report in a file.
@@ -82,6 +86,12 @@ impl Outcome {
             conclusion,
             suspicious_runs: self.suspicious_runs.clone(),
             has_waivers: self.waived.is_some(),
+            of_costs: self
+                .failed_calm_run()
+                .into_iter()
+                .flatten()
+                .chain(self.baseline.iter().flat_map(Compared::lines))
+                .collect(),
         }
     }
 
@@ -96,7 +106,7 @@ impl Outcome {
     }
 
     fn remarks(&self, status: Status) -> Vec<String> {
-        let mut remarks = Vec::new();
+        let mut remarks = Vec::from_iter(self.baseline.as_ref().and_then(|it| it.remark(self.shard)));
         if status == Status::Clean && !self.not_checked.is_empty() {
             remarks.push(format!("{} had nothing to judge", counted(self.not_checked.len() as u64, "check")));
         }
@@ -148,13 +158,31 @@ impl Outcome {
             let timelines = counted(corpus.files, "corpus timeline");
             counts.push(format!("{} of {timelines} failed", corpus.failed()));
         }
+        if self.failed_calm_run().is_some() {
+            counts.push("a calm run has failed".to_owned());
+        }
+        if self.has_loss() {
+            counts.push("operations cost more than in the baseline".to_owned());
+        }
         counts
+    }
+
+    /// Beside the failure of a seed, it is most likely the same one.
+    fn failed_calm_run(&self) -> Option<Vec<Line>> {
+        self.costs.as_ref().filter(|_| self.failed() == 0).and_then(Costs::failure_lines)
+    }
+
+    fn has_loss(&self) -> bool {
+        self.baseline.as_ref().is_some_and(Compared::is_loss)
     }
 
     /// The result of the campaign, with its reasons.
     pub fn conclusion(&self, idle_allowed_per_million: u32) -> Conclusion {
         let evidence = Evidence {
-            has_failure: self.failed() > 0 || self.corpus.as_ref().is_some_and(|corpus| corpus.failed() > 0),
+            has_failure: self.failed() > 0
+                || self.has_loss()
+                || self.failed_calm_run().is_some()
+                || self.corpus.as_ref().is_some_and(|corpus| corpus.failed() > 0),
             idle_allowed_per_million,
             unfinished: self.unfinished_work(),
             ..Evidence::of_counts(&self.verdicts, &self.coverage, &self.checks)
@@ -178,6 +206,7 @@ impl Outcome {
             gaps.push(format!("faults were enabled, but none took effect in {runs}"));
         }
         gaps.extend(self.gap_in_tests.clone());
+        gaps.extend(self.baseline.as_ref().and_then(|compared| compared.gap(self.shard)));
         if let Some(corpus) = &self.corpus {
             let undecided = corpus.failures.len() - corpus.failed() - corpus.known();
             if undecided > 0 {

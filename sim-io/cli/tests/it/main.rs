@@ -2,6 +2,7 @@
 #![allow(clippy::disallowed_methods, reason = "the commands run in real processes")]
 
 mod at_once;
+mod baseline;
 mod certainty;
 mod fixes;
 mod inputs;

@@ -1,7 +1,7 @@
 //! `campaign`: runs many seeds and reports failures and coverage.
 //!
 //! ```text
-//!   earlier result ──► announcement ──► corpus ──► remaining seeds ──► save and shrink failures ──► report
+//!   earlier result ──► announcement ──► corpus ──► remaining seeds ──► calm runs ──► save and shrink failures ──► report
 //! ```
 
 mod options;
@@ -13,6 +13,7 @@ mod early_finds;
 mod news;
 mod outlines;
 mod unfinished;
+mod baseline;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -50,6 +51,7 @@ use crate::shard::Shard;
 use crate::status::{Error, Status};
 use crate::waiver::Waived;
 use crate::{say, signals, watch};
+use baseline::{Baseline, CalmRuns};
 use corpus::Corpus;
 use early_finds::{EarlyFinds, Tested};
 use news::News;
@@ -76,6 +78,7 @@ pub(crate) fn run(
         outputs.reserve(&failure_folder(options))?;
     }
     options.reports.create_unfinished();
+    let baseline = Baseline::read(options, program, &mut outputs)?;
     let mut deadline = Deadline::begin(options.time)?;
     // Each of the two may make whole runs.
     let prepared = watch::before_seeds(|| {
@@ -96,6 +99,7 @@ pub(crate) fn run(
         first_seeds: forecast.first_seeds.clone(),
         ..campaign
     };
+    baseline.iter().try_for_each(|baseline| baseline.check_program(&campaign))?;
     let earlier = campaign.earlier()?;
     let done = earlier.as_ref().map_or(0, |earlier| earlier.runs);
     // The corpus comes before the first seed, so an earlier part with runs has all of it.
@@ -112,6 +116,7 @@ pub(crate) fn run(
     signals::install(&campaign.settings.stop)?;
     deadline.end_preparation();
 
+    let calm_runs = CalmRuns::begin(&campaign, baseline);
     let corpus = campaign.run_corpus(corpus)?;
     let mut finds =
         options.corpus.as_ref().map(|folder| Finds::new(&campaign.simulation, &campaign.origin, folder));
@@ -122,6 +127,7 @@ pub(crate) fn run(
         outcome = resume::joined(earlier, outcome);
     }
     outcome.unfinished = (!outcome.is_finished()).then_some(campaign.direction());
+    calm_runs.finish(&summary, &mut outcome);
 
     Status::of(outcome.conclusion(options.idle_allowed).ending).note();
     failures::print(&outcome, out);

@@ -50,6 +50,13 @@ pub struct CampaignOptions {
     /// With 1, no more than 60 reductions are tried [default: 8].
     #[arg(long, value_name = "N", overrides_with = "shrink_seeds", value_parser = clap::value_parser!(u32).range(1..=1_000), help_heading = heading::FAILURES)]
     pub(crate) shrink_seeds: Option<u32>,
+    /// Repeat the calm runs of FILE, which is the JSON result of an earlier commit, and fail if operations clearly cost more.
+    #[arg(long, value_name = "FILE", help_heading = heading::SEARCH)]
+    pub(super) baseline: Option<PathBuf>,
+    /// Measure costs in so many runs without faults, for a later `--baseline` [default: one for 16 seeds, at most 125; none with
+    /// a time limit]
+    #[arg(long, value_name = "N", requires = "json", conflicts_with = "baseline", value_parser = clap::value_parser!(u64).range(..=10_000), help_heading = heading::SEARCH)]
+    pub(super) calm_runs: Option<u64>,
     /// The file of `--json`.
     #[command(flatten)]
     pub result: ResultFile,

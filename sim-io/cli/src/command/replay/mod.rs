@@ -57,6 +57,15 @@ pub(crate) fn run(options: &ReplayOptions, program: &Configured<'_>, out: &mut O
     let mut read = || program.timeline_of(what, &mut outputs);
     let prints_file = options.plan && matches!(what, SeedOrFile::File(_));
     let (simulation, saved, origin) = if prints_file { reading::only_reading(read) } else { read() }?;
+    let (simulation, saved) = match what {
+        _ if !options.calm => (simulation, saved),
+        SeedOrFile::Seed(seed) => {
+            let calm = simulation.calm();
+            let saved = origin.file(&calm, calm.timeline(*seed));
+            (calm, saved)
+        }
+        SeedOrFile::File(_) => return Err(Error::FlagsWithFile("--calm".to_owned())),
+    };
     if options.plan {
         let has_other_flags = !program.words.is_empty() && origin.arguments != saved.arguments;
         let file = if has_other_flags { origin.file(&simulation, saved.timeline()) } else { saved };
@@ -217,9 +226,11 @@ fn tell(
 
 fn print_next_commands(options: &ReplayOptions, verdict: Category, flags: &[String], out: &mut Out) {
     if verdict != Category::Pass {
-        report::run::print_reproduction(&options.what, flags, out);
+        let calm = Vec::from_iter(options.calm.then(|| "--calm".to_owned()));
+        report::run::print_reproduction(&options.what, &[&calm, flags].concat(), out);
     }
     if let SeedOrFile::Seed(seed) = options.what
+        && !options.calm
         && options.trace
         && verdict.is_failure()
     {

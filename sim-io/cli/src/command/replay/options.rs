@@ -19,6 +19,9 @@ pub(crate) struct ReplayOptions {
     /// Seed, or timeline file.
     #[arg(value_name = "SEED|FILE.json")]
     pub(crate) what: SeedOrFile,
+    /// Repeat the calm run of the seed, in which `campaign --baseline` measures costs.
+    #[arg(long, conflicts_with = "nearby")]
+    pub(crate) calm: bool,
     /// Print the events that led to the violation, one column per node, and the evidence.
     #[arg(long, help_heading = TRACE)]
     pub(crate) trace: bool,

@@ -40,7 +40,7 @@ use sim_runtime::verdict::{Category, Failure};
 use super::flapping;
 use super::parameters::Parameters;
 use describer::Describer;
-use stuck::Stalled;
+use stuck::{Finding, Stalled};
 
 /// The story of a recorded run.
 pub(super) fn read(recorded: &Recorded<Parameters>) -> Story {
@@ -65,19 +65,41 @@ pub(super) fn read(recorded: &Recorded<Parameters>) -> Story {
         let needs_cause = !has_earlier_rule && describer.stalled.is_none();
         cause = describer.add_evidence(failure, needs_cause, tape, &mut proof);
 
-        let (stuck, of_stall) = describer.stalled.take().and_then(|stalled| stalled.found).unzip();
-        cause = cause.or(of_stall.filter(|_| !has_earlier_rule));
-        if let Some(stall) = failure.details().part::<Stall>() {
-            let stuck = stuck.as_ref().unwrap_or(&stall.nodes);
-            proof.sentences.splice(1..1, describer.states_of(stuck));
-            proof.roots.extend(describer.election_among(&stall.nodes));
-            proof.roots.extend(describer.unanswered_among(stuck));
-        } else if failure.property == Property::Liveness.name() {
-            proof.sentences.extend(describer.states_of(&stuck.unwrap_or_else(|| run.processes())));
-            proof.sentences.extend(flapping::sentence(tape, failure.record));
-        }
+        let found = describer.stalled.take().and_then(|stalled| stalled.found);
+        add_states(failure, found.as_ref(), &describer, recorded, &mut proof);
+        cause = cause.or(found.map(|found| found.cause).filter(|_| !has_earlier_rule));
     }
     cause.into_iter().fold(Story::new(entries, proof, describer), Story::with_cause)
+}
+
+/// Adds the state of the servers that are stuck, or else of all that a stall concerns.
+fn add_states(
+    failure: &Failure,
+    found: Option<&Finding>,
+    describer: &Describer,
+    recorded: &Recorded<Parameters>,
+    proof: &mut Proof,
+) {
+    let stuck = found.map(|found| &found.nodes);
+    if let Some(stall) = failure.details().part::<Stall>() {
+        let stuck = stuck.unwrap_or(&stall.nodes);
+        proof.sentences.splice(1..1, describer.states_of(stuck));
+        proof.roots.extend(describer.election_among(&stall.nodes));
+        proof.roots.extend(describer.unanswered_among(stuck));
+    } else if failure.property == Property::Liveness.name() {
+        // If the oracle names no records, the proof has merely the last ones of the run.
+        if found.is_some() && failure.compared().records.is_empty() {
+            proof.sentences.truncate(1);
+            proof.roots.clear();
+            proof.latest.clear();
+        }
+        proof.sentences.extend(describer.states_of(stuck.unwrap_or(&recorded.run.processes())));
+        proof.sentences.extend(flapping::sentence(&recorded.tape, failure.record));
+    }
+    // The code of these records is innocent, so they must not join those that an oracle has named.
+    if failure.compared().records.is_empty() {
+        proof.roots.extend(found.iter().flat_map(|found| &found.records));
+    }
 }
 
 /// `None` unless `failure` says that work does not advance.
@@ -86,12 +108,13 @@ fn stalled(failure: &Failure, recorded: &Recorded<Parameters>) -> Option<Stalled
     if let Some(Stall { nodes, since_ns }) = failure.details().part() {
         servers.retain(|server| nodes.contains(server));
         let driver = nodes.first().copied().filter(|node| servers.contains(node));
-        return Some(Stalled::new(servers, driver, since_ns.midpoint(failure.time_ns)));
+        let concerns_clients = servers.len() < nodes.len();
+        return Some(Stalled::new(servers, driver, concerns_clients, since_ns.midpoint(failure.time_ns)));
     }
 
     let healed_ns = recorded.timeline.plan.heal_at_ns;
     let is_about_recovery =
         failure.property == Property::Liveness.name() || failure.category == Category::Stuck;
     let is_stall = is_about_recovery && failure.time_ns > healed_ns;
-    is_stall.then(|| Stalled::new(servers, None, healed_ns.midpoint(failure.time_ns)))
+    is_stall.then(|| Stalled::new(servers, None, true, healed_ns.midpoint(failure.time_ns)))
 }

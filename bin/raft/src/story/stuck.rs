@@ -50,17 +50,24 @@ pub(super) struct Stalled {
     servers: Vec<NodeId>,
     /// The one that had to advance the work, if the check says that.
     driver: Option<NodeId>,
+    /// Otherwise a request without an answer may be one that its client has given up.
+    concerns_clients: bool,
     /// The beginning of its second half, by which earlier work has ended.
     lasting_ns: u64,
     /// Since then, by sender and receiver.
     traffic: OrderedMap<(NodeId, NodeId), Traffic>,
-    /// At the failure: the servers that are stuck, and why.
-    pub found: Option<(Vec<NodeId>, Cause)>,
+    /// At the failure.
+    pub found: Option<Finding>,
 }
 
 impl Stalled {
-    pub fn new(servers: Vec<NodeId>, driver: Option<NodeId>, lasting_ns: u64) -> Self {
-        Self { servers, driver, lasting_ns, traffic: OrderedMap::new(), found: None }
+    pub fn new(
+        servers: Vec<NodeId>,
+        driver: Option<NodeId>,
+        concerns_clients: bool,
+        lasting_ns: u64,
+    ) -> Self {
+        Self { servers, driver, concerns_clients, lasting_ns, traffic: OrderedMap::new(), found: None }
     }
 
     fn traffic(&self, from: NodeId, to: NodeId) -> Traffic {
@@ -69,10 +76,19 @@ impl Stalled {
 }
 
 /// The servers that are stuck, and why.
-type Finding = (Vec<NodeId>, Cause);
+#[derive(Debug)]
+pub(super) struct Finding {
+    pub nodes: Vec<NodeId>,
+    pub cause: Cause,
+    /// The work that waits, and what its server has received last.
+    pub records: Vec<u64>,
+}
 
-fn finding(nodes: &[NodeId], sentence: String) -> Finding {
-    (nodes.to_vec(), Cause::new(sentence).stuck(nodes.iter().copied()))
+impl Finding {
+    fn new(nodes: &[NodeId], sentence: String, records: impl IntoIterator<Item = Option<u64>>) -> Self {
+        let cause = Cause::new(sentence).stuck(nodes.iter().copied());
+        Self { nodes: nodes.to_vec(), cause, records: records.into_iter().flatten().collect() }
+    }
 }
 
 impl Describer {
@@ -121,52 +137,52 @@ impl Describer {
         let leaders = servers.iter().filter(|server| server.role == RoleKind::Leader);
         let leader = leaders.max_by_key(|leader| leader.hard.term);
         let lags = servers.iter().filter_map(|follower| self.lag_behind(leader?, follower, stall));
-        if let Some(found) = lags.min_by_key(|(nodes, _)| nodes.len()) {
+        if let Some(found) = lags.min_by_key(|found| found.nodes.len()) {
             return Some(found);
         }
 
         let node = stall.driver.or(leader.map(|leader| leader.node()))?;
-        let server = self.replica(node.0.into());
-        let requests = self.open_requests(node.0.into());
-        let sentence = if server.role == RoleKind::Leader
-            && self.is_old(self.appended_at(server, server.commit + 1), stall)
-        {
-            format!("{node} leads, and does not commit entry {}.", server.commit + 1)
-        } else if let Some((received, call)) = requests.iter().rfind(|(at, _)| self.is_old(Some(*at), stall))
-        {
-            format!(
-                "{node} has read {} at {} ms (#{received}), and does not answer.",
-                self.operation(*call),
-                self.time(*received)
-            )
-        } else {
-            stall.driver?;
-            format!("{node} does not go on, although no server lags behind.")
-        };
-        Some(finding(&[node], sentence))
+        let alone = || Finding::new(&[node], format!("The work has stopped on {node}."), []);
+        self.own_work(self.replica(node.0.into()), stall).or_else(|| stall.driver.map(|_| alone()))
+    }
+
+    /// An entry that a server has to commit, or a request that it has to answer.
+    fn own_work(&self, server: &Replica, stall: &Stalled) -> Option<Finding> {
+        let node = server.node();
+        let uncommitted = self.appended_at(server, server.commit + 1);
+        if server.role == RoleKind::Leader && self.is_old(uncommitted, stall) {
+            let sentence = format!("{node} leads, and does not commit entry {}.", server.commit + 1);
+            return Some(Finding::new(&[node], sentence, [uncommitted]));
+        }
+
+        let mut requests = self.open_requests(node.0.into()).into_iter();
+        let (at, call) = requests.rfind(|(at, _)| stall.concerns_clients && self.is_old(Some(*at), stall))?;
+        let request = self.operation(call);
+        let sentence =
+            format!("{node} has read {request} at {} ms (#{at}), and does not answer.", self.time(at));
+        Some(Finding::new(&[node], sentence, [Some(at)]))
     }
 
     /// Work that a server needs no other for.
     fn lag_within(&self, server: &Replica, stall: &Stalled) -> Option<Finding> {
         let node = server.node();
         let history = self.nodes.get(&node.0.into())?;
-        let unwritten = history.durable() + 1;
+        // Entries that a snapshot has covered before they were written have no sync of their own.
+        let unwritten = history.durable().max(server.durable_index()) + 1;
         let unapplied = server.applied + 1;
 
-        let (at, task, what) = if let Some(at) =
-            self.appended_at(server, unwritten).filter(|at| self.is_old(Some(*at), stall))
-        {
-            (at, LOG_WRITER, format!("appended entry {unwritten}"))
-        } else {
-            let at = history.commit_of(unapplied).filter(|at| self.is_old(Some(*at), stall))?;
-            (at, APPLIER, format!("committed entry {unapplied}"))
+        let lag = |at: Option<u64>, task, deed: String, omission: &str| {
+            let at = at.filter(|_| self.is_old(at, stall))?;
+            let sentence =
+                format!("{node} has {deed} at {} ms (#{at}), and does not {omission}.", self.time(at));
+            let chunk = history.life.chunk.map(|receipt| receipt.received).filter(|chunk| *chunk > at);
+            let found = Finding::new(&[node], sentence, [chunk, Some(at)]);
+            Some(Finding { cause: found.cause.in_task(task), ..found })
         };
-        let omission = if task == LOG_WRITER { "make it durable" } else { "apply it" };
-        let (nodes, cause) = finding(
-            &[node],
-            format!("{node} has {what} at {} ms (#{at}), and does not {omission}.", self.time(at)),
-        );
-        Some((nodes, cause.in_task(task)))
+        let appended = self.appended_at(server, unwritten);
+        lag(appended, LOG_WRITER, format!("appended entry {unwritten}"), "make it durable").or_else(|| {
+            lag(history.commit_of(unapplied), APPLIER, format!("committed entry {unapplied}"), "apply it")
+        })
     }
 
     fn lag_behind(&self, leader: &Replica, follower: &Replica, stall: &Stalled) -> Option<Finding> {
@@ -211,7 +227,12 @@ impl Describer {
 
         let lacks = missing.map_or("the commit index".to_owned(), |index| format!("entry {index}"));
         let since = millis(stall.lasting_ns);
-        Some(finding(nodes, format!("{to} lacks {lacks} of the leader {from}. Since {since} ms, {why}.")))
+        let sentence = format!("{to} lacks {lacks} of the leader {from}. Since {since} ms, {why}.");
+
+        let life = &self.nodes.get(&to.0.into())?.life;
+        let latest = life.append.iter().chain(&life.chunk).map(|receipt| receipt.received).max();
+        let waiting = missing.map_or(uncommitted, |index| self.appended_at(leader, index));
+        Some(Finding::new(nodes, sentence, [latest, waiting]))
     }
 
     /// The record at which a server has appended an entry of its log.

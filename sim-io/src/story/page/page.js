@@ -43,7 +43,8 @@ for (const span of run.spans) {
 const lives = new Map(run.spans.filter((span) => span.track === "life").map((span) => [span.node + "/" + records[span.begins].life, span.begins]));
 
 const digits = (ns) => (ns % 1000 ? 6 : 3);
-const timeOf = (ns, places = digits(ns)) => (ns / 1e6).toFixed(places) + " ms";
+// The digits after those are cut off, as in the explanation.
+const timeOf = (ns, places = digits(ns)) => ((ns - (ns % 10 ** (6 - places))) / 1e6).toFixed(places) + " ms";
 
 // The place of the first record in `shown` for which `isBefore` does not hold.
 const firstNot = (isBefore) => {
@@ -361,7 +362,6 @@ const drawLabels = (pen, colour, first, last) => {
 const rowsOf = (pixels) => (diagram.clientHeight - TITLES) / pixels;
 const set = (from, to) => {
   const length = Math.max(rowsOf(TALLEST), Math.min(depth + 2, to - from));
-  // The buttons lie over the last row.
   view.from = Math.max(-0.5, Math.min(depth + 1.5 - length, from));
   view.to = view.from + length;
   draw();

@@ -7,9 +7,6 @@
   const RESULTS = { ok: "operation", fail: "bad", info: "part" };
   const RESULT_NAMES = { ok: "succeeded", fail: "failed", info: "with unknown outcome" };
   const operations = run.operations.map(([name, kind, from, to, result, record]) => ({ name, kind, from, to, result, record, latency: (to ?? end) - from }));
-  // A few points show no trend, and their records are in the diagram.
-  const LEAST_OF_TREND = 20;
-  section.open = operations.length >= LEAST_OF_TREND;
   const kinds = [...new Set(operations.map((operation) => operation.kind))];
   const SHAPES = "●■▲◆▼";
   const shapeOf = (kind) => Math.min(kinds.indexOf(kind), SHAPES.length - 1);
@@ -33,6 +30,10 @@
   const factorOf = (gap) => restWithout(count) / 3 / gap.length;
   const drawnTime = (time) => shortened.reduce((drawn, gap) => drawn - (Math.min(gap.to, Math.max(gap.from, time)) - gap.from) * (1 - factorOf(gap)), time);
   const share = (time) => drawnTime(time) / drawnTime(end);
+  // A few points show no trend, and neither do those in one narrow column.
+  const LEAST_OPERATIONS = 20, COLUMNS = 30, LEAST_COLUMNS = 3;
+  const filled = new Set(operations.map((operation) => Math.floor(share(operation.from) * COLUMNS)));
+  section.open = operations.length >= LEAST_OPERATIONS && filled.size >= LEAST_COLUMNS;
   section.dataset.shares = knots.map((time) => share(time).toFixed(2)).join(" ");
   if (faultSpans.length) key("shaded: fault", "fault");
   if (evidence.length) key("○ evidence", "bad");

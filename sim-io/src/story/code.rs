@@ -15,6 +15,7 @@ use super::cited::Mention;
 use super::description::{Origin, Weight, without_middle};
 use super::devices::millis;
 use super::entries::{Passage, TimelineEntries, TimelineEntry};
+use super::labels::Label;
 use super::proof::cited;
 use super::suspects::Suspects;
 
@@ -50,8 +51,11 @@ impl Role {
         }
     }
 
-    /// `None` for a receipt, or a record that only an invariant reads. Every message passes that code.
+    /// `None` for a printed line, a receipt, or a record that only an invariant reads. Their code changes no state.
     fn of_preceding(entry: &TimelineEntry) -> Option<Self> {
+        if entry.description.is(Label::LogLine) {
+            return None;
+        }
         match (&entry.passage, entry.description.origin, entry.description.weight) {
             (Passage::Received { .. }, ..) | (Passage::None, Origin::Program, Weight::Detail) => None,
             (Passage::None, Origin::Program, Weight::Cause) => Some(Self::Change),

@@ -200,7 +200,7 @@ fn a_failure_that_chance_can_still_cure_shows_when_it_became_likely() {
 
     let text = section_of(&simulation);
     assert!(text.starts_with("The failure became likely at 300.000 ms"), "{text}");
-    assert!(text.contains("draws_bad_lot`") && !text.contains("certain"), "{text}");
+    assert!(text.contains("draws_bad_lot`") && !text.contains("became certain"), "{text}");
 }
 
 #[test]

@@ -136,8 +136,14 @@ impl RunObserver for StackObserver {
             && let Some(hash) = site_of_caller(usize::MAX)
         {
             let mut preceding = self.preceding.borrow_mut();
-            let new = || Used { backtrace: Backtrace::force_capture(), records: 0, latest: ordinal };
-            let stack = preceding.entry(hash).or_insert_with(new);
+            // Within `or_insert_with`, the backtrace would have a frame of the map, which passes for the program's.
+            if !preceding.contains_key(&hash) {
+                preceding.insert(
+                    hash,
+                    Used { backtrace: Backtrace::force_capture(), records: 0, latest: ordinal },
+                );
+            }
+            let stack = preceding.get_mut(&hash).expect("it is there now");
             stack.records += 1;
             stack.latest = ordinal;
         }

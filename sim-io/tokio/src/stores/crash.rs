@@ -138,11 +138,28 @@ impl Crash {
         }
     }
 
+    /// The operation of the step before that one, if it is a call.
+    pub(super) fn earlier_call(&self) -> Option<&str> {
+        let Stage::Step(index) = self.point().progress.stage else { return None };
+        match &self.of.recording.steps[..index].last()?.step {
+            Step::Call(call) => Some(&call.operation),
+            _ => None,
+        }
+    }
+
+    pub(super) fn as_kill(&self) -> Self {
+        Self { way: Way::Kill, ..self.clone() }
+    }
+
     /// As in "a write to /data/log-#". Points with the same text are alike.
     pub(super) fn place(&self) -> String {
         let Some(operation) = &self.point().operation else { return "its end".to_owned() };
         let object =
             operation.path.as_deref().map_or_else(|| "a file without a name".to_owned(), path_pattern);
+        // The crate `tempfile` gives its files random names.
+        let object = object
+            .split_once("/.tmp")
+            .map_or_else(|| object.clone(), |(folder, _)| format!("{folder}/.tmp*"));
         MomentAim { kind: operation.kind, nth: 1, object: &object }.to_string()
     }
 }

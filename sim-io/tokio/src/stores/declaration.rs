@@ -168,7 +168,7 @@ impl<S: 'static> Store<S> {
             place: Some(Location::caller()),
             survives,
             is_atomic: true,
-            weight: if operations.is_empty() { 4 } else { 2 },
+            weight: if operations.is_empty() { 3 } else { 2 },
             start: Box::new(move |opened, call| {
                 let operation = operation.clone();
                 Box::pin(async move {
@@ -182,6 +182,7 @@ impl<S: 'static> Store<S> {
     /// Says that a crash may leave the operation before this half done, as with a checkpoint that removes several files.
     ///
     /// The store must then still have each item that it has both before and after the call, and no item that it has at neither time.
+    /// After a recovery, such a call may also have another effect than without the crash.
     ///
     /// # Panics
     /// If no operation comes before it.

@@ -3,6 +3,7 @@
 //! A process is a fork of the test, and would inherit the statics that task nodes have used. So a test that needs processes starts again.
 
 use std::convert::Infallible;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::time::Duration;
 use std::{env, thread};
@@ -16,6 +17,12 @@ use crate::attribute::{CRASH_IS_UNEXPLAINED, IN_NODE, STAGE, Stage};
 
 /// A task that never yields can only be ended with its process. This is well before the simulator's own watchdog does so.
 const HUNG_AFTER: Duration = Duration::from_secs(12);
+
+/// Carries the number of the store whose task node has crashed into the next process.
+const CRASHED_STORE: &str = "SIM_TOKIO_CRASHED_STORE";
+
+/// Those that this test has begun.
+static STORES: AtomicU64 = AtomicU64::new(0);
 
 pub(super) struct Placement {
     pub(super) node: TokioNode,
@@ -43,14 +50,16 @@ impl Placement {
         let test = thread::current().name().unwrap_or("main").to_owned();
         let may_move = chosen.is_none() && node == TokioNode::Task;
 
+        let number = STORES.fetch_add(1, Ordering::Relaxed).to_string();
+        let has_crashed = env::var_os(CRASHED_STORE).is_some_and(|crashed| crashed == *number);
         let watchdog = may_move.then(|| {
             alone::start_again_after_crash(
                 &note(&test, "a task node has crashed"),
-                &[(STAGE, &Stage::AfterCrash.name())],
+                &[(STAGE, &Stage::Processes.name()), (CRASHED_STORE, &number)],
             );
             watch(test.clone())
         });
-        Self { node, may_move, has_crashed: stage == Some(Stage::AfterCrash), test, watchdog }
+        Self { node, may_move, has_crashed, test, watchdog }
     }
 
     pub(super) fn watching<T>(&self, run: impl FnOnce() -> T) -> T {
@@ -67,6 +76,11 @@ impl Placement {
             start_again(&self.test, why);
         }
         format!("the store needs a process: {why}\n  help: run the test without `SIM_TOKIO=task`")
+    }
+
+    /// A process has died too, and its failure tells more than the crash of the task node.
+    pub(super) fn note_death(&mut self) {
+        self.has_crashed = false;
     }
 
     /// Why the test is no pass, even if no process fails.

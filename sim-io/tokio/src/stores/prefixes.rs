@@ -41,6 +41,8 @@ struct Past<'a> {
     /// `None` if it has never returned.
     promise: Option<Survives>,
     is_atomic: bool,
+    /// Whether a recovery came before it.
+    is_after_crash: bool,
     /// The strongest promise that covers it, and the name of the first step that has made it.
     covered: (Survives, String),
 }
@@ -115,7 +117,13 @@ impl Judge<'_, '_> {
             let operation = self.declaration.operation(&step.operation).expect("it has run");
             let promise = is_done.then_some(operation.survives);
             let covered = (Survives::Nothing, String::new());
-            history.push(Past { step, promise, is_atomic: operation.is_atomic, covered });
+            history.push(Past {
+                step,
+                promise,
+                is_atomic: operation.is_atomic,
+                is_after_crash: part.recording.start.is_some(),
+                covered,
+            });
             cover(&mut history, promise.unwrap_or(Survives::Nothing), &step.id.to_string());
         }
 
@@ -133,6 +141,9 @@ impl Judge<'_, '_> {
         if are_alike(expected.items(), found.items()) {
             return Judgement::Holds;
         }
+        if may_differ(history) {
+            return Judgement::HalfDone;
+        }
 
         let evidence =
             format!("after its calls, the store has {found}. The same calls without a fault give {expected}");
@@ -143,6 +154,12 @@ impl Judge<'_, '_> {
     fn states(&mut self, history: &[Past<'_>]) -> Option<Vec<Rc<Contents>>> {
         (self.references)(&Vec::from_iter(history.iter().map(|past| past.step.clone())))
     }
+}
+
+/// A call that is not atomic works file by file, as a checkpoint does. A recovery may have left other files than the reference has, and
+/// the call then rightly has another effect.
+fn may_differ(history: &[Past<'_>]) -> bool {
+    history.iter().any(|past| !past.is_atomic && past.is_after_crash)
 }
 
 fn cover(history: &mut [Past<'_>], promise: Survives, by: &str) {
@@ -167,7 +184,7 @@ fn mismatch(found: &Contents, history: &[Past<'_>], states: &[Rc<Contents>], nee
     let half_done = history.iter().position(|past| !past.is_atomic && past.promise < Some(needed));
     let possible = &states[half_done.map_or(least, |index| index.min(least))..];
     let stranger = found.items().iter().find(|item| !possible.iter().any(|state| has(state, item)));
-    if half_done.is_some() && missing.is_none() && stranger.is_none() {
+    if half_done.is_some() && missing.is_none() && stranger.is_none() || may_differ(history) {
         return Judgement::HalfDone;
     }
 
@@ -181,7 +198,9 @@ fn mismatch(found: &Contents, history: &[Past<'_>], states: &[Rc<Contents>], nee
             let cut = history.last().filter(|past| past.promise.is_none());
             let detail = cut.map(|past| format!("within {}", past.step.operation)).unwrap_or_default();
             let evidence = match stranger {
-                Some(item) => format!("the store has the item {}, which it should not have", item.text),
+                Some(item) => {
+                    format!("the store has an item that is damaged, or should be gone: {}", item.text)
+                }
                 None => "the store equals no prefix of the calls, as if a call were half done".to_owned(),
             };
             (Rule::WrongContents, detail, format!("{evidence}. All calls give {}", states[history.len()]))

@@ -34,14 +34,13 @@ pub(super) const PATIENCE: Duration = Duration::from_secs(60);
 const LOOKS_EVERY: Duration = Duration::from_millis(20);
 
 /// Work is counted in units of about a microsecond in a debug build. `results/stores.md` has the times.
-struct Costs {
-    run: u64,
-    system_call: u64,
-}
-
-const OF_TASK: Costs = Costs { run: 3_000, system_call: 40 };
-const OF_PROCESS: Costs = Costs { run: 15_000, system_call: 100 };
+const COST_OF_TASK_NODE: u64 = 3_000;
+const COST_OF_PROCESS: u64 = 20_000;
+/// Only those of a process are counted.
+const COST_OF_SYSTEM_CALL: u64 = 100;
 const COST_OF_RECORD: u64 = 20;
+/// Most steps of a task node switch between its threads.
+const COST_OF_STEP: u64 = 60;
 const COST_OF_POINT: u64 = 60;
 /// The bytes of the disk are copied, hashed, and mostly read by the store.
 const BYTES_PER_COST: u64 = 20;
@@ -110,7 +109,9 @@ impl Run<'_> {
         let refused = handle.calls_refused_to(NODE);
         drop(handle);
 
-        let failures = world.finish().findings.failures;
+        let report = world.finish();
+        let failures = report.findings.failures;
+        work += COST_OF_STEP * report.steps;
         if failures.iter().any(|failure| failure.category == Category::Hung) {
             work += COST_OF_HANG;
         }
@@ -137,9 +138,9 @@ impl Run<'_> {
     }
 
     fn work(&self, world: &Handle, recording: &Recording, system_calls: u64) -> u64 {
-        let costs = if self.node == TokioNode::Task { OF_TASK } else { OF_PROCESS };
-        costs.run
-            + costs.system_call * system_calls
+        let of_node = if self.node == TokioNode::Task { COST_OF_TASK_NODE } else { COST_OF_PROCESS };
+        of_node
+            + COST_OF_SYSTEM_CALL * system_calls
             + COST_OF_RECORD * world.record_count()
             + COST_OF_POINT * recording.points.len() as u64
             + DiskCopy::of(world, NODE).stored_bytes() / BYTES_PER_COST

@@ -6,7 +6,7 @@
 //!
 //! The crashes of a level are tried in rounds, as in a sweep: each round has one more of each class, until the work of the level is spent.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -32,7 +32,7 @@ struct Quota {
 }
 
 const LEVELS: [Quota; 3] = [
-    Quota { work: 450_000, least_crashes: 8 },
+    Quota { work: 450_000, least_crashes: 14 },
     Quota { work: 250_000, least_crashes: 3 },
     Quota { work: 50_000, least_crashes: 1 },
 ];
@@ -44,7 +44,7 @@ const CREATION: Quota = Quota { work: 350_000, least_crashes: 10 };
 fn draw_plans(declaration: &Declaration, seed: u64) -> Vec<Plan> {
     let mut random = Random::new(mix(seed, 1));
     let schedule = 1 + seed % SCHEDULES;
-    let size_bytes = seed.is_multiple_of(2).then(|| SIZES_BYTES[(seed / 2 + 2) as usize % SIZES_BYTES.len()]);
+    let size_bytes = (seed % 3 != 1).then(|| SIZES_BYTES[seed as usize % SIZES_BYTES.len()]);
     let draws = Some(Draws { seed: mix(seed, 2), size_bytes });
 
     // A bug that needs one operation three times is likelier among few operations.
@@ -59,20 +59,23 @@ fn draw_plans(declaration: &Declaration, seed: u64) -> Vec<Plan> {
 
     let lengths = [3 + random.below(8), 1 + random.below(3), 1, 0];
     let mut calls = 0;
+    let mut latest = mix[0];
     let mut plans = Vec::new();
     for (depth, length) in lengths.into_iter().enumerate() {
         let mut steps = Vec::new();
         for _ in 0..length {
             calls += 1;
-            // Most operations do nothing to an empty store.
-            let name = if calls == 1 && random.below(8) > 0 { mix[0] } else { mix[random.below(mix.len())] };
-            steps.push(call_step(calls, name));
+            // Most operations do nothing to an empty store, and many bugs show in the item that is added after them.
+            let adds =
+                if calls == 1 { random.below(8) > 0 } else { latest != mix[0] && random.below(2) == 0 };
+            latest = if adds { mix[0] } else { mix[random.below(mix.len())] };
+            steps.push(call_step(calls, latest));
         }
         plans.push(Plan { steps, draws, seed: replay::seed_of_run(schedule, depth), is_reference: false });
     }
 
     let first = &mut plans[0].steps;
-    if declaration.has_disk_errors && !seed.is_multiple_of(3) {
+    if declaration.has_disk_errors && !seed.is_multiple_of(4) {
         first.insert(first.len() - 1 - random.below(2), Step::DiskError(1 + random.below(4) as u32));
     } else if random.below(6) == 0 {
         // For a store that flushes or compacts by a timer.
@@ -126,8 +129,12 @@ impl Search<'_> {
         let before = self.tester.work;
         let mut tried = 0;
         let mut next = Vec::new();
-        for crash in self.in_rounds(crashes) {
-            let is_spent = self.tester.work - before >= quota.work && tried >= quota.least_crashes;
+        let mut queue = VecDeque::from(self.in_rounds(crashes));
+        let mut is_wanted = false;
+        while let Some(crash) = queue.pop_front() {
+            let is_spent = !std::mem::take(&mut is_wanted)
+                && self.tester.work - before >= quota.work
+                && tried >= quota.least_crashes;
             if is_spent || self.tester.obstacle.is_some() {
                 self.tester.tally.note(&crash, level, Tried::Not);
                 continue;
@@ -152,7 +159,11 @@ impl Search<'_> {
             if matches!(verdict, Verdict::Holds) && has_points {
                 next.push(incarnation);
             }
-            self.note(verdict);
+            // A kill at the same point may be enough, and says more about the bug.
+            if self.note(verdict) && crash.way != Way::Kill {
+                queue.push_front(crash.as_kill());
+                is_wanted = true;
+            }
         }
         next
     }
@@ -164,29 +175,35 @@ impl Search<'_> {
 
         let mut rounds = BTreeMap::new();
         let mut ranked = Vec::new();
-        for (_, crash) in shuffled {
+        for (draw, crash) in shuffled {
             // A recovery has most to repair after a crash within a call, or one that has torn a write.
             let before = crash
                 .of
                 .after
                 .as_ref()
                 .map(|it| (it.stop(), it.point().progress.is_done, matches!(it.way, Way::Drawn(_))));
-            let round: &mut u64 =
-                rounds.entry((before, crash.stage_name().to_owned(), crash.place(), crash.way)).or_default();
-            // The end of a call has the most promises, and a store has many more other points.
-            *round += if crash.point().operation.is_none() { 1 } else { 3 };
-            ranked.push((*round, crash));
+            let calls = (crash.earlier_call().map(str::to_owned), crash.stage_name().to_owned());
+            let round: &mut u64 = rounds.entry((before, calls, crash.place(), crash.way)).or_default();
+            // Each point has one kill and many power losses, and the end of a call has the most promises.
+            *round += match (crash.way, &crash.point().operation) {
+                (Way::Kill, _) => 16,
+                (_, None) => 20,
+                _ => 24,
+            };
+            // Without this, a small quota would never reach a power loss within a call.
+            let delay = draw % *round;
+            ranked.push((*round / 2 + delay, crash));
         }
         ranked.sort_by_key(|entry| entry.0);
         ranked.into_iter().map(|entry| entry.1).collect()
     }
 
-    fn note(&mut self, verdict: Verdict) {
-        if let Verdict::Fails(failed) = verdict
-            && self.failures.iter().all(|earlier| !earlier.alarm.is_like(&failed.alarm))
-        {
-            self.failures.push(failed);
-        }
+    /// Returns whether it is a failure with a new alarm.
+    fn note(&mut self, verdict: Verdict) -> bool {
+        let Verdict::Fails(failed) = verdict else { return false };
+        let is_new = self.failures.iter().all(|earlier| !earlier.alarm.is_like(&failed.alarm));
+        self.failures.extend(is_new.then_some(failed));
+        is_new
     }
 
     fn into_attempts(mut self, schedule: u64) -> Vec<Attempt> {

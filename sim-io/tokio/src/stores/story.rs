@@ -76,7 +76,12 @@ fn line_of(stack: Stack) -> Option<String> {
         Stack::OfTask(backtrace) => backtrace.to_string(),
         Stack::OfProcess(text) => text,
     };
-    let caller = in_backtrace(&text).into_iter().next()?;
+    // Without debug information, these pass for the user's code.
+    let is_wrapper = |name: &String| {
+        ["rustix::", "nix::", "memmap2::", "fs4::", "fs_err::"].iter().any(|it| name.starts_with(it))
+    };
+    let caller =
+        in_backtrace(&text).into_iter().find(|caller| !caller.function.as_ref().is_some_and(is_wrapper))?;
     Some(match Frames::parse_without_libc(&text).dependency_line() {
         Some(line) => format!("{line}, called by {caller}"),
         None => caller.to_string(),

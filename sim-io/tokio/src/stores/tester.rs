@@ -127,6 +127,9 @@ impl Tester {
         let ran = self.placement.watching(|| run.make());
         self.work += ran.work;
         self.tally.note_run(&ran.recording);
+        if matches!(ran.recording.problem, Some((_, Problem::Death(_)))) {
+            self.placement.note_death();
+        }
         self.obstacle = ran.obstacle.map(|obstacle| match obstacle {
             Obstacle::NeedsProcess(why) => self.placement.move_to_processes(&why),
             Obstacle::Other(why) => why,

@@ -107,7 +107,7 @@ impl Call {
 
     /// Returns a new value of 20 to 5,000 letters, which begins with the number of the call. Stories show its size as an argument.
     ///
-    /// In half of the seeds of a store, all values have one size. A new record then ends where a lost one did.
+    /// In most seeds of a store, all values have one size. A new record then ends where a lost one did.
     pub fn text(&self) -> String {
         let sizes =
             SIZES_BYTES.into_iter().filter(|size| self.0.size_bytes.get().is_none_or(|only| only == *size));

@@ -253,7 +253,7 @@ fn expense(rule: Rule) -> u64 {
         // Many stores have such a failure, which must not end the search for others.
         Rule::Creation => 0,
         // A seed of a store has hundreds of crash points.
-        _ if rule.is_of_store() => 250,
+        _ if rule.is_of_store() => 60,
         _ => 1,
     }
 }

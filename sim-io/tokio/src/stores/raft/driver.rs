@@ -70,6 +70,8 @@ pub(in crate::stores) struct Driver {
     log: Option<Seen>,
     /// The last entry that this incarnation has seen to be durable.
     flushed: Option<u64>,
+    /// Since the last append.
+    has_truncated: bool,
 }
 
 #[derive(Copy, Clone)]
@@ -85,8 +87,8 @@ enum Kind {
 
 /// Each with its weight. Most bugs are in what follows a truncation or a purge.
 const OPERATIONS: [(&str, Kind, usize); 7] = [
-    ("append", Kind::Append, 7),
-    ("truncate", Kind::Truncate, 4),
+    ("append", Kind::Append, 3),
+    ("truncate", Kind::Truncate, 5),
     ("purge", Kind::Purge, 3),
     ("vote", Kind::Vote, 2),
     ("begin_append", Kind::BeginAppend, 1),
@@ -132,8 +134,18 @@ pub(super) async fn read<S: RaftLog<L> + 'static, L>(opened: &mut Opened) -> Res
 }
 
 async fn make<S: RaftLog<L> + 'static, L>(opened: &mut Opened, kind: Kind, call: Call) -> Result {
+    let changes = opened.driver.changes(kind, &call, S::FIRST_INDEX);
+    let needs_append = S::TRUNCATES_BY_APPEND && matches!(changes.last(), Some(Change::Truncate(..)));
+    apply::<S, L>(opened, changes).await?;
+    if needs_append {
+        apply::<S, L>(opened, opened.driver.changes(Kind::Append, &call, S::FIRST_INDEX)).await?;
+    }
+    Ok(())
+}
+
+async fn apply<S: RaftLog<L> + 'static, L>(opened: &mut Opened, changes: Vec<Change>) -> Result {
     let store = opened.store.downcast_mut::<S>().expect(HAS_TYPE);
-    for change in opened.driver.changes(kind, &call, S::FIRST_INDEX) {
+    for change in changes {
         (opened.notes)(Note::Raft(Event::Begins(change.clone())));
         let entries = |logged: &[Logged]| logged.iter().copied().map(Logged::entry).collect();
         match &change {
@@ -178,16 +190,19 @@ impl Driver {
 
         let changes = match kind {
             Kind::Vote => Some(vec![vote(voted.max(last_term) + 1)]),
-            Kind::Append | Kind::BeginAppend => count(3).map(|count| {
+            Kind::Append | Kind::BeginAppend => {
+                // A truncated entry can only come back behind fewer new ones.
+                let counts = if self.has_truncated { [1, 1, 1, 2, 3] } else { [1, 2, 2, 3, 3] };
+                let Entries(count) = call.choose(counts.map(Entries));
                 let size_bytes = call.text().len();
-                in_term(last_term.max(1), &|term| {
+                Some(in_term(last_term.max(1), &|term| {
                     let ids = (next_index..).take(count).map(|index| LogId::new(index, term));
                     Change::Append(
                         ids.map(|id| Logged { id, size_bytes }).collect(),
                         matches!(kind, Kind::Append),
                     )
-                })
-            }),
+                }))
+            }
             Kind::Truncate => {
                 // openraft never truncates its entry 0.
                 let fixed = log.committed.unwrap_or(0);
@@ -218,12 +233,14 @@ impl Driver {
             Change::Vote(vote) => log.vote = Some(vote),
             Change::Append(entries, is_durable) => {
                 log.entries.extend(entries);
+                self.has_truncated = false;
                 if is_durable {
                     self.flushed = log.entries.last().map(|entry| entry.id.index);
                 }
             }
             Change::Truncate(from, last_kept) => {
                 log.entries.retain(|entry| entry.id.index < from.index);
+                self.has_truncated = true;
                 self.flushed = self.flushed.min(last_kept.map(|id| id.index));
             }
             Change::Purge(upto) => {
@@ -261,12 +278,12 @@ impl fmt::Display for Change {
 impl fmt::Display for Seen {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.vote {
-            Some(vote) => write!(f, "a vote in term {}, ", vote.term)?,
-            None => f.write_str("no vote, ")?,
+            Some(vote) => write!(f, "a vote in term {}", vote.term)?,
+            None => f.write_str("no vote")?,
         }
         if let Some(purged) = self.purged {
-            write!(f, "a purge up to entry {purged}, ")?;
+            write!(f, ", a purge up to entry {purged},")?;
         }
-        write!(f, "and {}", in_words(&self.entries))
+        write!(f, " and {}", in_words(&self.entries))
     }
 }

@@ -121,6 +121,10 @@ pub trait RaftLog<Library = ()> {
     /// The index of the first entry of a new log.
     const FIRST_INDEX: u64 = 1;
 
+    /// Whether the store truncates only by an append over its old entries, as one for raft-rs does. Each [`truncate`](Self::truncate) is
+    /// then followed by an [`append`](Self::append) at once, and need do nothing.
+    const TRUNCATES_BY_APPEND: bool = false;
+
     /// Reads all that the store holds.
     async fn read(&mut self) -> Result<LogState>;
 

@@ -32,7 +32,9 @@ pub(in crate::stores) fn judge(parts: &[Part<'_>], first_index: u64) -> Judgemen
     match parts.iter().try_for_each(|part| model.follow(part)) {
         Ok(()) => Judgement::Holds,
         Err((stage, (detail, evidence))) => {
-            Judgement::Broken(Breach { rule: Rule::BrokenLog, detail: detail.to_owned(), evidence, stage })
+            let detail =
+                if stage == Stage::Read { format!("{detail} in later calls") } else { detail.to_owned() };
+            Judgement::Broken(Breach { rule: Rule::BrokenLog, detail, evidence, stage })
         }
     }
 }

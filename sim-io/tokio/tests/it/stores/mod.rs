@@ -1,6 +1,7 @@
 //! Crash tests of stores: correct ones of several styles pass, and each defect fails with a short story.
 
 mod styles;
+mod tutorial;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Mutex;

@@ -19,6 +19,8 @@ pub mod hard_state;
 pub mod snapshot;
 pub mod wal;
 pub mod image;
+#[cfg(test)]
+mod crashes;
 
 use std::path::{Path, PathBuf};
 

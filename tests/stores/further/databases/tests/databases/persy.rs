@@ -1,0 +1,63 @@
+use std::path::Path;
+
+use persy::{ByteVec, OpenOptions, Persy, Transaction, ValueMode};
+use sim_tokio::stores::Survives::PowerLoss;
+use sim_tokio::stores::{Result, Store};
+
+use crate::KEYS;
+
+fn open(folder: &Path) -> Result<Persy> {
+    let db = OpenOptions::new().create(true).open(folder.join("db"))?;
+    if !db.exists_segment("records")? {
+        commit(&db, |tx| {
+            tx.create_segment("records")?;
+            Ok(tx.create_index::<String, ByteVec>("index", ValueMode::Replace)?)
+        })?;
+    }
+    Ok(db)
+}
+
+fn commit<T>(db: &Persy, change: impl FnOnce(&mut Transaction) -> Result<T>) -> Result {
+    let mut tx = db.begin()?;
+    change(&mut tx)?;
+    Ok(tx.prepare()?.commit()?)
+}
+
+fn contents(db: &Persy) -> Result<Vec<(String, Vec<u8>)>> {
+    let mut all = Vec::from_iter(db.scan("records")?.map(|(_, record)| (String::new(), record)));
+    for (key, values) in db.range::<String, ByteVec, _>("index", ..)? {
+        all.extend(values.map(|value| (key.clone(), value.to_vec())));
+    }
+    all.sort();
+    Ok(all)
+}
+
+/// Ids need not follow from the calls, so a record is chosen by its bytes.
+fn least_record(db: &Persy) -> Result<Option<persy::PersyId>> {
+    Ok(db.scan("records")?.min_by(|one, other| one.1.cmp(&other.1)).map(|(id, _)| id))
+}
+
+fn store() -> Store<Persy> {
+    Store::new(async |folder| open(folder), async |db| contents(db))
+        .op("insert", PowerLoss, async |db, call| commit(db, |tx| Ok(tx.insert("records", &call.bytes())?)))
+        .op("update", PowerLoss, async |db, call| {
+            let Some(id) = least_record(db)? else { return Ok(()) };
+            commit(db, |tx| Ok(tx.update("records", &id, &call.bytes())?))
+        })
+        .op("delete", PowerLoss, async |db, _| {
+            let Some(id) = least_record(db)? else { return Ok(()) };
+            commit(db, |tx| Ok(tx.delete("records", &id)?))
+        })
+        .op("put", PowerLoss, async |db, call| {
+            commit(db, |tx| Ok(tx.put("index", call.choose(KEYS).to_owned(), ByteVec::new(call.bytes()))?))
+        })
+        .op("remove", PowerLoss, async |db, call| {
+            commit(db, |tx| Ok(tx.remove::<String, ByteVec>("index", call.choose(KEYS).to_owned(), None)?))
+        })
+}
+
+#[sim_tokio::test]
+#[ignore = "it has no verdict: see results/stores.md"]
+fn search() {
+    store().run();
+}

@@ -31,6 +31,9 @@ pub(crate) struct RunCosts {
     pub(crate) figures: BTreeMap<Measure, u64>,
     /// In thousandths of the time.
     pub(crate) waits: BTreeMap<String, u64>,
+    /// The parts of the figures that each task makes.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) sources: BTreeMap<Measure, BTreeMap<String, u64>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) failure: Option<CalmFailure>,
 }

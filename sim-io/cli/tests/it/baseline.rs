@@ -134,7 +134,13 @@ fn more_messages_fail_at_an_equal_rate() {
         "copies",
         &line,
         1,
-        &["messages per operation: from", "worse in 24 of 24 calm runs", "settings: any"],
+        &[
+            "messages per operation: from",
+            "worse in 24 of 24 calm runs",
+            "settings: any",
+            "the tasks that do more in seed",
+            "messages per operation: a task of a server",
+        ],
     );
     assert_eq!(folder.read("new.json")["baseline"]["losses"], json!(["messages", "bytes_sent"]));
     assert!(

@@ -4,7 +4,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
@@ -54,6 +54,19 @@ pub enum Measure {
     BytesWritten,
 }
 
+/// What a record adds to the measures of messages, syncs and bytes.
+pub(super) fn costs_of(record: &Record) -> impl Iterator<Item = (Measure, u64)> + use<> {
+    let message = |len: u64| [Some((Measure::Messages, 1)), Some((Measure::BytesSent, len))];
+    let costs = match record.kind {
+        DatagramSent::KIND => message(record.get().map_or(0, |DatagramSent { len, .. }| u64::from(len))),
+        FlightSent::KIND => message(record.get().map_or(0, |FlightSent { len, .. }| u64::from(len))),
+        FileWritten::KIND => [record.get().map(|FileWritten { len, .. }| (Measure::BytesWritten, len)), None],
+        FsyncStarted::KIND => [Some((Measure::Syncs, 1)), None],
+        _ => [None, None],
+    };
+    costs.into_iter().flatten()
+}
+
 /// Totals since the start of the run.
 #[derive(Copy, Clone, Default)]
 struct Sample {
@@ -91,6 +104,27 @@ impl Readings {
         let mut operations = run.shared::<KeptOperations>().timed();
         operations.retain(|operation| operation.completion != Completion::Info);
         latencies.extend(operations.iter().filter_map(|it| Some((it.to_ns?, it.to_ns? - it.from_ns))));
+    }
+
+    /// The operations that have ended.
+    pub(super) fn operations(&self) -> u64 {
+        self.samples.borrow().last().map_or(0, |sample| sample.operations)
+    }
+
+    /// The periods of the operations from the 99th percentile of the latency on, and that of all that are measured.
+    pub(super) fn slowest_ns(&self) -> (Vec<Range<u64>>, Range<u64>) {
+        let samples = self.samples.borrow();
+        let ends = samples.get(samples.len() / WARM_UP_PARTS).zip(samples.last());
+        let whole_ns = ends.map_or(0..0, |(from, to)| from.time_ns..to.time_ns);
+
+        let mut latencies = self.latencies.borrow().clone();
+        latencies.retain(|(end_ns, _)| *end_ns > whole_ns.start);
+        latencies.compact_sort_by_key(|(_, latency_ns)| *latency_ns);
+        let slowest = &latencies[latencies.len().saturating_sub(1) * 99 / 100..];
+        (
+            slowest.iter().map(|(end_ns, latency_ns)| end_ns.saturating_sub(*latency_ns)..*end_ns).collect(),
+            whole_ns,
+        )
     }
 
     pub(super) fn figures(&self) -> BTreeMap<Measure, u64> {
@@ -160,20 +194,14 @@ impl Meter {
 
     fn count(&mut self, record: &Record) {
         let totals = &mut self.totals;
-        match record.kind {
-            DatagramSent::KIND => {
-                totals.messages += 1;
-                totals.bytes_sent += record.get().map_or(0, |DatagramSent { len, .. }| u64::from(len));
+        for (measure, amount) in costs_of(record) {
+            match measure {
+                Measure::Messages => totals.messages += amount,
+                Measure::Syncs => totals.syncs += amount,
+                Measure::BytesSent => totals.bytes_sent += amount,
+                Measure::BytesWritten => totals.bytes_written += amount,
+                _ => unreachable!("no record has a rate or a latency"),
             }
-            FlightSent::KIND => {
-                totals.messages += 1;
-                totals.bytes_sent += record.get().map_or(0, |FlightSent { len, .. }| u64::from(len));
-            }
-            FileWritten::KIND => {
-                totals.bytes_written += record.get().map_or(0, |FileWritten { len, .. }| len)
-            }
-            FsyncStarted::KIND => totals.syncs += 1,
-            _ => {}
         }
     }
 

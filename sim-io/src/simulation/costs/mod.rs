@@ -8,23 +8,27 @@
 //! |---|---|
 //! | `meter` | the operations, their latencies, and the messages and syncs between them |
 //! | `waits` | the time that tasks wait, and the lines at which they do |
+//! | `sites` | the stacks that send, write and sync, and those that wait during the slowest operations |
 //!
 //! Invariant: a calm run is a further run. The timeline and the digest of its seed stay as they are.
 //! Not here: the comparison with a baseline (`command/campaign/baseline` in crate `sim-cli`).
 
 mod meter;
 mod waits;
+mod sites;
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use sim_runner::callers::Shown;
 use sim_runner::isolation::{as_repeat, isolated};
 use sim_runtime::observer::RunObserver;
 use sim_runtime::verdict::{Failure, RunReport};
 
 pub use self::meter::Measure;
 use self::meter::{Meter, Readings};
+use self::sites::SiteTaker;
 use self::waits::{StackTaker, WaitTimer};
 use super::{Core, CoreConfig, CoreTimeline, Draws, MS, Parameters, Simulation, SimulationConfig, reduce};
 
@@ -37,6 +41,8 @@ pub struct CalmRun {
     pub figures: BTreeMap<Measure, u64>,
     /// By the words for a task and its wait: its thousandths of the time, on the average server or client.
     pub waits: BTreeMap<String, u64>,
+    /// For messages, syncs and bytes, by the words for a task: the thousandths that it makes for each operation.
+    pub sources: BTreeMap<Measure, BTreeMap<String, u64>>,
     /// A failure that is not marked as known.
     pub failure: Option<Failure>,
 }
@@ -105,6 +111,7 @@ impl Core {
                 let run = CalmRun {
                     figures: readings.figures(),
                     waits: timer.shares(&timeline.config, &report.findings.hosts),
+                    sources: timer.sources(),
                     failure: failure.cloned(),
                 };
                 (report, run)
@@ -124,6 +131,27 @@ impl Core {
                 self.metered(timeline, &|_| StackTaker::new(polls.concat()), |taker, _, _| taker.take());
             polls.iter().map(|polls| waits::places(polls, &stacks)).collect()
         })
+    }
+
+    /// For each of these keys of [`CalmRun::sources`], the places of the program that make most of its figure. It makes one run.
+    pub fn places_of_sources(
+        &self,
+        timeline: &CoreTimeline,
+        sources: &[(Measure, &str)],
+    ) -> Vec<Vec<String>> {
+        let taker = |_| SiteTaker::new(timeline.config.processes);
+        let sites = as_repeat(|| self.metered(timeline, &taker, |taker, _, _| taker.take()));
+        let mut shown = Shown::default();
+        sources.iter().map(|(measure, task)| sites.of_source(*measure, task, &mut shown)).collect()
+    }
+
+    /// The waits that are far longer during the slowest operations than in the whole run, a line each. It makes one run.
+    pub fn waits_of_slowest(&self, timeline: &CoreTimeline) -> Vec<String> {
+        let taker = |_| SiteTaker::new(timeline.config.processes);
+        let (sites, (slow_ns, whole_ns)) = as_repeat(|| {
+            self.metered(timeline, &taker, |taker, readings, _| (taker.take(), readings.slowest_ns()))
+        });
+        sites.of_slow_periods(&slow_ns, whole_ns)
     }
 
     /// Runs `timeline` on a new thread, with a meter and an observer, and calls `read` there.

@@ -1,4 +1,4 @@
-//! How long the tasks of a calm run wait, by their names and by what they wait for.
+//! How long the tasks of a calm run wait, by their names and by what they wait for, and how much they send, write and sync.
 //!
 //! A baseline needs these times of every run, so they are taken without stacks. Only a loss pays for the lines: a further run
 //! takes the stacks of a few typical waits.
@@ -12,12 +12,13 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use sim_ordered::{CompactSort, OrderedMap};
-use sim_runner::callers::in_backtrace;
+use sim_runner::callers::{Shown, in_backtrace};
 use sim_runtime::NodeId;
 use sim_runtime::observer::{FiredTimer, RunObserver, SpawnedTask};
+use sim_runtime::trace::Record;
 use sim_runtime::waits::Hosts;
 
-use super::meter::Readings;
+use super::meter::{Measure, Readings, costs_of};
 use crate::simulation::CoreConfig;
 
 /// Smaller shares, in thousandths, are not worth their room in a result.
@@ -26,9 +27,8 @@ const LEAST_SHARE: u64 = 5;
 /// The stacks that are taken of one kind of wait.
 const STACKS: u64 = 12;
 
-/// The places that are named for it, and the frames of each.
+/// The places that are named for it.
 const MOST_PLACES: usize = 2;
-const MOST_CALLERS: usize = 3;
 
 /// A bit for each of [`State::reasons`]. A `select!` waits for several.
 type Reasons = u64;
@@ -38,6 +38,7 @@ struct Group {
     node: NodeId,
     name: &'static str,
     waited_ns: Vec<(Reasons, u64)>,
+    costs: BTreeMap<Measure, u64>,
 }
 
 /// A task since its latest poll.
@@ -103,6 +104,19 @@ impl WaitTimer {
         shares.filter(|(_, share)| *share >= LEAST_SHARE).collect()
     }
 
+    /// See [`CalmRun::sources`](super::CalmRun::sources).
+    pub(super) fn sources(&self) -> BTreeMap<Measure, BTreeMap<String, u64>> {
+        let mut sources = BTreeMap::<Measure, BTreeMap<String, u64>>::new();
+        for group in &self.state.borrow().groups {
+            for (measure, amount) in &group.costs {
+                let task = task_in_words(group.name, group.node <= self.last_process);
+                *sources.entry(*measure).or_default().entry(task).or_default() +=
+                    1_000 * amount / self.readings.operations().max(1);
+            }
+        }
+        sources
+    }
+
     /// The polls that begin such waits, evenly spaced over the time of all of them. A long wait can occur several times.
     pub(super) fn typical_polls(&self, wait: &str) -> Vec<u64> {
         let state = self.state.borrow();
@@ -124,10 +138,14 @@ impl WaitTimer {
         let mut named = Vec::from_iter(named.map(|(_, reason)| *reason));
         named.compact_sort();
 
-        let task = if group.name.is_empty() { "a task".to_owned() } else { format!("task `{}`", group.name) };
-        let node = if group.node <= self.last_process { "server" } else { "client" };
-        format!("{task} of a {node} waits for {}", named.join(" or "))
+        let task = task_in_words(group.name, group.node <= self.last_process);
+        format!("{task} waits for {}", named.join(" or "))
     }
+}
+
+pub(super) fn task_in_words(name: &str, is_of_server: bool) -> String {
+    let task = if name.is_empty() { "a task".to_owned() } else { format!("task `{name}`") };
+    format!("{task} of a {}", if is_of_server { "server" } else { "client" })
 }
 
 impl RunObserver for WaitTimer {
@@ -135,7 +153,12 @@ impl RunObserver for WaitTimer {
         let State { tasks, groups, group_of, .. } = &mut *self.state.borrow_mut();
         let group = *group_of.entry((task.owner.node, task.name)).or_insert(groups.len());
         if group == groups.len() {
-            groups.push(Group { node: task.owner.node, name: task.name, waited_ns: Vec::new() });
+            groups.push(Group {
+                node: task.owner.node,
+                name: task.name,
+                waited_ns: Vec::new(),
+                costs: BTreeMap::new(),
+            });
         }
 
         tasks.resize(tasks.len().max(slot as usize + 1), Task::default());
@@ -178,6 +201,14 @@ impl RunObserver for WaitTimer {
             state.reasons.len() - 1
         });
         state.tasks[slot].reasons |= 1_u64.checked_shl(bit as u32).unwrap_or(0);
+    }
+
+    fn on_record(&self, record: &Record) {
+        let state = &mut *self.state.borrow_mut();
+        let Some(slot) = state.current.filter(|_| self.readings.first_ns.get().is_some()) else { return };
+        for (measure, amount) in costs_of(record) {
+            *state.groups[state.tasks[slot].group].costs.entry(measure).or_default() += amount;
+        }
     }
 
     fn on_timer(&self, deadline_ns: u64, _timer: FiredTimer) {
@@ -231,9 +262,9 @@ pub(super) fn places(polls: &[u64], stacks: &BTreeMap<u64, Backtrace>) -> Vec<St
 
 fn place(stack: &Backtrace) -> Option<String> {
     let text = stack.to_string();
-    let callers = Vec::from_iter(in_backtrace(&text).iter().take(MOST_CALLERS).map(ToString::to_string));
+    let callers = Shown::default().frames(&in_backtrace(&text));
     // Our lock is built of a notification, which is the reason that it gives.
     let is_lock = ["sync::mutex", "sync/mutex"].iter().any(|module| text.contains(module));
     let resource = if is_lock { "for a Mutex, " } else { "" };
-    (!callers.is_empty()).then(|| format!("{resource}in {}", callers.join(", from ")))
+    (!callers.is_empty()).then(|| format!("{resource}{}", callers.join(", ")))
 }

@@ -260,7 +260,13 @@ mod tests {
 
     fn run(latency_us: u64) -> RunCosts {
         let figures = [(Measure::Latency, latency_us * 1_000)].into();
-        RunCosts { settings: String::new(), figures, waits: BTreeMap::new(), failure: None }
+        RunCosts {
+            settings: String::new(),
+            figures,
+            waits: BTreeMap::new(),
+            sources: BTreeMap::new(),
+            failure: None,
+        }
     }
 
     #[test]

@@ -66,19 +66,19 @@ impl Runner {
 
         let mut ended = ended.lock().expect("no holder panics");
         let costs_of = |index| {
-            let (figures, waits, failure) = match ended.remove(&index) {
-                Some(run) => (run.figures, run.waits, run.failure),
+            let (figures, waits, sources, failure) = match ended.remove(&index) {
+                Some(run) => (run.figures, run.waits, run.sources, run.failure),
                 // It has panicked outside its world.
                 None => {
                     let lost = summary.failures.iter().find(|run| run.seed == index);
-                    (BTreeMap::new(), BTreeMap::new(), lost.map(|run| run.first.clone()))
+                    (BTreeMap::new(), BTreeMap::new(), BTreeMap::new(), lost.map(|run| run.first.clone()))
                 }
             };
             let failure = failure.map(|failure| CalmFailure {
                 summary: first_line(&failure),
                 reproduce: self.replay_command(seeds[index as usize]),
             });
-            RunCosts { settings: String::new(), figures, waits, failure }
+            RunCosts { settings: String::new(), figures, waits, sources, failure }
         };
         Some((0..count).map(costs_of).collect())
     }

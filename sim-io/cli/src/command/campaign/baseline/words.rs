@@ -1,4 +1,4 @@
-//! The report of a loss: both figures, the settings that it needs, and the waits that grew.
+//! The report of a loss: both figures, the settings that it needs, and the code that waits longer or does more.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -11,6 +11,10 @@ use super::settings::Settings;
 use crate::numbers::{counted, grouped};
 
 const MOST_WAITS: usize = 3;
+const MOST_SOURCES: usize = 2;
+
+/// In thousandths of the time. A task spends so much in the wait at which it is idle, and a client in that for its answer.
+const USUAL_SHARE: u64 = 500;
 
 /// In thousandths of the time. A wait of the leader alone has at most a seventh of the time of seven servers.
 const LEAST_GROWTH: u64 = 15;
@@ -28,8 +32,59 @@ pub(super) fn report(
     lines.extend(losses.iter().map(|loss| format!("  {}", figures(loss, pairs.len()))));
     lines.extend(other_figures(first.example, losses));
     lines.push(format!("  settings: {}", needed_settings(first, pairs, settings)));
-    lines.extend(grown_waits(first, pairs, calm));
+
+    let sources = grown_sources(first.example, calm);
+    let waits = grown_waits(first, pairs, !sources.is_empty(), calm);
+    // A few slow operations hardly change the share of a wait in the whole run.
+    let has_lost = |measure| losses.iter().any(|loss| loss.measure == measure);
+    let tail = losses.iter().find(|loss| loss.measure == Measure::LatencyP99);
+    let tail = tail.filter(|_| waits.is_empty() || !has_lost(Measure::Latency));
+    let slowest = tail.map(|loss| waits_of_slowest(loss.example.seed, calm)).unwrap_or_default();
+
+    let code = [waits, slowest, sources].concat();
+    if code.is_empty() {
+        lines.push(format!("  no wait of a task has grown in seed {}", first.example.seed));
+    }
+    [lines, code].concat()
+}
+
+/// For each count of messages, syncs or bytes that has grown, the task that has added most to it, and its code.
+fn grown_sources(pair: Pair<'_>, calm: &Core) -> Vec<String> {
+    let mut grown = Vec::new();
+    for (measure, tasks) in &pair.now.sources {
+        let of_baseline = pair.before.sources.get(measure);
+        let before = |task: &str| of_baseline.and_then(|tasks| tasks.get(task)).copied().unwrap_or(0);
+        let changes = tasks.iter().map(|(task, now)| (*measure, task.as_str(), before(task), *now));
+        let most =
+            changes.filter(|(.., before, now)| now > before).max_by_key(|(.., before, now)| now - before);
+        grown.extend(most.filter(|_| pair.size(*measure) >= Some(margin(*measure))));
+    }
+    // More bytes follow from more messages or syncs of the same task, which come first.
+    let mut tasks = BTreeSet::new();
+    grown.retain(|(_, task, ..)| tasks.insert(*task));
+    grown.truncate(MOST_SOURCES);
+    if grown.is_empty() || pair.before.sources.is_empty() {
+        return Vec::new();
+    }
+
+    let sources = Vec::from_iter(grown.iter().map(|(measure, task, ..)| (*measure, *task)));
+    let places = calm.places_of_sources(&calm.timeline(pair.seed), &sources);
+    let mut lines = vec![format!("  the tasks that do more in seed {}:", pair.seed)];
+    for ((measure, task, before, now), places) in grown.into_iter().zip(places) {
+        let [before, now] = [before, now].map(|figure| shown(measure, figure));
+        lines.push(format!("    from {before} to {now} {}: {task}", name(measure)));
+        lines.extend(places.into_iter().map(|place| format!("      {place}")));
+    }
     lines
+}
+
+fn waits_of_slowest(seed: u64, calm: &Core) -> Vec<String> {
+    let waits = calm.waits_of_slowest(&calm.timeline(seed));
+    let heading = format!(
+        "  the waits during the slowest operations of seed {seed}, against the whole run, summed over all nodes:"
+    );
+    let heading = (!waits.is_empty()).then_some(heading);
+    heading.into_iter().chain(waits.iter().map(|wait| format!("    {wait}"))).collect()
 }
 
 /// The further runs end as soon as one loss is clear, so others may be unconfirmed.
@@ -120,7 +175,7 @@ fn needed_settings(loss: &Loss<'_>, pairs: &[Pair<'_>], settings: &Settings) -> 
     )
 }
 
-fn grown_waits(loss: &Loss<'_>, pairs: &[Pair<'_>], calm: &Core) -> Vec<String> {
+fn grown_waits(loss: &Loss<'_>, pairs: &[Pair<'_>], has_other_lead: bool, calm: &Core) -> Vec<String> {
     let Pair { seed, before, now } = loss.example;
     let share_before = |wait: &String| before.waits.get(wait).copied().unwrap_or(0);
     let mut grown = Vec::from_iter(now.waits.iter().map(|(wait, share)| (wait, share_before(wait), *share)));
@@ -130,8 +185,14 @@ fn grown_waits(loss: &Loss<'_>, pairs: &[Pair<'_>], calm: &Core) -> Vec<String> 
     let lost = Vec::from_iter(pairs.iter().filter(|pair| loss.seeds.contains(&pair.seed)));
     let has_grown = |wait: &String, pair: &Pair<'_>| pair.now.waits.get(wait) > pair.before.waits.get(wait);
     grown.retain(|(wait, ..)| 2 * lost.iter().filter(|pair| has_grown(wait, pair)).count() >= lost.len());
+
+    // Idle tasks and clients wait a little longer after any loss.
+    let is_usual = |(_, before, now): &(&String, u64, u64)| *before >= USUAL_SHARE && 2 * now < 3 * before;
+    if has_other_lead || !grown.iter().all(is_usual) {
+        grown.retain(|wait| !is_usual(wait));
+    }
     if grown.is_empty() {
-        return vec![format!("  no wait of a task has grown in seed {seed}")];
+        return Vec::new();
     }
 
     // A wait that is new comes before that of a task which merely has less work.

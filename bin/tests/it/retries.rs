@@ -89,6 +89,7 @@ fn a_lost_wake_up_names_the_waiter_and_its_waker() {
     let story = story("lost_wakeup", "11");
     let (opening, _) = story.split_once("Further evidence").expect(&story);
     assert_has(opening, &["and does not apply it", &applier, "The last signal to it", "`advance_commit`"]);
+    assert_has(opening, &["The last changes of state on", "`apply_up_to`"]);
 }
 
 #[test]

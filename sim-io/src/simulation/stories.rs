@@ -179,7 +179,24 @@ impl Core {
 
     /// See [`Simulation::tell_shrunk`].
     pub fn tell_shrunk(&self, timeline: &CoreTimeline) -> (CoreTimeline, RunReport, Story) {
+        self.tell_without_needless(self.read_run(timeline, true))
+    }
+
+    /// The same for a caller whose time may run out. Before any run without a fault, `preview` gets the story with its cause, and then
+    /// with its code.
+    pub fn tell_shrunk_with_previews(
+        &self,
+        timeline: &CoreTimeline,
+        preview: &dyn Fn(&RunReport, &Story),
+    ) -> (CoreTimeline, RunReport, Story) {
         let mut told = self.read_run(timeline, true);
+        preview(&told.report, &told.story);
+        told.find_code(self);
+        preview(&told.report, &told.story);
+        self.tell_without_needless(told)
+    }
+
+    fn tell_without_needless(&self, mut told: Told) -> (CoreTimeline, RunReport, Story) {
         let mut next = 0;
         let mut has_untried_faults = false;
         let mut reruns = 'smaller: loop {
@@ -285,9 +302,15 @@ impl Core {
         as_repeat(|| shrink::blame(self, timeline, &kinds, name))
     }
 
-    /// Adds the tasks that wait to the story of a run that is stuck, stalls or has met a timeout, and the futures that were dropped in the
-    /// middle of I/O to any story.
-    fn tell_waits(&self, timeline: &CoreTimeline, report: &RunReport, tape: &Tape, story: &mut Story) {
+    /// Adds the code of a stall or a slowdown to a story, and the futures that were dropped in the middle of I/O. Returns the tasks that
+    /// wait in a run that is stuck, stalls or has met a timeout.
+    fn tell_waits(
+        &self,
+        timeline: &CoreTimeline,
+        report: &RunReport,
+        tape: &Tape,
+        story: &mut Story,
+    ) -> Option<View> {
         let run = |context: &RunContext| run_in(self, timeline, context);
         let examiner = Examiner { run: &run, report, node_name: &|node| story.entries.name(node) };
         let goes_down = |node, time_ns| {
@@ -309,12 +332,10 @@ impl Core {
                 .filter(|_| report.findings.first().is_some_and(|it| it.details().has::<Stall>()));
         } else {
             story.diagnosis.code.lost_work = examiner.of_slowdown();
-            story.diagnosis.tell_dropped_io(examiner.dropped_io(&goes_down));
+            story.diagnosis.code.dropped = examiner.dropped_io(&goes_down);
         }
 
-        if let Some(view) = examiner.of_stuck_run().or(of_stall).or_else(|| examiner.of_timeout()) {
-            story.proof.show_waits(&view, &report.findings, &story.entries);
-        }
+        examiner.of_stuck_run().or(of_stall).or_else(|| examiner.of_timeout())
     }
 
     /// The tasks that wait after everything up to `time_ns`. `None` if the run has only programs whose tasks we do not know.
@@ -350,7 +371,7 @@ impl Core {
             let all = is_shrunk.then(|| before(failure.record)).filter(|all| !all.is_empty());
             all.unwrap_or_else(|| before(story.proof.noticed.unwrap_or(failure.record)))
         });
-        Told { timeline, report, tape, subject, story, removable }
+        Told { timeline, report, tape, subject, story, removable, has_code: false, waits: None }
     }
 
     /// See [`Simulation::record`].
@@ -419,16 +440,37 @@ struct Told {
     subject: Subject,
     story: Story,
     removable: Vec<Removable<CoreTimeline>>,
+    /// Whether [`Told::find_code`] has run.
+    has_code: bool,
+    /// The tasks that it has found waiting.
+    waits: Option<View>,
 }
 
 impl Told {
+    /// Adds the code behind the failure to the story. That takes repeats of this run, and no other.
+    fn find_code(&mut self, core: &Core) {
+        let Self { timeline, report, tape, subject, story, has_code, waits, .. } = self;
+        if std::mem::replace(has_code, true) || report.findings.first().is_none() {
+            return;
+        }
+
+        let (timeline, report) = (&*timeline, &*report);
+        let run = |context: &RunContext| run_in(core, timeline, context);
+        let find = |records: &[u64], before| callers_at(&run, report, records, before);
+        let suspects = Suspects::of(&report.findings, story, tape, subject.last_server, &find);
+        story.diagnosis.code = Code::new(&suspects, &story.entries);
+        *waits = core.tell_waits(timeline, report, tape, story);
+    }
+
     /// Completes the story with what the runs without each fault show.
     fn explained(
-        self,
+        mut self,
         core: &Core,
         run: impl FnMut(&CoreTimeline) -> Rerun,
     ) -> (CoreTimeline, RunReport, Story) {
-        let Self { timeline, report, tape, subject, mut story, removable } = self;
+        self.find_code(core);
+        let Self { timeline, report, tape, subject, mut story, removable, waits, .. } = self;
+        let code = std::mem::take(&mut story.diagnosis.code);
         if let Some(failure) = report.findings.first() {
             let case = Case::new(&story.entries, &story.proof, &tape, failure, subject);
             let failing = (!case.is_opaque()).then_some((&story.entries, &story.proof));
@@ -457,11 +499,10 @@ impl Told {
             story.diagnosis.tell_decisions(blame);
             story.proof.needs = needs;
 
-            let run = |context: &RunContext| run_in(core, &timeline, context);
-            let find = |records: &[u64], before| callers_at(&run, &report, records, before);
-            let suspects = Suspects::of(&report.findings, &story, &tape, subject.last_server, &find);
-            story.diagnosis.code = Code::new(&suspects, &story.entries);
-            core.tell_waits(&timeline, &report, &tape, &mut story);
+            story.diagnosis.tell_code(code);
+            if let Some(view) = waits {
+                story.proof.show_waits(&view, &report.findings, &story.entries);
+            }
         }
         (timeline, report, story)
     }

@@ -32,7 +32,8 @@ impl Cause {
         Self { nodes: nodes.into_iter().collect(), ..self }
     }
 
-    /// Names the task of a stuck node that has work and does not do it. Its waits are shown, with the code that has woken it last.
+    /// Names the task of a stuck node that has work and does not do it. Its waits are shown, with the code that has woken it last, and the
+    /// node's last changes of state.
     #[must_use]
     pub fn in_task(self, name: &'static str) -> Self {
         Self { task: Some(name), ..self }

@@ -29,7 +29,7 @@ const LONGEST_TEXT_OF_HINT: usize = 70;
 
 /// Why a stack is of interest; see [`Suspects`]. They are shown in this order.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum Role {
+pub(super) enum Role {
     Blamed,
     Sending,
     /// The same server has done this before: what changes its role or its members, other changes of its state, or I/O.
@@ -38,6 +38,9 @@ enum Role {
     Io,
     Cause,
     Noticing,
+    /// A node that is stuck has done this last.
+    LastTurn,
+    LastChange,
 }
 
 impl Role {
@@ -45,14 +48,14 @@ impl Role {
     fn most(self) -> usize {
         match self {
             Self::Blamed => 3,
-            Self::Change => 2,
+            Self::Change | Self::LastTurn | Self::LastChange => 2,
             Self::Sending | Self::Turn | Self::Io | Self::Cause => 1,
             Self::Noticing => 0,
         }
     }
 
     /// `None` for a printed line, a receipt, or a record that only an invariant reads. Their code changes no state.
-    fn of_preceding(entry: &TimelineEntry) -> Option<Self> {
+    pub(super) fn of_preceding(entry: &TimelineEntry) -> Option<Self> {
         if entry.description.is(Label::LogLine) {
             return None;
         }
@@ -70,6 +73,7 @@ impl Role {
             Self::Blamed | Self::Noticing => None,
             Self::Sending => Some(format!("That follows from a message of {node}:")),
             Self::Turn | Self::Change | Self::Io => Some(format!("Before that, {node} has run:")),
+            Self::LastTurn | Self::LastChange => Some(format!("The last changes of state on {node}:")),
             Self::Cause => Some(format!("It also follows from a step of {node}:")),
         }
     }
@@ -140,11 +144,12 @@ impl Section {
 
 impl Code {
     pub(crate) fn new(suspects: &Suspects, entries: &TimelineEntries) -> Self {
-        let Suspects { blamed, noticing, sending, causes, callers } = suspects;
-        let preceding = |role| {
+        let Suspects { blamed, noticing, sending, causes, last, callers } = suspects;
+        let with_role = |records: &[u64], role| {
             let has_role = |record: &u64| Role::of_preceding(&entries[*record]) == Some(role);
-            (role, callers.preceding.iter().copied().filter(has_role).collect())
+            Vec::from_iter(records.iter().copied().filter(has_role))
         };
+        let preceding = |role| (role, with_role(&callers.preceding, role));
 
         let mut code = Self::default();
         let mut shown = Shown::default();
@@ -156,6 +161,8 @@ impl Code {
             preceding(Role::Io),
             (Role::Cause, causes.clone()),
             (Role::Noticing, noticing.clone()),
+            (Role::LastTurn, with_role(last, Role::Turn)),
+            (Role::LastChange, with_role(last, Role::Change)),
         ] {
             for (record, callers) in records.iter().filter_map(|it| Some((*it, callers.by_record.get(it)?))) {
                 code.add(role, record, callers, &mut shown);
@@ -201,7 +208,11 @@ impl Code {
             "The code behind the lost work:"
         };
         let mut section = Section { heading, sentences: Vec::new(), frames: Vec::new() };
-        let stacks = self.stacks.iter().filter(|stack| !stack.frames.is_empty());
+        // A blocked wait says more than what has come before it.
+        let is_last = |stack: &Stack| matches!(stack.role, Role::LastTurn | Role::LastChange);
+        let is_shown =
+            |stack: &&Stack| !stack.frames.is_empty() && (self.blocked.is_none() || !is_last(stack));
+        let stacks = self.stacks.iter().filter(is_shown);
         let (blamed, hints): (Vec<_>, Vec<_>) = stacks.partition(|stack| stack.role == Role::Blamed);
 
         blamed.iter().for_each(|stack| section.push(cited(stack.records[0], entries), &stack.frames));

@@ -16,6 +16,7 @@ use sim_runtime::verdict::{Category, Failure, Findings};
 
 use super::account::Story;
 use super::causal_slice::steps_back;
+use super::code::Role;
 use super::description::{Origin, Span};
 use super::entries::{Passage, TimelineEntries};
 use super::labels::Track;
@@ -30,6 +31,8 @@ const MOST_OF_STEP: usize = 3;
 /// So many records of one failure are looked up, and so many of their causes on other nodes.
 const MOST_OF_FAILURE: usize = 3;
 const MOST_CAUSES: usize = 8;
+/// So many of the last records of a stuck node are looked up, of each role.
+const MOST_LAST: usize = 24;
 
 /// Records, each list with the most telling first.
 #[derive(Default)]
@@ -42,6 +45,8 @@ pub(crate) struct Suspects {
     pub(super) sending: Vec<u64>,
     /// Those of other servers from which it follows.
     pub(super) causes: Vec<u64>,
+    /// The last changes of state on a node whose task has work and does not do it.
+    pub(super) last: Vec<u64>,
     /// Their frames, and those that have preceded that record on its server.
     pub(super) callers: RecordCallers,
 }
@@ -89,8 +94,12 @@ impl Suspects {
                 .filter(|_| first.category == Category::Crash)
                 .map(|node| (node, first.record)),
         };
+        let idling = story.cause.as_ref().filter(|cause| cause.task.is_some() && before.is_none());
+        if let Some(&[node]) = idling.map(|cause| &cause.nodes[..]) {
+            suspects.last = last_changes(node, first.record, entries);
+        }
         let earlier = find(
-            &[&suspects.sending[..], &suspects.causes].concat(),
+            &[&suspects.sending[..], &suspects.causes, &suspects.last].concat(),
             before.filter(|(node, _)| is_server(node)),
         );
         suspects.callers.by_record.extend(earlier.by_record);
@@ -114,6 +123,16 @@ impl Suspects {
             }
         }
     }
+}
+
+/// The last records before `end` at which `node` has changed its role, and its other state, the latest first.
+fn last_changes(node: NodeId, end: u64, entries: &TimelineEntries) -> Vec<u64> {
+    let last_of = |role: Role| {
+        let is_meant =
+            move |at: &u64| entries[*at].node == node && Role::of_preceding(&entries[*at]) == Some(role);
+        (0..end.min(entries.len())).rev().filter(is_meant).take(MOST_LAST)
+    };
+    last_of(Role::Turn).chain(last_of(Role::Change)).collect()
 }
 
 /// The program's record just before a sending, if there is one. A stream is written by a task that decides nothing.

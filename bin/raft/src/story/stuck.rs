@@ -9,6 +9,7 @@
 //! | it gets entries or a commit index that fit its log, and does not take them | the follower |
 //! | it takes all that it gets, and refuses nothing | the leader |
 //! | it is behind although both send | either |
+//! | no server leads, and those with the newest log ask for no votes | these servers |
 //! | none of these | the server that had to answer or commit |
 //!
 //! Not here: the code of that server (`hang` in crate `sim-runner`).
@@ -19,13 +20,14 @@ use raft_async::wire::{self, AppendOutcome, Message};
 use sim_io::story::{Cause, Seen};
 use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
-use sim_runtime::words::millis;
+use sim_runtime::words::{listed, millis};
 
 use super::describer::Describer;
 
 /// The names that the Raft gives its tasks.
 const LOG_WRITER: &str = "log writer";
 const APPLIER: &str = "applier";
+const ROLE: &str = "role";
 
 /// What a link has carried in the second half of a stall.
 #[derive(Copy, Clone, Debug, Default)]
@@ -41,6 +43,7 @@ struct Traffic {
     matched: Option<u64>,
     has_refusals: bool,
     has_snapshot_replies: bool,
+    has_vote_requests: bool,
 }
 
 /// A stall, as far as it is read.
@@ -121,6 +124,7 @@ impl Describer {
                 },
                 Message::Snapshot(_) => traffic.has_snapshot = true,
                 Message::SnapshotReply(_) => traffic.has_snapshot_replies = true,
+                Message::VoteRequest(_) => traffic.has_vote_requests = true,
                 _ => {}
             }
         }
@@ -141,9 +145,40 @@ impl Describer {
             return Some(found);
         }
 
-        let node = stall.driver.or(leader.map(|leader| leader.node()))?;
+        let Some(node) = stall.driver.or(leader.map(|leader| leader.node())) else {
+            return self.without_leader(&servers, stall);
+        };
         let alone = || Finding::new(&[node], format!("The work has stopped on {node}."), []);
         self.own_work(self.replica(node.0.into()), stall).or_else(|| stall.driver.map(|_| alone()))
+    }
+
+    /// Nobody can refuse a vote to the servers with the newest log, so they should have won.
+    fn without_leader(&self, servers: &[&Replica], stall: &Stalled) -> Option<Finding> {
+        if self.leaders.iter().any(|it| Some(it.at) < self.failed_at && !self.is_old(Some(it.at), stall)) {
+            return None;
+        }
+
+        let tree = &self.cluster.tree;
+        let votes = |server: &&Replica| {
+            tree.configuration(server.log()).all_voters().contains(ServerId(server.node().0))
+        };
+        let log_end = |server: &Replica| (tree.term(server.log()), server.last_index());
+        let voters = Vec::from_iter(servers.iter().copied().filter(votes));
+        let newest = voters.iter().copied().map(log_end).max()?;
+        let eligible = Vec::from_iter(voters.iter().filter(|it| log_end(it) == newest).map(|it| it.node()));
+
+        let no_leader = format!("No leader has been elected since {} ms", millis(stall.lasting_ns));
+        let campaigns =
+            |node: &NodeId| stall.servers.iter().any(|to| stall.traffic(*node, *to).has_vote_requests);
+        if eligible.iter().any(campaigns) {
+            let nodes = Vec::from_iter(servers.iter().map(|server| server.node()));
+            return Some(Finding::new(&nodes, format!("{no_leader}."), []));
+        }
+
+        let names = listed(eligible.iter().map(ToString::to_string), eligible.len());
+        let sentence = format!("{no_leader}. No server with the newest log ({names}) has asked for votes.");
+        let found = Finding::new(&eligible, sentence, []);
+        Some(Finding { cause: found.cause.in_task(ROLE), ..found })
     }
 
     /// An entry that a server has to commit, or a request that it has to answer.

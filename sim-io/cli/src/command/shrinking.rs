@@ -8,8 +8,8 @@
 
 use std::fmt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
@@ -45,6 +45,26 @@ use crate::status::{Error, note_find};
 pub(super) const USUAL_TIME: &str = "10m";
 
 type ShrunkTimeline = Shrunk<CoreConfig, Plan>;
+
+/// The part of a story that a summary has.
+struct Beginning {
+    lines: Vec<String>,
+    /// Whether they take the place of the evidence.
+    has_evidence: bool,
+}
+
+impl Beginning {
+    fn of(story: &Story) -> Self {
+        Self { lines: story.summary_lines(), has_evidence: story.summary_has_evidence() }
+    }
+
+    fn print(&self, out: &mut Out) {
+        for line in &self.lines {
+            // A path that is broken cannot be opened.
+            out.verbatim(format!("  {}", escaped(line)));
+        }
+    }
+}
 
 /// The result of shrinking one failure.
 pub(super) struct Explained {
@@ -212,11 +232,20 @@ pub(super) fn shrink_to(
     let mut shrunk = Shrunk { interrupted, ..best };
 
     let further_runs = Arc::<AtomicU64>::default();
+    let preview = Arc::<Mutex<Option<Beginning>>>::default();
     let explaining = {
+        let preview = time_limit::time_left().map(|_| preview.clone());
+        let category = shrunk.failure.category;
         let simulation = simulation.counting_runs(further_runs.clone());
         let (timeline, origin) = (shrunk.timeline.clone(), origin.clone());
         Background::start(move || {
-            let (timeline, report, story) = simulation.tell_shrunk(&timeline);
+            let (timeline, report, story) = match preview {
+                Some(preview) => simulation.tell_shrunk_with_previews(&timeline, &|report, story| {
+                    let beginning = (report.findings.category() == category).then(|| Beginning::of(story));
+                    *preview.lock().expect("no holder panics") = beginning;
+                }),
+                None => simulation.tell_shrunk(&timeline),
+            };
             let saved = origin.file(&simulation, timeline).surveyed(&simulation, &origin.watch);
             (saved.without_refuted_lead(&simulation), report, story)
         })?
@@ -272,7 +301,9 @@ pub(super) fn shrink_to(
         holds,
         causes,
     };
-    summarise(start, &result, cut_short, out);
+    let preview = preview.lock().expect("no holder panics").take();
+    let beginning = result.story.as_ref().map(Beginning::of).or(preview);
+    summarise(start, &result, beginning.as_ref(), cut_short, out);
     if !is_explained {
         out.command(format_args!("  explain: {} --trace", reproduce_file(file)));
     }
@@ -319,7 +350,7 @@ fn save_shortened(
     if !story.summary_has_evidence() {
         say!(out, "  {}", escaped_lines(&failure.evidence));
     }
-    print_cause(&story, out);
+    Beginning::of(&story).print(out);
     print_further(&also, out);
     say!(out, "  shrunk to {goal} in {}", counted(runs, "run"));
     crate::report::run::print_reproduction(&SeedOrFile::File(file.clone()), &[], out);
@@ -339,28 +370,27 @@ fn save_shortened(
 }
 
 /// Prints the rule that was broken first, its cause and its code, and then the harm, which begins at `harm_start`.
-fn print_opening(evidence: &str, harm_start: Option<usize>, story: Option<&Story>, out: &mut Out) {
+fn print_opening(evidence: &str, harm_start: Option<usize>, beginning: Option<&Beginning>, out: &mut Out) {
     let (first, harm) =
         harm_start.and_then(|start| evidence.split_at_checked(start)).unwrap_or((evidence, ""));
-    if !story.is_some_and(Story::summary_has_evidence) {
+    if !beginning.is_some_and(|it| it.has_evidence) {
         say!(out, "  {}", escaped_lines(&folded(first.trim_end())));
     }
-    if let Some(story) = story {
-        print_cause(story, out);
+    if let Some(beginning) = beginning {
+        beginning.print(out);
     }
     if !harm.is_empty() {
         say!(out, "  {}", escaped_lines(&folded(harm)));
     }
 }
 
-fn print_cause(story: &Story, out: &mut Out) {
-    for line in story.summary_lines() {
-        // A path that is broken cannot be opened.
-        out.verbatim(format!("  {}", escaped(&line)));
-    }
-}
-
-fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mut Out) {
+fn summarise(
+    start: &CoreTimeline,
+    result: &Explained,
+    beginning: Option<&Beginning>,
+    cut_short: &str,
+    out: &mut Out,
+) {
     let Explained {
         shrunk,
         story,
@@ -382,7 +412,7 @@ fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mu
     if causes.is_empty() && Circumstances::of(&start.overrides).start.is_some() {
         say!(out, "  cause: unknown");
     }
-    print_opening(evidence, *harm_start, story.as_ref(), out);
+    print_opening(evidence, *harm_start, beginning, out);
     print_further(also, out);
     say!(out, "  {}, {} of them for the explanation{cut_short}", counted(*runs, "run"), runs - shrunk.tried);
     let size = Size::of(&shrunk.timeline);

@@ -493,10 +493,10 @@ impl Diagnosis {
         self.observations.splice(0..0, sentences);
     }
 
-    /// Puts the futures that were dropped in the middle of I/O after the other observations.
-    pub(crate) fn tell_dropped_io(&mut self, sentences: Vec<String>) {
-        self.observations.extend(sentences.clone());
-        self.code.dropped = sentences;
+    /// Adds the code behind the failure. Its dropped futures are observations, too.
+    pub(crate) fn tell_code(&mut self, code: Code) {
+        self.observations.extend(code.dropped.clone());
+        self.code = code;
     }
 
     /// The observation that only names the rule with which the proof begins.

@@ -114,7 +114,7 @@ impl Compared {
     /// The result of two shards, or of a resumed campaign (`ours`) and its earlier part.
     pub(super) fn merged(ours: Option<Self>, theirs: Option<Self>) -> Option<Self> {
         let has_compared = |it: &Self| it.verdict != CostVerdict::LeftToFirstShard;
-        [theirs, ours].into_iter().flatten().max_by_key(has_compared)
+        [theirs, ours].into_iter().flatten().max_by_key(|it| (it.is_loss(), has_compared(it)))
     }
 
     pub(super) fn is_loss(&self) -> bool {
@@ -124,7 +124,7 @@ impl Compared {
     /// Why the result of `shard` is not a pass.
     pub(super) fn gap(&self, shard: Option<Shard>) -> Option<String> {
         match self.verdict {
-            CostVerdict::Undecided => Some("the costs could not be compared with the baseline".to_owned()),
+            CostVerdict::Undecided => Some("the costs could not be measured or compared".to_owned()),
             CostVerdict::LeftToFirstShard if shard.is_none() => {
                 Some("the costs were not compared: shard 1 has run without `--baseline`".to_owned())
             }

@@ -12,7 +12,7 @@ use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::event::Event;
 use sim_runtime::invariant::{Cursor, Invariant, View};
 use sim_runtime::trace::{Payload, Record};
-use sim_runtime::verdict::Findings;
+use sim_runtime::verdict::{Failure, Findings};
 use sim_runtime::{Handle, NodeId, World};
 use sim_world::records::{DatagramSent, FileWritten, FlightSent, FsyncStarted};
 
@@ -88,12 +88,19 @@ pub(super) struct Readings {
     /// The end and the latency of each operation, in nanoseconds.
     latencies: RefCell<Vec<(u64, u64)>>,
     was_sound_at_cut: Cell<bool>,
+    /// They become failures only when the run is over.
+    rules_broken_at_cut: RefCell<Vec<&'static str>>,
 }
 
 impl Readings {
     /// Whether the meter has ended the run, and nothing had failed until then.
     pub(super) fn was_sound_at_cut(&self) -> bool {
         self.was_sound_at_cut.get()
+    }
+
+    /// Whether `failure` is of a protocol rule that was broken before the meter ended the run.
+    pub(super) fn was_broken_at_cut(&self, failure: &Failure) -> bool {
+        failure.is_of_premise() && self.rules_broken_at_cut.borrow().contains(&failure.property.as_str())
     }
 
     /// Adds those of the operations that leave no events.
@@ -248,6 +255,7 @@ impl Invariant for Meter {
 
         if operations >= OPERATIONS && !readings.was_sound_at_cut.get() {
             readings.was_sound_at_cut.set(found.failures.is_empty());
+            readings.rules_broken_at_cut.replace(found.premise.keys().copied().collect());
             self.world.end_run();
         }
     }

@@ -104,10 +104,17 @@ impl Core {
             timeline,
             &|readings| WaitTimer::new(timeline.config.processes, readings),
             |timer, readings, report| {
-                // The checks at the end of a run cannot judge one that the meter has cut short.
-                let has_failed = report.findings.has_new_failure() && !readings.was_sound_at_cut();
-                let failure =
-                    report.findings.first().filter(|first| has_failed && first.category.is_failure());
+                let found = &report.findings;
+                let failure = if readings.was_sound_at_cut() {
+                    // The checks at the end of a run cannot judge one that the meter has cut short.
+                    found
+                        .failures
+                        .iter()
+                        .find(|it| readings.was_broken_at_cut(it) && self.known().matching(it).is_none())
+                } else {
+                    found.first()
+                };
+                let failure = failure.filter(|_| found.has_new_failure());
                 let run = CalmRun {
                     figures: readings.figures(),
                     waits: timer.shares(&timeline.config, &report.findings.hosts),

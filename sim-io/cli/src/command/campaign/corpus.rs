@@ -130,7 +130,9 @@ impl Corpus {
                     return;
                 }
                 match recorded_failure_occurs(saved, report) {
-                    Some(true) => live_kinds.extend(saved.expected.as_ref().map(Expected::kind)),
+                    Some(true) => {
+                        live_kinds.extend(saved.expected.as_ref().map(|expected| expected.fingerprint))
+                    }
                     Some(false) if !report.findings.has_new_failure() => gone.push(report.seed),
                     _ => {}
                 }
@@ -155,7 +157,8 @@ impl Corpus {
 
         for entry in gone.into_iter().map(|place| &files.timelines[place as usize]) {
             // Another file already shows that this failure remains. Each search could add a file.
-            let kind = entry.saved.expected.as_ref().map(Expected::kind);
+            // Not by `Expected::kind`, which all violations of linearizability share, whether they are known or not.
+            let kind = entry.saved.expected.as_ref().map(|expected| expected.fingerprint);
             if kind.is_some_and(|kind| live_kinds.contains(&kind)) {
                 continue;
             }

@@ -26,7 +26,7 @@ use sim_io::checks::OPERATIONS_OK;
 use sim_runner::campaign::{FailedRun, Summary};
 
 use self::loss::Pair;
-use self::runs::Runner;
+use self::runs::{CutShort, Runner};
 use self::settings::Settings;
 use super::{Campaign, CampaignOptions};
 use crate::configured::Configured;
@@ -37,6 +37,7 @@ use crate::files::parts::Part;
 use crate::invocation::command_line;
 use crate::numbers::counted;
 use crate::status::Error;
+use crate::waiver;
 
 /// A calm run costs less than a seed with faults, so they add less than 5 % to a campaign.
 const SEEDS_PER_RUN: u64 = 16;
@@ -67,14 +68,20 @@ impl Baseline {
         let outcome = Outcome::read(file)?;
         let refused = |why: String| Error::new(format!("cannot compare with {}: {why}", file.display()));
 
-        let flags = program.words.join(" ");
-        if outcome.flags != flags {
+        // A waiver changes no run, so it changes no costs.
+        let compared = |words: &[String]| {
+            let words = if program.has_waivers() { waiver::without(words) } else { words };
+            words.join(" ")
+        };
+        let flags = compared(&program.words);
+        let stored = compared(&Vec::from_iter(outcome.flags.split(' ').map(str::to_owned)));
+        if stored != flags {
             let words = |flags: &str| {
                 if flags.is_empty() { "no flags".to_owned() } else { format!("the flags `{flags}`") }
             };
             return Err(refused(format!(
                 "it has {}, but this campaign has {}",
-                words(&outcome.flags),
+                words(&stored),
                 words(&flags)
             )));
         }
@@ -105,7 +112,10 @@ impl Baseline {
         let runner = Runner::new(campaign);
         let seeds = Vec::from_iter(self.costs.runs.keys().copied());
         let settings = Settings::draw(&runner.calm, &seeds);
-        let Some(costs) = runner.costs(&seeds, &settings) else { return (None, cut_short()) };
+        let costs = match runner.costs(&seeds, &settings) {
+            Ok(costs) => costs,
+            Err(CutShort { failed }) => return (failed, cut_short()),
+        };
 
         let compared = self.judge(&costs, &settings, &runner);
         (Some(costs), compared)
@@ -186,12 +196,21 @@ impl<'a> CalmRuns<'a> {
             None if has_stopped => (None, self.baseline.as_ref().map(|_| cut_short())),
             None => {
                 let options = self.campaign.options;
-                let is_useful = options.result.json.is_some() && outcome.coverage.get(OPERATIONS_OK) > 0;
+                let is_useful = options.result.json.is_some()
+                    && outcome.coverage.get(OPERATIONS_OK) > 0
+                    && !self.campaign.simulation.has_costly_runs();
                 self.make(if is_useful { MOST_RUNS.min(options.seeds.count() / SEEDS_PER_RUN) } else { 0 })
             }
         };
+        outcome.baseline = match (outcome.baseline.take(), compared) {
+            (Some(earlier), Some(now)) if earlier.verdict == CostVerdict::Loss && now == cut_short() => {
+                Some(earlier)
+            }
+            // This part has made the runs that the earlier part could not.
+            (Some(earlier), None) if costs.is_some() && earlier == cut_short() => None,
+            (earlier, now) => now.or(earlier),
+        };
         outcome.costs = costs.or(outcome.costs.take());
-        outcome.baseline = compared.or(outcome.baseline.take());
     }
 
     /// Makes the runs of the baseline or of `--calm-runs`, or else the `usual` number.
@@ -212,6 +231,9 @@ impl<'a> CalmRuns<'a> {
         }
 
         let runner = Runner::new(campaign);
-        (runner.costs(&own, &Settings::draw(&runner.calm, &all)), None)
+        match runner.costs(&own, &Settings::draw(&runner.calm, &all)) {
+            Ok(costs) => (Some(costs), None),
+            Err(CutShort { failed }) => (failed, Some(cut_short())),
+        }
     }
 }

@@ -18,6 +18,12 @@ use crate::invocation::command_line;
 /// A seed, and the number of one of the runs with its settings. Run 0 is the calm run of the seed.
 pub(super) type RunId = (u64, u64);
 
+/// A signal or the time limit has ended the calm runs.
+pub(super) struct CutShort {
+    /// Those that had failed until then. The others are left out, since they would make an incomplete baseline.
+    pub(super) failed: Option<Costs>,
+}
+
 pub(super) struct Runner {
     pub(super) calm: Arc<Core>,
     /// Those of the program.
@@ -35,16 +41,27 @@ impl Runner {
         command_line(&["replay", &seed.to_string(), "--calm"], &self.flags)
     }
 
-    /// The calm runs of `seeds`. `None` if a signal or the time limit has ended them.
-    pub(super) fn costs(&self, seeds: &[u64], settings: &Settings) -> Option<Costs> {
-        let runs = self.run(seeds.iter().map(|seed| (*seed, 0)).collect())?;
-        let with_settings =
-            |(seed, run): (&u64, RunCosts)| (*seed, RunCosts { settings: settings.values_of(*seed), ..run });
-        Some(Costs { settings: settings.names(), runs: seeds.iter().zip(runs).map(with_settings).collect() })
+    /// The calm runs of `seeds`.
+    pub(super) fn costs(&self, seeds: &[u64], settings: &Settings) -> Result<Costs, CutShort> {
+        let runs = self.attempt(seeds.iter().map(|seed| (*seed, 0)).collect());
+        let with_settings = |(seed, run): (&u64, Option<RunCosts>)| {
+            Some((*seed, RunCosts { settings: settings.values_of(*seed), ..run? }))
+        };
+        let runs: BTreeMap<_, _> = seeds.iter().zip(runs).filter_map(with_settings).collect();
+        let costs = Costs { settings: settings.names(), runs };
+        if costs.runs.len() == seeds.len() {
+            return Ok(costs);
+        }
+        Err(CutShort { failed: (!costs.runs.is_empty()).then_some(costs) })
     }
 
-    /// The same for any runs, in their order and without their settings.
+    /// The same for any runs, in their order and without their settings. `None` if they are cut short.
     pub(super) fn run(&self, ids: Vec<RunId>) -> Option<Vec<RunCosts>> {
+        self.attempt(ids).into_iter().collect()
+    }
+
+    /// If the runs are cut short, only those that have failed are present.
+    fn attempt(&self, ids: Vec<RunId>) -> Vec<Option<RunCosts>> {
         let count = ids.len() as u64;
         let seeds = Vec::from_iter(ids.iter().map(|(seed, _)| *seed));
         let ended = Arc::new(Mutex::new(BTreeMap::new()));
@@ -60,12 +77,9 @@ impl Runner {
 
         let indices = (0..count).take_while(|_| !overrun::is_past(Cutoff::Search));
         let summary = campaign::run_each(run_one, indices, &self.workers, |_, _| {});
-        if summary.runs < count {
-            return None;
-        }
 
         let mut ended = ended.lock().expect("no holder panics");
-        let costs_of = |index| {
+        let costs_of = |index: u64| {
             let (figures, waits, sources, failure) = match ended.remove(&index) {
                 Some(run) => (run.figures, run.waits, run.sources, run.failure),
                 // It has panicked outside its world.
@@ -78,9 +92,11 @@ impl Runner {
                 summary: first_line(&failure),
                 reproduce: self.replay_command(seeds[index as usize]),
             });
-            RunCosts { settings: String::new(), figures, waits, sources, failure }
+            let has_failed = failure.is_some() && summary.failures.iter().any(|run| run.seed == index);
+            let run = RunCosts { settings: String::new(), figures, waits, sources, failure };
+            (summary.runs >= count || has_failed).then_some(run)
         };
-        Some((0..count).map(costs_of).collect())
+        (0..count).map(costs_of).collect()
     }
 }
 

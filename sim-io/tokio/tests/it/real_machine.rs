@@ -328,6 +328,7 @@ fn any_other_change_by_a_guard_is_denied() {
         "captured",
         "saves_in_the_build_folder",
         "saves_in_a_plain_test",
+        "shared_in_a_plain_test",
     ] {
         assert_denied(test, &[], &["`drop` at "]);
     }

@@ -23,7 +23,7 @@ mod probes;
 mod prober;
 
 use std::any::{Any, TypeId, type_name};
-use std::cell::{OnceCell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
@@ -75,6 +75,19 @@ struct State {
     names: BTreeMap<NodeId, String>,
     phase: watch::Sender<Phase>,
     values: RefCell<Vec<SharedValue>>,
+}
+
+impl Drop for State {
+    fn drop(&mut self) {
+        let before = IS_DROPPING_SHARED.replace(true);
+        self.values.get_mut().clear();
+        IS_DROPPING_SHARED.set(before);
+    }
+}
+
+/// Whether this thread runs the destructor of a value of [`Run::shared`]. A node may have made that value, so it is no code of the test.
+pub fn is_dropping_shared_value() -> bool {
+    IS_DROPPING_SHARED.get()
 }
 
 struct SharedValue {
@@ -129,6 +142,7 @@ pub fn shared_values_of_run(node: NodeId) -> Vec<SharedValueInfo> {
 thread_local! {
     /// The run on this thread, and the address of its configuration.
     static CURRENT: RefCell<(Weak<State>, usize)> = const { RefCell::new((Weak::new(), 0)) };
+    static IS_DROPPING_SHARED: Cell<bool> = const { Cell::new(false) };
 }
 
 impl<P> Clone for Run<P> {

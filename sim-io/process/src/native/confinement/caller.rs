@@ -21,6 +21,7 @@ use std::{fs, process};
 use serde::{Deserialize, Serialize};
 use sim_guard::unwatched;
 use sim_guard::watch::is_exempt;
+use sim_io::simulation::is_dropping_shared_value;
 use sim_runner::{callers, confined, isolation};
 use sim_runtime::external::without_watchdog;
 use sim_runtime::{Handle, NodeId};
@@ -56,6 +57,8 @@ pub(super) enum Role {
     Program(String),
     /// A real thread that a node may have given work, with its name.
     Thread(String),
+    /// The destructor of a value of `shared()`, where the test itself may reach everything.
+    SharedValue,
     /// The closure of a node, or a task of `sim-io` on it.
     Node {
         node: NodeId,
@@ -68,7 +71,7 @@ impl Role {
     pub(super) fn access(&self) -> Access {
         match self {
             Self::Node { .. } => Access::Anyone,
-            Self::Thread(_) => Access::AllButNodes,
+            Self::Thread(_) | Self::SharedValue => Access::AllButNodes,
             Self::Test | Self::Program(_) => Access::Test,
             Self::Simulator => Access::Simulator,
         }
@@ -86,6 +89,7 @@ impl Role {
             Some(world) if is_fiber() || world.owner().node != NodeId::HOST => {
                 Self::Node { node: world.owner().node, seed: world.seed() }
             }
+            _ if is_dropping_shared_value() && runs::are_confined_alone() => Self::SharedValue,
             _ if IS_OF_TEST.get() || isolation::is_thread_of_run() => Self::Test,
             _ if confined::is_for_runs() && runs::are_confined_alone() => Self::Test,
             _ => Self::of_real_thread(std::thread::current().name().unwrap_or_default()),

@@ -145,6 +145,6 @@ fn assert_outside_nodes(function: &str) {
     assert!(
         !is_fiber() && !is_exporting(),
         "`{function}` is called in a node, whose files and sockets are always simulated\n  \
-         help: call it before the test makes its `Simulation`. For an `async fn` that needs the real machine, use `#[tokio::test]` or `#[sim_io::test]`"
+         help: call it at the start of a test function that is not `async`. For an `async fn` that needs the real machine, use `#[tokio::test]` or `#[sim_io::test]`"
     );
 }

@@ -67,6 +67,7 @@ fn name_of(role: &Role) -> String {
     match role {
         Role::Simulator => "the simulator".to_owned(),
         Role::Test => "the test".to_owned(),
+        Role::SharedValue => "the destructor of a value of `shared()`".to_owned(),
         Role::Program(name) => format!("the program `{}`, started by the test", escaped(name)),
         Role::Thread(name) if name.is_empty() => "a real thread".to_owned(),
         Role::Thread(name) => format!("the real thread `{}`", escaped(name)),

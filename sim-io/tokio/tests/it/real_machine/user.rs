@@ -777,6 +777,13 @@ fn saves_in_a_plain_test() {
 
 #[test]
 #[ignore = "its caller runs it"]
+fn shared_in_a_plain_test() {
+    let node = |me: Node| async move { me.shared::<RefCell<Vec<Session>>>().borrow_mut().push(Session) };
+    Simulation::new("guard").workloads(1, move |me| on_tokio_task(node(me))).run_seed(1);
+}
+
+#[test]
+#[ignore = "its caller runs it"]
 fn kept_by_a_plain_test() {
     let guards = Arc::new(Mutex::new(Vec::new()));
     let of_node = guards.clone();

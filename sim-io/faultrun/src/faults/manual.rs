@@ -243,8 +243,8 @@ fn application_entry(fault: &Fault) -> Option<String> {
         ),
         Fault::HoldThreads => (
             "Threads of the servers are paused between two instructions, for up to 20 ms each, so that other threads can overtake \
-             them. Such a pause is called a preemption. Preemptions occur in windows of 250 ms, which begin \
-             with a request.\n\n\
+             them. Such a pause is called a [preemption](../design/node_processes.md#preemptions). Preemptions occur in windows \
+             of 250 ms, which begin with a request.\n\n\
              One seed in eight has these windows, and its hosts report several processors. If this is the only enabled fault, every \
              seed has them.",
             "two requests update a counter without a lock, and both get the same id.",

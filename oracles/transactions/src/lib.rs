@@ -49,6 +49,9 @@
 //! severe kind hide it. The search for a shorter cycle stops after a number of steps proportional to the size of the
 //! history. This limit never changes the verdict.
 //!
+//! Elle's assumptions about the order of writes need no options here, since each follows from a level: `wfr-keys?` from snapshot
+//! isolation, `sequential-keys?` from the order of a process, and `linearizable-keys?` from the order in real time.
+//!
 //! The crate `adya` 0.1.0 has the same purpose. It is not used because its search ends at a wall-clock deadline and its
 //! maps have a random order, so a seed would not always give the same report.
 //!

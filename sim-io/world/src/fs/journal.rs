@@ -11,6 +11,11 @@
 //! from `committed` on.
 //!
 //! A test compares these rules with a real ext4 (`sim-io/process/tests/it/ext4`).
+//! Every state that the real disk leaves there must occur here. Every state of ours must have been observed, or be a mixture of
+//! observed states, or have an older version of the last block of a file that was extended by a hole.
+//!
+//! Known differences, beside those in the manual: a real sync commits nothing for a file whose changes the kernel has already
+//! committed by itself, and it makes all sent overwrites durable, since it flushes the disk's cache. A real hole is punched atomically.
 //!
 //! Invariants: `committed <= closed <= next`; on a disk without a journal, only changes of names have positions.
 //! Not here: which calls change an inode (`writeback.rs`), the bytes that a power loss leaves (`ordered.rs`).

@@ -1,5 +1,8 @@
 //! Compose's rules for merging the values of a later file into those of an earlier one. `extends` and `include` use them, too.
 //!
+//! Compose 5.5 breaks its own rules in a few cases, where we follow them: of three mounts with one target it can keep the second,
+//! and within `!override` it reads `!reset null` as the text `null`.
+//!
 //! Not here: items of a list that replace each other, such as volumes with one target. The reader of the list keeps the last.
 
 use std::collections::{BTreeMap, BTreeSet};

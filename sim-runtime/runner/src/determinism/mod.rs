@@ -1,6 +1,6 @@
 //! `check_determinism`: whether a run is a function of its seed, and what the cause is if not.
 //!
-//! The manual lists the common causes, each with a program, its report and the fix: `sim-io/docs/guides/nondeterminism.md`.
+//! The manual lists the common causes and their fixes: `sim-io/docs/guides/nondeterminism.md`.
 //!
 //! # How it works
 //!

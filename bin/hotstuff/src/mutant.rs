@@ -44,9 +44,13 @@ mutants! {
     ForgottenCertificate "forgotten_certificate" "A restart loses the highest certificate."
     StaleLeader "stale_leader" "After a timeout, the leader extends the certificate before its highest."
     ForgottenVote "forgotten_vote" "A restart loses the view of the last vote."
+    // Its harm is rare. Three certificates in a row must stay hidden from a quorum: for a block A, for a later rival B, and for a child
+    // of A, which commits A. A leader then extends B, and that branch commits.
     CommitOverGap "commit_over_gap" "A certified block commits its parent, whatever their views."
     UncertifiedParent "uncertified_parent" "The parent of a block may differ from the block of its certificate."
     UncheckedTimeouts "unchecked_timeouts" "The signatures of a timeout certificate are not verified."
+    // The late vote is frequent, but its harm is rare. Late votes must complete a certificate for a view that has a timeout certificate,
+    // and their signers must have timed out before they knew the parent's certificate.
     VoteAfterTimeout "vote_after_timeout" "A replica votes in a view that it has given up."
     AnyProposer "any_proposer" "A proposal is accepted from any replica."
     UnsavedVote "unsaved_vote" "A vote leaves before it is durable."

@@ -50,6 +50,9 @@ impl<C: Clone, P> Timeline<C, P> {
 }
 
 /// A program under test with its world and its judges.
+///
+/// A wrapper around another scenario must forward [`timeline`](Self::timeline) and [`edit_timeline`](Self::edit_timeline). Otherwise its
+/// runs lack the overrides that the inner one draws, and a guided search cannot change their faults.
 pub trait Scenario: Sync {
     /// What is run.
     type Config: Clone + Serialize + DeserializeOwned + Send + Sync;

@@ -1,4 +1,4 @@
-//! A shop on axum and its customers, who use reqwest: the examples of the tutorial. The README shows the first one.
+//! A shop on axum and its customers, who use reqwest: the examples of the tutorial.
 //!
 //! A request without an answer may have been carried out. Customers who repeat it pay twice, unless the shop remembers it.
 

@@ -14,6 +14,18 @@ use crate::nemesis::{ActiveFault, FaultName};
 macro_rules! behaviours {
     ($($(#[$doc:meta])* $behaviour:ident $name:literal $weight:literal [$($parameter:ident),*])*) => {
         /// What a Byzantine server does for an interval.
+        ///
+        /// | parameter | of | meaning |
+        /// |---|---|---|
+        /// | `group` | `twins`, `withholding`, `equivocation` | the nodes that are treated differently, as a bit mask whose lowest bit is n1. The bits repeat after 16 nodes |
+        /// | `separation` | `twins` | with 0, all nodes talk to both copies. With 1, `group` talks to the twin, and the others to the original. With 2, these sides are also partitioned |
+        /// | `late` | `withholding` | with 1 to 3, the message is sent after so many half timeouts |
+        /// | `both` | `equivocation` | with 1 to 4, each node also gets the other version, after 1/64, 1/16, 1/4 or 1 timeout |
+        /// | `back` | `old_certificates` | 1 to 4, for [`Lie::OldCertificate`] |
+        /// | `choice` | `changed_messages` | 0 to 255, for [`Lie::Changed`] |
+        /// | `ahead_bits` | `far_views` | 1 to 64, for [`Lie::FarView`] |
+        ///
+        /// The timeout is that of the simulation.
         #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
         #[non_exhaustive]
         pub enum Behaviour {
@@ -80,7 +92,7 @@ behaviours! {
     SigningEverything "signing_everything" 40 []
 }
 
-/// Name and range. The guide says what the values mean.
+/// Name and range. [`Behaviour`] says what the values mean.
 pub(crate) type Parameter = (&'static str, RangeInclusive<u64>);
 
 const GROUP: Parameter = ("group", 0..=u16::MAX as u64);

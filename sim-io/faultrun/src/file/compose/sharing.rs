@@ -5,6 +5,8 @@
 //! | several services with one host each | shared, unless nobody can write to it |
 //! | a service with replicas | copied for each, unless `shared_volumes` names it |
 //! | a service with `prepare` | copied for each host, since that command runs on one host alone |
+//!
+//! Docker would let replicas share a volume. But three replicas of a database with `data:/data` are rarely meant to use one folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

@@ -7,6 +7,8 @@
 //! | an error only at once, after which other requests fail too, or no answer at all | a failure |
 //! | any other error only at once | a warning, unless a timeline looks for it |
 //!
+//! The last kind is only a warning because it seldom deserves a fix: mostly a unique key refuses the loser of a race, and the rows are right.
+//!
 //! Not here: the errors of single requests (`lone_errors`).
 
 use std::rc::Rc;

@@ -48,7 +48,8 @@ fn the_story_names_the_function_and_its_caller() {
     let story = simulation.tell(&simulation.timeline(1)).1.to_string();
 
     // With debug information, a function has only the last part of its name.
-    let (_, code) = story.split_once("records lock granted: fencing token 2\n    in `").expect(&story);
-    let frames = Vec::from_iter(code.lines().take(2));
+    let (_, record) = story.split_once("records lock granted: fencing token 2, at ").expect(&story);
+    let (_, code) = record.split_once("\n    in `").expect(&story);
+    let frames = Vec::from_iter(code.split("from `").take(2));
     assert!(frames[0].contains("grant`") && frames[1].contains("grant_again`"), "{story}");
 }

@@ -38,7 +38,8 @@ fn a_client_and_an_operation_have_one_name_everywhere() {
     let text = explanation(&project, "replay 1 --trace --export out");
     assert_says(&text, &[" by client-1)", " to this key.", ") wrote 10"]);
     let read = text.split_once("read#").unwrap().1.split(',').next().unwrap();
-    let row = text.split_once(&format!("#{read} ")).unwrap().1;
+    let diagram = text.split_once("time ms").unwrap().1;
+    let row = diagram.split_once(&format!("#{read} ")).unwrap().1;
     assert!(
         row.split_once("client-1 ").unwrap().1.starts_with("read ") && !text.contains("process 1"),
         "{text}"

@@ -72,13 +72,13 @@ fn a_shrunk_race_survives_edits_until_it_is_fixed() {
     shell(&project, check).expect(0, &["runs that reached the place"]);
     shell(&project, "faultrun test --seeds 2 --corpus failures ./race").expect(0, &["0 failed, 1 fixed"]);
 
-    shell(&project, "faultrun replay .faultrun/*.json --nearby").expect(3, &["does not say which holds"]);
+    shell(&project, "faultrun replay .faultrun/*.json --nearby").expect(3, &["does not say which preemptions"]);
 
     // As in a file of an earlier release.
     let mut old: serde_json::Value = serde_json::from_str(&project.read("failures/bug.json")).unwrap();
     old.as_object_mut().unwrap().remove("held_lines");
     let project = project.with("old.json", &old.to_string());
-    shell(&project, "faultrun replay old.json --nearby").expect(3, &["does not say which holds"]);
+    shell(&project, "faultrun replay old.json --nearby").expect(3, &["does not say which preemptions"]);
 
     let project = rebuilt(project, &RACE.replace(INCREMENT, ATOMIC).replace("count", "renamed"));
     shell(&project, check).expect(3, &["not injected: a preemption", "only 0 reached", "undecided"]);

@@ -309,7 +309,7 @@ fn a_busy_service_is_watched_for_a_minute_in_some_seeds_and_the_others_say_so() 
     let project = row("first && sleep 1d; . /cluster/check.sh", "");
     let project = Row { check: busy, ..project }.project(LOADS[0]);
     project.run("replay 1").expect(1, &["gave up"]);
-    project.run("replay 2").expect(0, &["watched for less than a minute"]);
+    project.run("replay 2").expect(0, &["observed for less than a minute"]);
 }
 
 #[test]

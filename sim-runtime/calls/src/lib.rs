@@ -51,6 +51,7 @@ mod alarm;
 mod counts;
 mod search;
 #[cfg(feature = "stores")]
+#[doc(hidden)]
 pub mod parts;
 mod text;
 #[allow(missing_docs, reason = "only `parts` exports its items")]

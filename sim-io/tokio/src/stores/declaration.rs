@@ -182,7 +182,7 @@ impl<S: 'static> Store<S> {
     /// Says that a crash may leave the operation before this half done, as with a checkpoint that removes several files.
     ///
     /// The store must then still have each item that it has both before and after the call, and no item that it has at neither time.
-    /// After a recovery, such a call may also have another effect than without the crash.
+    /// After a recovery, such a call may also remove more or fewer items than without the crash, unless it only adds items then.
     ///
     /// # Panics
     /// If no operation comes before it.
@@ -247,7 +247,7 @@ impl<S: 'static> Store<S> {
     /// With the report, if the store fails or cannot be judged. Also outside a `fn` with [`#[sim_tokio::test]`](macro@crate::test).
     pub fn run(self) {
         testing::valid(self.declaration.check());
-        let mut tester = Tester::new(Arc::new(self.declaration), self.search.names_seeds());
+        let mut tester = Tester::new(Arc::new(self.declaration), &self.search);
         self.search.run(&mut tester, Tester::finish);
     }
 }

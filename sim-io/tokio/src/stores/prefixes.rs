@@ -25,7 +25,7 @@ pub(super) struct Breach {
 
 pub(super) enum Judgement {
     Holds,
-    /// A call is half done, as it may be. No reference has such contents, so later reads cannot be judged.
+    /// A call is half done or has had another effect, as it may. No reference has such contents, so later reads cannot be judged.
     HalfDone,
     Broken(Breach),
     /// No reference is to be had. Whoever has run it knows why.
@@ -141,7 +141,10 @@ impl Judge<'_, '_> {
         if are_alike(expected.items(), found.items()) {
             return Judgement::Holds;
         }
-        if may_differ(history) {
+        if let Some(leeway) = Leeway::of(history, &states)
+            && missing(found, &states, history.len(), Some(leeway)).is_none()
+            && stranger(found, &states[leeway.may_stay..]).is_none()
+        {
             return Judgement::HalfDone;
         }
 
@@ -156,10 +159,55 @@ impl Judge<'_, '_> {
     }
 }
 
+/// How a store may differ from its reference.
+///
 /// A call that is not atomic works file by file, as a checkpoint does. A recovery may have left other files than the reference has, and
-/// the call then rightly has another effect.
-fn may_differ(history: &[Past<'_>]) -> bool {
-    history.iter().any(|past| !past.is_atomic && past.is_after_crash)
+/// the call then rightly removes more items or fewer. One that only adds items to the reference has no such freedom.
+#[derive(Copy, Clone)]
+struct Leeway {
+    /// The items of the reference after so many calls may have stayed, and those after any further call.
+    may_stay: usize,
+    /// The items of the reference after so many calls may be gone.
+    may_go: usize,
+}
+
+impl Leeway {
+    fn of(history: &[Past<'_>], states: &[Rc<Contents>]) -> Option<Self> {
+        let exceeds = |one: &Contents, other: &Contents| one.items().iter().any(|item| !has(other, item));
+        let adds = |index: usize| exceeds(&states[index + 1], &states[index]);
+        let removes = |index: usize| exceeds(&states[index], &states[index + 1]);
+        let may_differ = |index: usize| {
+            !history[index].is_atomic && history[index].is_after_crash && (removes(index) || !adds(index))
+        };
+
+        let first = (0..history.len()).find(|index| may_differ(*index))?;
+        // Once the items differ, a call such as `pop` takes another one too.
+        let may_go = (first..history.len()).rev().find_map(|index| {
+            if may_differ(index) { Some(index + 1) } else { removes(index).then_some(index) }
+        })?;
+        Some(Self { may_stay: first, may_go })
+    }
+}
+
+fn has(contents: &Contents, item: &Item) -> bool {
+    contents.items().iter().any(|other| other.is_like(item))
+}
+
+/// An item that `found` lacks, although the reference has it after `least` calls and after each further one.
+fn missing<'a>(
+    found: &Contents,
+    states: &'a [Rc<Contents>],
+    least: usize,
+    leeway: Option<Leeway>,
+) -> Option<&'a Item> {
+    let is_certain = |item: &&Item| states[least..].iter().all(|state| has(state, item));
+    let may_be_gone = |item: &Item| leeway.is_some_and(|leeway| has(&states[leeway.may_go], item));
+    states[least].items().iter().filter(is_certain).find(|item| !has(found, item) && !may_be_gone(item))
+}
+
+/// An item of `found` that none of `states` has.
+fn stranger<'a>(found: &'a Contents, states: &[Rc<Contents>]) -> Option<&'a Item> {
+    found.items().iter().find(|item| !states.iter().any(|state| has(state, item)))
 }
 
 fn cover(history: &mut [Past<'_>], promise: Survives, by: &str) {
@@ -176,21 +224,20 @@ fn promised(history: &[Past<'_>], needed: Survives) -> usize {
 /// Judges contents that no allowed prefix gives.
 fn mismatch(found: &Contents, history: &[Past<'_>], states: &[Rc<Contents>], needed: Survives) -> Judgement {
     let least = promised(history, needed);
-    let has = |state: &Contents, item: &Item| state.items().iter().any(|other| other.is_like(item));
-    let is_certain = |item: &&Item| states[least..].iter().all(|state| has(state, item));
-    let missing = states[least].items().iter().filter(is_certain).find(|item| !has(found, item));
+    let leeway = Leeway::of(history, states);
+    let missing = missing(found, states, least, leeway);
 
     // Only its own promise completes a call that is not atomic.
     let half_done = history.iter().position(|past| !past.is_atomic && past.promise < Some(needed));
-    let possible = &states[half_done.map_or(least, |index| index.min(least))..];
-    let stranger = found.items().iter().find(|item| !possible.iter().any(|state| has(state, item)));
-    if half_done.is_some() && missing.is_none() && stranger.is_none() || may_differ(history) {
+    let unsure = half_done.into_iter().chain(leeway.map(|leeway| leeway.may_stay)).min();
+    let stranger = stranger(found, &states[unsure.map_or(least, |index| index.min(least))..]);
+    if unsure.is_some() && missing.is_none() && stranger.is_none() {
         return Judgement::HalfDone;
     }
 
     let shorter = states[..least].iter().rposition(|state| are_alike(state.items(), found.items()));
     let adder = missing.and_then(|item| states[..least].iter().rposition(|state| !has(state, item)));
-    let (rule, detail, evidence) = match shorter.or(adder) {
+    let (rule, detail, evidence) = match shorter.filter(|_| leeway.is_none()).or(adder) {
         Some(index) => {
             (Rule::LostCall, history[index].step.operation.to_string(), loss(&history[index], needed))
         }

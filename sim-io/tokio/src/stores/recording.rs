@@ -117,6 +117,8 @@ pub(super) struct State {
     /// It is taken at the end, so that the teardown adds nothing.
     pub(super) recording: Option<Recording>,
     pub(super) latest_note_ns: u64,
+    /// The number of notes and file operations.
+    pub(super) signs_of_life: u64,
     pub(super) has_ended: bool,
     has_begun: bool,
     /// The operations of this stage, by their kind and the pattern of their path.
@@ -132,6 +134,7 @@ impl Recorder {
         Self(RefCell::new(State {
             recording: Some(recording),
             latest_note_ns: 0,
+            signs_of_life: 0,
             has_ended: false,
             has_begun: false,
             counts: BTreeMap::new(),
@@ -146,6 +149,7 @@ impl Recorder {
         let Some(recording) = state.recording.as_mut().filter(|_| !state.has_ended) else { return };
         let world = Handle::current();
         state.latest_note_ns = world.now_ns();
+        state.signs_of_life += 1;
 
         let stage = recording.progress.stage;
         match note {
@@ -230,6 +234,7 @@ impl Follower for Recorder {
         let Some(recording) = state.recording.as_mut().filter(|_| state.has_begun && !state.has_ended) else {
             return;
         };
+        state.signs_of_life += 1;
         if let Some(change) = operation.change.filter(|change| state.wanted_stacks.contains(change)) {
             recording.stacks.push((change, (state.take_stack)()));
         }

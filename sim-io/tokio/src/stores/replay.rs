@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use sim_calls::parts::{Alarm, Attempt, Step, Stop};
+use sim_calls::parts::{Alarm, Attempt, Sequences, Step, Stop};
 
 use super::crash::{Crash, Incarnation, Way};
 use super::declaration::Declaration;
@@ -104,7 +104,8 @@ pub(super) fn run(tester: &mut Tester, steps: &[Step], wants: Option<&Alarm>, sh
         Err(error) => return Attempt { alarm: Some(Alarm::invalid(error)), ..Attempt::default() },
     };
 
-    let mut replay = Replay { tester, schedule, sections, wants, deepest: None };
+    let stops = Vec::from_iter(sections.iter().filter_map(|section| section.stop));
+    let mut replay = Replay { tester, schedule, sections, wants, is_shrinking: !shows_code, deepest: None };
     match replay.follow(None, 0) {
         Some(failed) => {
             let tester = replay.tester;
@@ -114,7 +115,7 @@ pub(super) fn run(tester: &mut Tester, steps: &[Step], wants: Option<&Alarm>, sh
         }
         None => replay
             .deepest
-            .map(|(_, last)| story::of_pass(&replay.tester.declaration, &last, schedule))
+            .map(|(_, last)| story::of_pass(&replay.tester.declaration, &last, &stops, schedule))
             .unwrap_or_default(),
     }
 }
@@ -124,12 +125,18 @@ struct Replay<'a> {
     schedule: u64,
     sections: Vec<Section>,
     wants: Option<&'a Alarm>,
+    /// It then gives up when the work for shrinking is spent.
+    is_shrinking: bool,
     /// The story of a pass is that of this incarnation.
     deepest: Option<(usize, Rc<Incarnation>)>,
 }
 
 impl Replay<'_> {
     fn follow(&mut self, after: Option<&Crash>, depth: usize) -> Option<Failed> {
+        if self.is_shrinking && self.wants.is_some_and(|alarm| !self.tester.may_shrink(alarm)) {
+            return None;
+        }
+
         let is_last = depth + 1 == self.sections.len();
         let steps = self.sections[depth].steps.clone();
         let plan = Plan { steps, draws: None, seed: seed_of_run(self.schedule, depth), is_reference: false };

@@ -33,6 +33,12 @@ const DOWN: Duration = Duration::from_secs(1);
 pub(super) const PATIENCE: Duration = Duration::from_secs(60);
 const LOOKS_EVERY: Duration = Duration::from_millis(20);
 
+/// A process spins if it makes so many system calls without a note, a change of a file, or a byte read. To spin for all of [`PATIENCE`]
+/// would take most of a minute in reality, so the node is paused for that time instead, which lets its own timeouts expire.
+const CALLS_OF_SPIN: u64 = 10_000;
+/// It hangs if it spins again after so many pauses.
+const MOST_PAUSES: u32 = 2;
+
 /// Work is counted in units of about a microsecond in a debug build. `results/stores.md` has the times.
 const COST_OF_TASK_NODE: u64 = 3_000;
 const COST_OF_PROCESS: u64 = 20_000;
@@ -46,6 +52,8 @@ const COST_OF_POINT: u64 = 60;
 const BYTES_PER_COST: u64 = 20;
 /// A hang in real time takes the 20 s of the watchdog.
 const COST_OF_HANG: u64 = 20_000_000;
+/// A task node that hangs may have spun, and its system calls are not counted.
+const COST_OF_SPIN: u64 = 1_000_000;
 
 /// The work for a crash before its run: the copy of its disk, and the digest.
 pub(super) fn cost_of_crash(disk: &DiskCopy) -> u64 {
@@ -118,6 +126,9 @@ impl Run<'_> {
         if !has_ended {
             recording.problem.get_or_insert((recording.progress.stage, problem_of(&failures)));
         }
+        if self.node == TokioNode::Task && matches!(recording.problem, Some((_, Problem::Hang))) {
+            work += COST_OF_SPIN;
+        }
         Ran { recording, work, obstacle: obstacle_of(&failures, &refused) }
     }
 
@@ -158,8 +169,27 @@ async fn supervise(recorder: Rc<Recorder>, begins: Duration) -> u64 {
         let state = recorder.0.borrow();
         state.has_ended || Duration::from_nanos(world.now_ns() - state.latest_note_ns) > PATIENCE + DOWN
     };
+    let mut progress = (0, 0);
+    let mut calls_at_progress = 0;
+    let mut pauses = 0;
     while !is_over() {
         sleep(LOOKS_EVERY).await;
+
+        let Activity { calls, read_bytes, .. } = Activity::of_run();
+        let latest = (recorder.0.borrow().signs_of_life, read_bytes);
+        if std::mem::replace(&mut progress, latest) != latest {
+            calls_at_progress = calls;
+        } else if calls - calls_at_progress > CALLS_OF_SPIN {
+            if pauses == MOST_PAUSES {
+                break;
+            }
+            pauses += 1;
+            calls_at_progress = calls;
+            world.pause(NODE);
+            sleep(PATIENCE).await;
+            world.resume(NODE);
+            recorder.0.borrow_mut().latest_note_ns = world.now_ns();
+        }
     }
     Activity::of_run().calls
 }

@@ -27,7 +27,7 @@ use super::{digest, story};
 #[derive(Copy, Clone)]
 struct Quota {
     work: u64,
-    /// So many are tried, whatever they cost.
+    /// So many are tried beyond that, within [`WORK_OF_SEED`].
     least_crashes: u64,
 }
 
@@ -36,6 +36,8 @@ const LEVELS: [Quota; 3] = [
     Quota { work: 250_000, least_crashes: 3 },
     Quota { work: 50_000, least_crashes: 1 },
 ];
+/// No crash of a seed is tried after this work. Only a store with very expensive runs reaches it, such as one that spins.
+const WORK_OF_SEED: u64 = 6_000_000;
 /// The creation is alike in all seeds, so only one seed in so many crashes it.
 const SEEDS_PER_CREATION: u64 = 4;
 const CREATION: Quota = Quota { work: 350_000, least_crashes: 10 };
@@ -88,7 +90,8 @@ fn draw_plans(declaration: &Declaration, seed: u64) -> Vec<Plan> {
 pub(super) fn run_seed(tester: &mut Tester, seed: u64) -> Vec<Attempt> {
     let plans = draw_plans(&tester.declaration, seed);
     tester.tally.seeds += 1;
-    let mut search = Search { tester, seed, failures: Vec::new(), seen: BTreeSet::new() };
+    let most_work = tester.work + WORK_OF_SEED;
+    let mut search = Search { tester, seed, most_work, failures: Vec::new(), seen: BTreeSet::new() };
 
     let (first, _) = search.tester.start(None, &plans[0], true);
     let verdict = search.tester.judge(&first);
@@ -112,6 +115,8 @@ pub(super) fn run_seed(tester: &mut Tester, seed: u64) -> Vec<Attempt> {
 struct Search<'a> {
     tester: &'a mut Tester,
     seed: u64,
+    /// The work of the tester at which the seed ends.
+    most_work: u64,
     failures: Vec<Failed>,
     /// The crashes so far, by their incarnation, their disk and their promises.
     seen: BTreeSet<(u64, Stop)>,
@@ -135,7 +140,7 @@ impl Search<'_> {
             let is_spent = !std::mem::take(&mut is_wanted)
                 && self.tester.work - before >= quota.work
                 && tried >= quota.least_crashes;
-            if is_spent || self.tester.obstacle.is_some() {
+            if is_spent || self.tester.work >= self.most_work || self.tester.obstacle.is_some() {
                 self.tester.tally.note(&crash, level, Tried::Not);
                 continue;
             }

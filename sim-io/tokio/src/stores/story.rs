@@ -25,13 +25,19 @@ pub(super) fn of_failure(tester: &mut Tester, failed: &Failed, schedule: u64, sh
     let losses = Vec::from_iter(losses.map(Option::unwrap_or_default));
     let code = if shows_code { code_of(tester, &parts, &losses) } else { BTreeMap::new() };
 
-    let teller = Teller { declaration: &tester.declaration, code, lines: Vec::new() };
+    let teller = Teller { declaration: &tester.declaration, stops: &[], code, lines: Vec::new() };
     let story = teller.tell(&parts, &losses, schedule, Some(failed.breach.stage));
     Attempt { story, alarm: Some(failed.alarm.clone()), output: Vec::new() }
 }
 
-pub(super) fn of_pass(declaration: &Declaration, last: &Incarnation, schedule: u64) -> Attempt {
-    let teller = Teller { declaration, code: BTreeMap::new(), lines: Vec::new() };
+/// `stops` are those of the replayed story.
+pub(super) fn of_pass(
+    declaration: &Declaration,
+    last: &Incarnation,
+    stops: &[Stop],
+    schedule: u64,
+) -> Attempt {
+    let teller = Teller { declaration, stops, code: BTreeMap::new(), lines: Vec::new() };
     Attempt { story: teller.tell(&last.parts(), &[], schedule, None), ..Attempt::default() }
 }
 
@@ -90,6 +96,9 @@ fn line_of(stack: Stack) -> Option<String> {
 
 struct Teller<'a> {
     declaration: &'a Declaration,
+    /// They are told in place of those of the crashes. A power loss that finds nothing unsynced is run as a kill, but a pass is one of
+    /// all crashes that the story stands for.
+    stops: &'a [Stop],
     /// By the incarnation that has made the change.
     code: BTreeMap<(usize, ChangeId), String>,
     lines: Vec<Line>,
@@ -187,15 +196,16 @@ impl Teller<'_> {
             },
             Stage::Read | Stage::Close => "the close".to_owned(),
         };
+        let stop = self.stops.get(depth).copied().unwrap_or(crash.stop());
         let remark = match &point.operation {
-            _ if crash.stop() == Stop::Exit => String::new(),
+            _ if stop == Stop::Exit => String::new(),
             None => format!("after {stage}"),
             Some(operation) => {
                 let when = if point.progress.is_done { "in the background of" } else { "within" };
                 format!("{when} {stage}, after {}{}", in_words(operation), self.by(depth, operation.change))
             }
         };
-        self.add(Some(Step::Stop(crash.stop())), remark);
+        self.add(Some(Step::Stop(stop)), remark);
 
         for LostChange { id, path, kind } in losses.iter().take(SHOWN_LOSSES) {
             let what = match kind {

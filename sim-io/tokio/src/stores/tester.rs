@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use sim_calls::parts::{
-    Alarm, Attempt, CallId, CallStep, Coverage, HandleName, Origin, Rule, Sequences, Step, Stop,
+    Alarm, Attempt, CallId, CallStep, Coverage, HandleName, Origin, Rule, Sequences, Step, Stop, StoreSearch,
 };
 use sim_io::runtime::waiting_loops::FoundLoops;
 use sim_io::runtime::words::{shortened, without_numbers};
@@ -28,6 +28,8 @@ use super::{digest, raft, replay, search};
 
 /// No seed begins after this work, unless the test names its seeds. With the last seed, that is about 15 s in a debug build.
 const WORK_OF_SEARCH: u64 = 12_000_000;
+/// A test with known failures shrinks them although it passes. No seed of it begins after this work, with that of shrinking.
+const WORK_WITH_SHRINKING: u64 = 18_000_000;
 /// The shrinking of one failure, and that of all.
 const WORK_OF_SHRINKING: u64 = 6_000_000;
 const WORK_OF_ALL_SHRINKING: u64 = 30_000_000;
@@ -65,6 +67,7 @@ pub(super) struct Tester {
     placement: Placement,
     loops: FoundLoops,
     names_seeds: bool,
+    has_known_failures: bool,
     work_of_search: u64,
     /// The alarm that is being shrunk, and the work before that began.
     shrinking: Option<(Alarm, u64)>,
@@ -81,7 +84,7 @@ pub(super) struct Tester {
 }
 
 impl Tester {
-    pub(super) fn new(declaration: Arc<Declaration>, names_seeds: bool) -> Self {
+    pub(super) fn new(declaration: Arc<Declaration>, search: &StoreSearch) -> Self {
         let mut tester = Self {
             placement: Placement::choose(),
             power_losses: PowerLosses::new(declaration.disk.clone()),
@@ -91,7 +94,8 @@ impl Tester {
             obstacle: None,
             work: 0,
             loops: FoundLoops::default(),
-            names_seeds,
+            names_seeds: search.names_seeds(),
+            has_known_failures: !search.known.is_empty(),
             work_of_search: 0,
             shrinking: None,
             recordings: BTreeMap::new(),
@@ -359,7 +363,9 @@ impl Sequences for Tester {
     }
 
     fn may_search(&self) -> bool {
-        self.obstacle.is_none() && (self.names_seeds || self.work_of_search < WORK_OF_SEARCH)
+        let has_work_left = self.work_of_search < WORK_OF_SEARCH
+            && (!self.has_known_failures || self.work < WORK_WITH_SHRINKING);
+        self.obstacle.is_none() && (self.names_seeds || has_work_left)
     }
 
     fn may_shrink(&self, alarm: &Alarm) -> bool {

@@ -4,11 +4,14 @@ mod styles;
 mod tutorial;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
 use std::sync::Mutex;
+use std::time::Duration;
 
 use sim_tokio::stores::{Store, Survives};
 
 use self::styles::*;
+use crate::outputs::{assert_has, assert_lacks, output_in};
 
 /// The report of a store that is no pass.
 #[track_caller]
@@ -113,6 +116,44 @@ fn a_call_may_be_half_done_only_if_it_is_marked() {
 }
 
 #[sim_tokio::test]
+fn a_checkpoint_after_a_recovery_may_remove_other_items_but_hides_no_defect() {
+    let start = "call 1: store.append()\nclose\nstart again\n";
+    let story = format!("{start}call 2: store.checkpoint()\ncall 3: store.append()");
+    segments(Defect::None).replay(&story).replay(&format!("{story}\nkill")).run();
+
+    expect(segments(Defect::DropsAppends).replay(&story), "wrong contents: in later calls", 3);
+    expect(segments(Defect::LeavesGarbage).replay(&story), "wrong contents: in later calls", 3);
+    let story = format!("{start}call 2: store.append()");
+    expect(segments(Defect::Overwrites).replay(&story), "wrong contents: in later calls", 2);
+}
+
+#[sim_tokio::test]
+#[ignore = "its caller runs it"]
+fn spins_on_a_lock() {
+    let story = "call 1: store.set()\nkill";
+    expect(locked(Duration::MAX).replay(story), "does not open: hang", 1);
+    locked(Duration::from_secs(30)).replay(story).run();
+}
+
+#[test]
+fn a_process_that_spins_in_open_hangs_unless_it_has_a_timeout() {
+    output_in(Path::new("."), "stores::spins_on_a_lock", &[("SIM_TOKIO", "process")], true);
+}
+
+#[sim_tokio::test]
+#[ignore = "its caller runs it"]
+fn loses_power_after_a_sync() {
+    files(Defect::None).replay("call 1: store.put(\"a\")\nlose power").run();
+}
+
+#[test]
+fn a_replay_that_passes_shows_its_own_crash() {
+    let output = output_in(Path::new("."), "stores::loses_power_after_a_sync", &[], true);
+    assert_has(&output, &["the replay passes", "    lose power"]);
+    assert_lacks(&output, &["    kill"]);
+}
+
+#[sim_tokio::test]
 fn a_crash_during_the_creation_is_a_kind_of_its_own() {
     expect(log(Defect::NeedsHeader).seeds(1), "crash during creation: bad header, after a kill", 0);
     log(Defect::NeedsHeader).seeds(1).known_failure("crash during creation").run();
@@ -127,7 +168,7 @@ fn the_model_of_raft_finds_a_lost_vote_and_a_truncation_that_is_undone() {
 
 #[sim_tokio::test]
 fn a_store_that_cannot_be_judged_is_no_pass() {
-    let open = async |folder: &std::path::Path| Ok(Log::open(folder, Defect::None)?);
+    let open = async |folder: &Path| Ok(Log::open(folder, Defect::None)?);
     let write = async |log: &mut Log, call: sim_tokio::stores::Call| {
         Ok(log.append(&call.bytes()).and_then(|()| log.flush())?)
     };

@@ -7,6 +7,7 @@ use std::io::{self, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 use std::sync::mpsc;
 use std::thread;
+use std::time::{Duration, Instant};
 
 use sim_tokio::stores::raft::{Entry, LogId, LogState, RaftLog, Vote};
 use sim_tokio::stores::{Result, Store, Survives};
@@ -33,6 +34,12 @@ pub enum Defect {
     UnsyncedVote,
     TruncatesInMemory,
     PurgesWithoutNote,
+    /// After a recovery, a record replaces the latest one.
+    Overwrites,
+    /// After a recovery, an append does nothing.
+    DropsAppends,
+    /// After a recovery, a checkpoint leaves an empty record.
+    LeavesGarbage,
 }
 
 const HEAD_BYTES: usize = 12;
@@ -197,6 +204,55 @@ pub fn files_with_clear(defect: Defect) -> Store<PathBuf> {
         KEYS.iter().for_each(|key| drop(fs::remove_file(folder.join(key))));
         Ok(File::open(folder)?.sync_all()?)
     })
+}
+
+/// A file for each record. Each incarnation begins a new segment, and a checkpoint removes the earlier segments.
+pub fn segments(defect: Defect) -> Store<(PathBuf, usize)> {
+    let paths = |folder: &Path| -> io::Result<Vec<PathBuf>> {
+        let paths = fs::read_dir(folder)?.map(|entry| Ok(entry?.path()));
+        let mut paths = paths.collect::<io::Result<Vec<_>>>()?;
+        paths.retain(|path| path.extension().is_none());
+        paths.sort();
+        Ok(paths)
+    };
+    let number = |path: &PathBuf| path.file_name().unwrap().to_str().unwrap().parse::<usize>().unwrap();
+    let end = move |folder: &Path| io::Result::Ok(paths(folder)?.last().map_or(0, |last| number(last) + 1));
+
+    Store::new(
+        async move |folder| Ok((folder.to_owned(), end(folder)?)),
+        async move |(folder, _)| Ok(paths(folder)?.iter().map(fs::read).collect::<io::Result<Vec<_>>>()?),
+    )
+    .op("append", Survives::Kill, async move |(folder, start), call| {
+        let bytes = call.bytes();
+        let index = match defect {
+            Defect::DropsAppends if *start > 0 => return Ok(()),
+            Defect::Overwrites if *start > 0 => *start - 1,
+            _ => end(folder)?,
+        };
+        fs::write(folder.join("record.new"), bytes)?;
+        Ok(fs::rename(folder.join("record.new"), folder.join(format!("{index:04}")))?)
+    })
+    .not_atomic()
+    .op("checkpoint", Survives::Kill, async move |(folder, start), _| {
+        for path in paths(folder)?.iter().filter(|path| number(path) < *start) {
+            if defect == Defect::LeavesGarbage { fs::write(path, "") } else { fs::remove_file(path) }?;
+        }
+        Ok(())
+    })
+    .not_atomic()
+}
+
+/// Its `open` spins on the lock of a killed process, and takes it over after `patience`.
+pub fn locked(patience: Duration) -> Store<PathBuf> {
+    let open = async move |folder: &Path| {
+        let start = Instant::now();
+        while File::create_new(folder.join("lock")).is_err() && start.elapsed() < patience {
+            thread::yield_now();
+        }
+        Ok(folder.join("flag"))
+    };
+    Store::new(open, async |flag| Ok(vec![flag.exists()]))
+        .op("set", Survives::Kill, async |flag, _| Ok(File::create(flag)?))
 }
 
 /// Records in a mapped file, which only a process can have.

@@ -1,9 +1,9 @@
-//! A log in preallocated segments. `checkpoint` is left out, since its result depends on where a crash has ended a segment.
+//! A log in preallocated segments.
 
 use std::path::Path;
 
 use open_wal::{Lsn, Wal, WalConfig};
-use sim_tokio::stores::Survives::PowerLoss;
+use sim_tokio::stores::Survives::{Nothing, PowerLoss};
 use sim_tokio::stores::{Result, Store};
 
 use crate::{expect, lose};
@@ -35,6 +35,25 @@ fn store() -> Store<Wal> {
         .op("commit_one", PowerLoss, async |wal, call| Ok(commit(wal, &[call.bytes()])?))
         .op("commit_two", PowerLoss, async |wal, call| Ok(commit(wal, &[call.bytes(), call.bytes()])?))
         .not_atomic()
+        .op("checkpoint", Nothing, async |wal, call| {
+            Ok(wal.checkpoint(Lsn(call.choose(0..=wal.durable_lsn().0)))?)
+        })
+        .not_atomic()
+}
+
+/// A kill within call 6 can leave a new segment that the reference does not have.
+#[sim_tokio::test]
+fn a_checkpoint_may_remove_more_after_a_kill() {
+    let story = "
+        call 1: store.commit_one(5000 bytes)
+        call 2: store.commit_one(20 bytes)
+        call 3: store.commit_one(20 bytes)
+        call 4: store.commit_two(20 bytes, 20 bytes)
+        call 5: store.commit_one(20 bytes)
+        call 6: store.commit_one(5000 bytes)
+        kill
+        call 7: store.checkpoint(6)";
+    store().replay(story).run();
 }
 
 #[sim_tokio::test]

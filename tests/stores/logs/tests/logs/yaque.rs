@@ -16,9 +16,13 @@ struct Queue {
 
 impl Queue {
     fn open(folder: &Path) -> io::Result<Self> {
+        // `recover` leaves this lock, on which `open` would spin forever.
+        _ = fs::remove_file(folder.join("version/lock"));
+        Self::open_as_documented(folder)
+    }
+
+    fn open_as_documented(folder: &Path) -> io::Result<Self> {
         if fs::read_dir(folder)?.next().is_some() {
-            // `recover` leaves this lock, on which `open` would spin forever.
-            _ = fs::remove_file(folder.join("version/lock"));
             yaque::recovery::recover(folder)?;
         }
         Ok(Self {
@@ -41,7 +45,11 @@ impl Queue {
 }
 
 fn store() -> Store<Queue> {
-    Store::new(async |folder| Ok(Queue::open(folder)?), async |queue| Ok(queue.receive(100, false)?))
+    store_with(Queue::open)
+}
+
+fn store_with(open: fn(&Path) -> io::Result<Queue>) -> Store<Queue> {
+    Store::new(async move |folder| Ok(open(folder)?), async |queue| Ok(queue.receive(100, false)?))
         .op("send", Kill, async |queue, call| Ok(queue.sender.send(call.bytes()).await?))
         .op("send_batch", Kill, async |queue, call| {
             Ok(queue.sender.send_batch([call.bytes(), call.bytes()]).await?)
@@ -96,5 +104,61 @@ fn natively_a_batch_is_not_atomic() -> Result {
     assert!(queue.sender.try_send_batch(batch.iter().inspect(|item| copy(item))).is_ok());
 
     assert_eq!(Queue::open(crashed.path())?.receive(100, false)?, batch[..1]);
+    Ok(())
+}
+
+#[sim_tokio::test]
+fn a_stale_lock_makes_open_spin() {
+    expect(store_with(Queue::open_as_documented).replay("kill"), "crash during creation: hang");
+}
+
+#[test]
+fn natively_recovery_leaves_a_stale_lock() -> Result {
+    let folder = tempfile::tempdir()?;
+    let folder = folder.path();
+    drop(Queue::open(folder)?);
+
+    // `open` tries to take this mutex until it succeeds.
+    fs::write(folder.join("version/lock"), "")?;
+    yaque::recovery::recover(folder)?;
+    assert!(yaque::mutex::Mutex::open(folder.join("version"))?.try_lock()?.is_none());
+    Ok(())
+}
+
+#[sim_tokio::test]
+fn an_empty_lock_stops_recovery() {
+    expect(
+        store().replay("call 1: store.send(20 bytes)\nclose\nstart again\nkill"),
+        "failed to parse recv lock file",
+    );
+}
+
+#[test]
+#[should_panic(expected = "failed to parse recv lock file")]
+fn natively_an_empty_lock_stops_recovery() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    drop(Queue::open(folder).unwrap());
+
+    // A lock is created before its owner is written.
+    fs::write(folder.join("recv.lock"), "").unwrap();
+    _ = Queue::open(folder);
+}
+
+#[sim_tokio::test]
+fn a_queue_without_a_segment_never_delivers() {
+    expect(store().replay("kill\ncall 1: store.send(20 bytes)"), "crash during creation: in later calls");
+}
+
+#[test]
+fn natively_a_queue_without_a_segment_never_delivers() -> Result {
+    let folder = tempfile::tempdir()?;
+    let folder = folder.path();
+
+    // The creation begins with this folder.
+    fs::create_dir(folder.join("version"))?;
+    let mut queue = Queue::open(folder)?;
+    assert!(queue.sender.try_send(b"a").is_ok());
+    assert!(queue.receive(100, false)?.is_empty());
     Ok(())
 }

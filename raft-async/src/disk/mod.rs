@@ -19,7 +19,7 @@ pub mod hard_state;
 pub mod snapshot;
 pub mod wal;
 pub mod image;
-#[cfg(test)]
+#[cfg(all(test, target_os = "linux", target_env = "gnu"))]
 mod crashes;
 
 use std::path::{Path, PathBuf};

@@ -18,6 +18,8 @@ const SHOWN_CLASSES: usize = 5;
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(super) enum Result {
     Holds,
+    /// No reference has its contents, and it breaks no rule.
+    Unsure,
     Fails,
     /// An earlier one has the same disk and the same promises.
     Equal,
@@ -44,6 +46,8 @@ pub(super) struct Tally {
     /// The first crashes after the creation that were tried, and those of them that have failed.
     tried: u64,
     failed: u64,
+    /// The crashes of all levels with [`Result::Unsure`].
+    unsure: u64,
     thinned: u64,
     called: BTreeSet<String>,
     has_changed_contents: bool,
@@ -76,11 +80,12 @@ impl Tally {
         };
         let row = self.rows.entry((level.min(1), name.to_owned())).or_default();
         *match result {
-            Result::Holds | Result::Fails if is_power_loss => &mut row.power_losses,
-            Result::Holds | Result::Fails => &mut row.kills,
+            Result::Holds | Result::Unsure | Result::Fails if is_power_loss => &mut row.power_losses,
+            Result::Holds | Result::Unsure | Result::Fails => &mut row.kills,
             Result::Equal => &mut row.equal,
             Result::Not => &mut row.not_tried,
         } += 1;
+        self.unsure += u64::from(result == Result::Unsure);
 
         if level == 0 {
             let class = format!(
@@ -89,7 +94,8 @@ impl Tally {
                 crash.place()
             );
             *self.classes.entry(class).or_default() |= result != Result::Not;
-            self.tried += u64::from(!is_in_open && matches!(result, Result::Holds | Result::Fails));
+            self.tried +=
+                u64::from(!is_in_open && matches!(result, Result::Holds | Result::Unsure | Result::Fails));
             self.failed += u64::from(!is_in_open && result == Result::Fails);
         }
     }
@@ -145,6 +151,13 @@ impl Tally {
             line(name, [row.kills, row.power_losses, row.equal, row.not_tried].map(grouped));
         }
 
+        if self.unsure > 0 {
+            let _ = writeln!(
+                text,
+                "  not fully judged: the recoveries from {}, whose contents only `not_atomic` allows",
+                counted(self.unsure, "crash point")
+            );
+        }
         for gap in self.left_out(declaration) {
             let _ = writeln!(text, "  not tried: {}", escaped(&gap));
         }

@@ -143,7 +143,7 @@ impl Judge<'_, '_> {
         }
         if let Some(leeway) = Leeway::of(history, &states)
             && missing(found, &states, history.len(), Some(leeway)).is_none()
-            && stranger(found, &states[leeway.may_stay..]).is_none()
+            && strangers(found, &states[leeway.may_stay..]).next().is_none()
         {
             return Judgement::HalfDone;
         }
@@ -205,9 +205,9 @@ fn missing<'a>(
     states[least].items().iter().filter(is_certain).find(|item| !has(found, item) && !may_be_gone(item))
 }
 
-/// An item of `found` that none of `states` has.
-fn stranger<'a>(found: &'a Contents, states: &[Rc<Contents>]) -> Option<&'a Item> {
-    found.items().iter().find(|item| !states.iter().any(|state| has(state, item)))
+/// The items of `found` that none of `states` has.
+fn strangers<'a>(found: &'a Contents, states: &[Rc<Contents>]) -> impl Iterator<Item = &'a Item> {
+    found.items().iter().filter(|item| !states.iter().any(|state| has(state, item)))
 }
 
 fn cover(history: &mut [Past<'_>], promise: Survives, by: &str) {
@@ -228,10 +228,14 @@ fn mismatch(found: &Contents, history: &[Past<'_>], states: &[Rc<Contents>], nee
     let missing = missing(found, states, least, leeway);
 
     // Only its own promise completes a call that is not atomic.
-    let half_done = history.iter().position(|past| !past.is_atomic && past.promise < Some(needed));
-    let unsure = half_done.into_iter().chain(leeway.map(|leeway| leeway.may_stay)).min();
-    let stranger = stranger(found, &states[unsure.map_or(least, |index| index.min(least))..]);
-    if unsure.is_some() && missing.is_none() && stranger.is_none() {
+    let is_half_done = |index: &usize| !history[*index].is_atomic && history[*index].promise < Some(needed);
+    let half_done = Vec::from_iter((0..history.len()).filter(is_half_done));
+    let may_return = |item: &Item| {
+        half_done.iter().any(|&index| has(&states[index], item) && !has(&states[index + 1], item))
+    };
+    let possible = &states[leeway.map_or(least, |leeway| leeway.may_stay.min(least))..];
+    let stranger = strangers(found, possible).find(|item| !may_return(item));
+    if (leeway.is_some() || !half_done.is_empty()) && missing.is_none() && stranger.is_none() {
         return Judgement::HalfDone;
     }
 

@@ -36,6 +36,8 @@ pub(super) struct Plan {
     pub(super) seed: u64,
     /// A reference reads the store after each call, and has no crash points. Other runs do not read there, since a read may flush.
     pub(super) is_reference: bool,
+    /// Whether the store is read after its steps. That read may flush too, and so hide a close that does not.
+    pub(super) has_last_read: bool,
 }
 
 /// A part of an incarnation. They are ordered by time.
@@ -134,7 +136,7 @@ async fn work(declaration: &Declaration, plan: &Plan, opened: &mut Opened) -> Op
         }
     }
 
-    if !plan.steps.is_empty() {
+    if plan.has_last_read && !plan.steps.is_empty() {
         notes(Note::Begins(Stage::Read));
         read(declaration, opened).await?;
     }

@@ -9,7 +9,7 @@ use std::rc::Rc;
 use sim_calls::parts::{Alarm, Attempt, Sequences, Step, Stop};
 
 use super::crash::{Crash, Incarnation, Way};
-use super::declaration::Declaration;
+use super::declaration::{Declaration, Survives};
 use super::program::{Plan, Stage};
 use super::story;
 use super::tester::{Failed, HANDLE, Tester, Verdict};
@@ -113,10 +113,17 @@ pub(super) fn run(tester: &mut Tester, steps: &[Step], wants: Option<&Alarm>, sh
             tester.hints.push(Hint::of(&failed));
             story::of_failure(tester, &failed, schedule, shows_code)
         }
-        None => replay
-            .deepest
-            .map(|(_, last)| story::of_pass(&replay.tester.declaration, &last, &stops, schedule))
-            .unwrap_or_default(),
+        None => {
+            let reached = replay.deepest.as_ref().map_or(0, |(depth, _)| *depth);
+            if let Some(stop) = replay.sections[reached].stop.filter(|_| wants.is_none()) {
+                let text = format!("the store does not come to the step `{}` of the story", Step::Stop(stop));
+                replay.tester.obstacle.get_or_insert(text);
+            }
+            replay
+                .deepest
+                .map(|(_, last)| story::of_pass(&replay.tester.declaration, &last, &stops, schedule))
+                .unwrap_or_default()
+        }
     }
 }
 
@@ -139,7 +146,16 @@ impl Replay<'_> {
 
         let is_last = depth + 1 == self.sections.len();
         let steps = self.sections[depth].steps.clone();
-        let plan = Plan { steps, draws: None, seed: seed_of_run(self.schedule, depth), is_reference: false };
+        // As in a search.
+        let has_last_read =
+            depth > 0 || is_last || self.tester.declaration.promise_of_close() == Survives::Nothing;
+        let plan = Plan {
+            steps,
+            draws: None,
+            seed: seed_of_run(self.schedule, depth),
+            is_reference: false,
+            has_last_read,
+        };
         let disk = after.map(|crash| self.tester.power_losses.disk_after(crash).0);
         let (incarnation, _) = self.tester.start(after.zip(disk.as_ref()), &plan, !is_last);
 
@@ -165,9 +181,16 @@ impl Replay<'_> {
             None => Stage::Open,
         };
 
+        // A store that gives up at an error of the disk is dropped, so the crash comes there in place of any later step.
+        let recording = &incarnation.recording;
+        let has_given_up =
+            recording.has_disk_error && recording.problem.as_ref().is_some_and(|(at, _)| *at <= stage);
+        let stages = [stage, if has_given_up { Stage::Close } else { stage }];
+
         let mut crashes = incarnation.crashes(*stop == Stop::PowerLoss);
-        crashes.retain(|crash| crash.point().progress.stage == stage);
+        crashes.retain(|crash| stages.contains(&crash.point().progress.stage));
         crashes.retain(|crash| match stop {
+            Stop::Exit if has_given_up => crash.way == Way::Kill && crash.point().operation.is_none(),
             Stop::Exit => crash.stop() == Stop::Exit,
             Stop::Kill => crash.way == Way::Kill,
             // One that finds nothing unsynced is a kill.

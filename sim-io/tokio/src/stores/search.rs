@@ -73,7 +73,13 @@ fn draw_plans(declaration: &Declaration, seed: u64) -> Vec<Plan> {
             latest = if adds { mix[0] } else { mix[random.below(mix.len())] };
             steps.push(call_step(calls, latest));
         }
-        plans.push(Plan { steps, draws, seed: replay::seed_of_run(schedule, depth), is_reference: false });
+        plans.push(Plan {
+            steps,
+            draws,
+            seed: replay::seed_of_run(schedule, depth),
+            is_reference: false,
+            has_last_read: true,
+        });
     }
 
     let first = &mut plans[0].steps;
@@ -93,10 +99,15 @@ pub(super) fn run_seed(tester: &mut Tester, seed: u64) -> Vec<Attempt> {
     let most_work = tester.work + WORK_OF_SEED;
     let mut search = Search { tester, seed, most_work, failures: Vec::new(), seen: BTreeSet::new() };
 
-    let (first, _) = search.tester.start(None, &plans[0], true);
+    let (mut first, _) = search.tester.start(None, &plans[0], true);
     let verdict = search.tester.judge(&first);
     // The calls before one that fails still have their crash points.
     search.note(verdict);
+    if search.tester.declaration.promise_of_close() > Survives::Nothing {
+        (first, _) = search.tester.start(None, &Plan { has_last_read: false, ..plans[0].clone() }, true);
+        let verdict = search.tester.judge(&first);
+        search.note(verdict);
+    }
 
     let mut parents = vec![first];
     for (level, quota) in LEVELS.into_iter().enumerate() {
@@ -159,7 +170,11 @@ impl Search<'_> {
             tried += 1;
             let (incarnation, has_points) = self.tester.start(Some((&crash, &disk)), plan, false);
             let verdict = self.tester.judge(&incarnation);
-            let result = if matches!(verdict, Verdict::Fails(_)) { Tried::Fails } else { Tried::Holds };
+            let result = match verdict {
+                Verdict::Holds => Tried::Holds,
+                Verdict::HalfDone | Verdict::Unknown => Tried::Unsure,
+                Verdict::Fails(_) => Tried::Fails,
+            };
             self.tester.tally.note(&crash, level, result);
             if matches!(verdict, Verdict::Holds) && has_points {
                 next.push(incarnation);
@@ -217,10 +232,13 @@ impl Search<'_> {
         };
         self.failures.sort_by_key(|failed| (failed.alarm.rule == Rule::Creation, worst_stop(failed)));
 
-        // A failure that a mild crash shows mostly follows the worse ones too.
-        let mut shown = BTreeSet::new();
-        self.failures
-            .retain(|failed| shown.insert((failed.alarm.rule as usize, failed.breach.detail.clone())));
+        // A failure that a mild crash shows mostly follows the worse ones too. But a known failure must hide no other, and only its
+        // shrunk story tells whether it is known.
+        if !self.tester.has_known_failures {
+            let mut shown = BTreeSet::new();
+            self.failures
+                .retain(|failed| shown.insert((failed.alarm.rule as usize, failed.breach.detail.clone())));
+        }
 
         self.tester.hints = self.failures.iter().map(replay::Hint::of).collect();
         self.failures.iter().map(|failed| story::of_failure(self.tester, failed, schedule, false)).collect()

@@ -67,7 +67,7 @@ pub(super) struct Tester {
     placement: Placement,
     loops: FoundLoops,
     names_seeds: bool,
-    has_known_failures: bool,
+    pub(super) has_known_failures: bool,
     work_of_search: u64,
     /// The alarm that is being shrunk, and the work before that began.
     shrinking: Option<(Alarm, u64)>,
@@ -152,7 +152,7 @@ impl Tester {
     ) -> (Rc<Incarnation>, bool) {
         let disk = after.map(|(_, disk)| disk);
         let steps = Vec::from_iter(plan.steps.iter().map(Step::to_string));
-        let key = digest((disk.map(|disk| disk.digest()), steps, plan.seed, plan.draws));
+        let key = digest((disk.map(|disk| disk.digest()), steps, plan.seed, plan.draws, plan.has_last_read));
         let unsynced = disk.map_or(0, |disk| disk.digest_of_unsynced());
 
         let alike = self.recordings.get(&key).map_or(&[][..], Vec::as_slice);
@@ -225,7 +225,13 @@ impl Tester {
         let whole = keys[calls.len()];
         if !self.references.contains_key(&whole) || confirms && self.confirmed.insert(whole) {
             let steps = calls.iter().cloned().map(Step::Call).collect();
-            let plan = Plan { steps, draws: None, seed: digest((whole, confirms)), is_reference: true };
+            let plan = Plan {
+                steps,
+                draws: None,
+                seed: digest((whole, confirms)),
+                is_reference: true,
+                has_last_read: true,
+            };
             let reference = self.run(&plan, None, &[]);
             for (key, contents) in keys.iter().zip(&reference.reads) {
                 let earlier =
@@ -251,7 +257,11 @@ impl Tester {
             return;
         }
         let steps = vec![call_step(1, self.declaration.operations[0].name)];
-        let again = self.run(&Plan { steps, draws: None, seed: 1, is_reference: true }, None, &[]);
+        let again = self.run(
+            &Plan { steps, draws: None, seed: 1, is_reference: true, has_last_read: true },
+            None,
+            &[],
+        );
 
         match &self.canary {
             None => self.canary = Some(again),

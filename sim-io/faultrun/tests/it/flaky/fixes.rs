@@ -72,7 +72,8 @@ fn a_shrunk_race_survives_edits_until_it_is_fixed() {
     shell(&project, check).expect(0, &["runs that reached the place"]);
     shell(&project, "faultrun test --seeds 2 --corpus failures ./race").expect(0, &["0 failed, 1 fixed"]);
 
-    shell(&project, "faultrun replay .faultrun/*.json --nearby").expect(3, &["does not say which preemptions"]);
+    shell(&project, "faultrun replay .faultrun/*.json --nearby")
+        .expect(3, &["does not say which preemptions"]);
 
     // As in a file of an earlier release.
     let mut old: serde_json::Value = serde_json::from_str(&project.read("failures/bug.json")).unwrap();

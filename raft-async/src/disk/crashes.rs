@@ -68,8 +68,8 @@ impl RaftLog for Files {
         let purged = (base.index.0 > 0).then(|| LogId::new(base.index.0 / GROUP, base.term.0));
 
         // A group that a crash has cut does not count.
-        let groups = entries.batch(base.index.next(), usize::MAX).chunks_exact(GROUP as usize);
-        let found = groups.zip(base.index.0 / GROUP + 1..).map(|(group, index)| {
+        let (groups, _cut) = entries.batch(base.index.next(), usize::MAX).as_chunks::<{ GROUP as usize }>();
+        let found = groups.iter().zip(base.index.0 / GROUP + 1..).map(|(group, index)| {
             let data = match group[0].command {
                 Command::EndSessions { idle_ms, .. }
                     if group.iter().all(|it| *it == entry(group[0].term.0, idle_ms)) =>

@@ -64,7 +64,7 @@ async fn serve(me: Node, defect: Defect) {
         async move { futures::future::join(apply(&server), tick(defect == Defect::DeadlockInJoin)).await }
     }));
     drop(task("installer").spawn(async move {
-        for turn in 0.. {
+        for turn in 0..u32::MAX {
             sleep(TICK).await;
             match defect {
                 _ if me.id != STUCK || turn < 5 => hand_over(&server),

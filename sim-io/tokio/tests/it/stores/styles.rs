@@ -324,7 +324,7 @@ impl Changes {
             b't' => state.entries.retain(|entry| entry.id.index < first),
             kind => {
                 state.entries.retain(|entry| entry.id.index > first);
-                state.purged = Some(LogId::new(first, second)).filter(|_| kind == b'p');
+                state.purged = (kind == b'p').then(|| LogId::new(first, second));
             }
         }
     }

@@ -154,7 +154,7 @@ fn slow_the_guide_leads_from_the_command_to_a_checked_fix() {
                     None => line.to_owned(),
                 };
                 ran.push(shell(&project, &line));
-                assert_prints(ran.last().unwrap(), &shown.replace(" holds ", " hold.."));
+                assert_prints(ran.last().unwrap(), &shown.replace(" preemptions ", " preemption.."));
             }
         }
     }

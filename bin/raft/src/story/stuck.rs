@@ -97,7 +97,8 @@ impl Finding {
 impl Describer {
     /// Must see every record.
     pub(super) fn note_traffic(&mut self, seen: &Seen<'_>) {
-        let (node, peer) = (seen.record.node, seen.peer);
+        let node = seen.record.node;
+        let peer = seen.peer;
         let is_meant =
             |stall: &&mut Stalled| seen.record.time_ns >= stall.lasting_ns && !seen.messages.is_empty();
         let Some(stall) = self.stalled.as_mut().filter(is_meant) else { return };
@@ -221,7 +222,8 @@ impl Describer {
     }
 
     fn lag_behind(&self, leader: &Replica, follower: &Replica, stall: &Stalled) -> Option<Finding> {
-        let (from, to) = (leader.node(), follower.node());
+        let from = leader.node();
+        let to = follower.node();
         let is_member = self.cluster.tree.configuration(leader.log()).members().contains(ServerId(to.0));
         let is_missing = |index: &u64| follower.log_to(*index) != leader.log_to(*index);
         let missing = (follower.applied + 1..=leader.last_index()).find(is_missing);
@@ -234,7 +236,8 @@ impl Describer {
             return None;
         }
 
-        let (sent, answered) = (stall.traffic(from, to), stall.traffic(to, from));
+        let sent = stall.traffic(from, to);
+        let answered = stall.traffic(to, from);
         let has_answers =
             answered.matched.is_some() || answered.has_refusals || answered.has_snapshot_replies;
         let (nodes, why): (&[NodeId], _) = if !sent.is_used {

@@ -72,7 +72,11 @@ fn lineage(thread: c_int) -> Option<Vec<c_int>> {
 static HAS_STARTED_ANY: AtomicBool = AtomicBool::new(false);
 
 pub(super) fn note_execution() {
-    HAS_STARTED_ANY.store(true, Ordering::Relaxed);
+    if !HAS_STARTED_ANY.swap(true, Ordering::Relaxed) {
+        // A program whose parent ends then stays our descendant.
+        // SAFETY: only integers.
+        unsafe { libc::prctl(libc::PR_SET_CHILD_SUBREAPER, 1_usize) };
+    }
 }
 
 /// Kills the programs that still run at the end of the test. Without the supervisor, each of their stopped calls would fail unseen.
@@ -80,14 +84,30 @@ pub(super) fn kill_all() {
     if !HAS_STARTED_ANY.load(Ordering::Relaxed) {
         return;
     }
+
+    // A program can start another between the listing and its kill, but not after its kill.
+    let mut killed = Vec::new();
+    loop {
+        let mut survivors = descendants();
+        survivors.retain(|process| !killed.contains(process));
+        if survivors.is_empty() {
+            return;
+        }
+
+        for process in survivors {
+            // SAFETY: only integers.
+            unsafe { libc::kill(process, libc::SIGKILL) };
+            killed.push(process);
+        }
+    }
+}
+
+/// Parents come first, since a shell whose child is killed would go on with its next command.
+fn descendants() -> Vec<c_int> {
     let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
     let processes = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-    let mut descendants = Vec::from_iter(processes.filter_map(lineage).filter(|lineage| !lineage.is_empty()));
+    let mut lineages = Vec::from_iter(processes.filter_map(lineage));
 
-    // Parents come first, since a shell would go on with its next command.
-    descendants.sort_by_key(Vec::len);
-    for lineage in descendants {
-        // SAFETY: only integers.
-        unsafe { libc::kill(lineage[0], libc::SIGKILL) };
-    }
+    lineages.sort_by_key(Vec::len);
+    Vec::from_iter(lineages.iter().filter_map(|lineage| lineage.first().copied()))
 }

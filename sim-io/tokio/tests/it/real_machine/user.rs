@@ -448,7 +448,8 @@ fn program_of_the_test() {
 #[ignore = "its caller runs it"]
 #[expect(clippy::zombie_processes, reason = "the test forgets it")]
 fn leaves_a_program() {
-    Command::new("sh").args(["-c", "sleep 60; echo survives; rm keep"]).spawn().unwrap();
+    assert!(shell("(sleep 60; echo survives; rm keep) &"));
+    Command::new("sh").args(["-c", "(sleep 60; echo survives; rm keep); :"]).spawn().unwrap();
 }
 
 #[sim_tokio::test]

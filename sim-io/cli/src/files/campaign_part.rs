@@ -4,7 +4,8 @@ use std::path::Path;
 
 use super::input::read_text;
 use super::kind::{CAMPAIGN, other_kind};
-use super::outcome::{Outcome, digest};
+use super::outcome::Outcome;
+use super::outcome_join::digest;
 use super::parts::{Builds, Part};
 use super::stored;
 use crate::numbers::{counted, grouped};

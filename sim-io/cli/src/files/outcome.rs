@@ -8,7 +8,7 @@
 //! Invariants: everything but the times is a sum, a union or a histogram over seeds, so that the outcome of a range of
 //! seeds does not depend on the number of processes that ran it; derived values (medians, missing coverage) are
 //! computed again after merging.
-//! Not here: the failed runs (`failed.rs`), the exit status (`verdict.rs`), and printing (`report/`).
+//! Not here: the failed runs (`failed.rs`), merging (`outcome_join.rs`), the exit status (`verdict.rs`), and printing (`report/`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,19 +17,19 @@ use serde::{Deserialize, Serialize};
 
 use sim_io::simulation::Core;
 use sim_runner::campaign::{FailedRun, Summary};
-use sim_runner::conclusion::why_open;
 use sim_runner::exercised::unreached;
 use sim_runner::known;
 use sim_runner::scenario::Scenario;
 use sim_runner::traffic::Traffic;
 use sim_runtime::assert::{Assertions, Duty};
-use sim_runtime::check::{CheckRow, CheckTable, Reason};
-use sim_runtime::counter::Counter;
+use sim_runtime::check::CheckTable;
 use sim_runtime::device::Coverage;
 use sim_runtime::verdict::Category;
 
+use super::checked::{checked, not_checked};
 use super::corpus::CorpusOutcome;
-use super::costs::{self, Compared, Costs};
+use super::costs::{Compared, Costs};
+use super::distribution::Distribution;
 use super::failed;
 pub use super::failed::Failed;
 pub(crate) use super::failed::{FailedTest, RunSize, ShrunkRun, further_failures};
@@ -60,34 +60,6 @@ pub enum Stopped {
     Failure,
     /// A signal arrived.
     Interrupt,
-}
-
-/// The distribution of a counter over runs.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Distribution {
-    /// The minimum.
-    pub(crate) fewest: u64,
-    /// The median; the upper of two middle values.
-    pub median: u64,
-    /// Runs by value.
-    pub runs: BTreeMap<u64, u64>,
-}
-
-impl Distribution {
-    fn of(runs: BTreeMap<u64, u64>) -> Self {
-        let mut before = runs.values().sum::<u64>() / 2;
-        let median = runs.iter().find(|(_, count)| match before.checked_sub(**count) {
-            Some(left) => {
-                before = left;
-                false
-            }
-            None => true,
-        });
-        let (fewest, median) =
-            (runs.keys().next().copied().unwrap_or(0), median.map_or(0, |(value, _)| *value));
-        Self { fewest, median, runs }
-    }
 }
 
 /// The result of a campaign.
@@ -307,72 +279,6 @@ impl Outcome {
         }
     }
 
-    /// Adds the outcome of another shard of the same campaign.
-    pub fn merge(&mut self, other: Self) -> Result<(), NotADigest> {
-        // A part without runs does not know what the invariants look for.
-        match (self.runs, other.runs) {
-            (0, _) => self.events_missing = other.events_missing,
-            (_, 0) => {}
-            _ => self.events_missing.retain(|missing| other.events_missing.contains(missing)),
-        }
-        self.runs += other.runs;
-        self.digest = format!("{:016x}", digest(&self.digest)?.wrapping_add(digest(&other.digest)?));
-        // Parts run side by side.
-        self.wall_ms = self.wall_ms.max(other.wall_ms);
-        self.seeds_per_second = per_second(self.runs, Duration::from_millis(self.wall_ms));
-        self.run_digests.extend(other.run_digests);
-        self.stopped = self.stopped.max(other.stopped);
-        self.interrupted |= other.interrupted;
-        self.abandoned_seeds.extend(other.abandoned_seeds);
-        self.late_seeds.extend(other.late_seeds);
-        keep_lowest(&mut self.first_seed_by_note, other.first_seed_by_note);
-        self.traffic.merge(other.traffic);
-        add(&mut self.verdicts, other.verdicts);
-        self.coverage.merge(&other.coverage);
-        self.refused_calls = refused_calls(&self.coverage);
-        self.checks.merge(&other.checks);
-        let suspicious_seeds = suspicion::seeds(&self.checks);
-        self.suspicious_runs.extend(other.suspicious_runs);
-        self.suspicious_runs.retain(|seed, _| suspicious_seeds.contains(seed));
-        self.checked = checked(&self.checks, &self.coverage);
-        self.not_checked = not_checked(&self.checks, &self.coverage);
-        for (name, theirs) in other.distributions {
-            let ours = self.distributions.entry(name).or_default();
-            let mut runs = std::mem::take(&mut ours.runs);
-            add(&mut runs, theirs.runs);
-            *ours = Distribution::of(runs);
-        }
-        self.unreached = unreached(&self.coverage).map(str::to_owned).collect();
-        // What one part has reached is reached.
-        self.assertions_unreached.retain(|gap| other.assertions_unreached.contains(gap));
-        add(&mut self.assertions_true, other.assertions_true);
-        self.assertion_limits.extend(other.assertion_limits);
-        add(&mut self.premise, other.premise);
-        self.records += other.records;
-        self.steps += other.steps;
-        self.virtual_ns = self.virtual_ns.saturating_add(other.virtual_ns);
-        self.failures.extend(other.failures);
-        self.failures.sort_by_key(|failed| failed.seed);
-        self.keep_first_outlines();
-        self.costs = costs::merged(self.costs.take(), other.costs);
-        self.baseline = Compared::merged(self.baseline.take(), other.baseline);
-        match (&mut self.corpus, other.corpus) {
-            (Some(ours), Some(theirs)) => ours.merge(theirs),
-            (ours, theirs) => *ours = ours.take().or(theirs),
-        }
-        Ok(())
-    }
-
-    /// Leaves each kind only the outline of its lowest seed. Which others were repeated depends on the workers and the shards.
-    pub(crate) fn keep_first_outlines(&mut self) {
-        let mut kinds = BTreeSet::new();
-        for failed in &mut self.failures {
-            if !kinds.insert(failed.fingerprint.clone()) {
-                failed.outline = None;
-            }
-        }
-    }
-
     /// The name of the program for a reader. Results of the first release have none.
     pub(crate) fn name(&self) -> &str {
         self.project.as_deref().unwrap_or(&self.simulation)
@@ -465,63 +371,6 @@ pub(crate) fn refused_calls(coverage: &Coverage) -> BTreeMap<String, u64> {
     coverage.refused_calls().map(|(name, count)| (name.to_owned(), count)).collect()
 }
 
-/// The checks that have judged something, in words. Results of releases up to 29202fd have them as counters.
-pub(crate) fn checked(checks: &CheckTable, coverage: &Coverage) -> Vec<String> {
-    let in_words = |row: &CheckRow| match &row.scope {
-        Some(scope) => format!("{}: {scope}", row.name),
-        None => row.name.clone(),
-    };
-    let rows = checks.rows().iter().filter(|row| row.judged() > 0).map(in_words);
-    let counted = coverage.counters().filter_map(|(counter, _)| match counter {
-        Counter::Checked(text) => Some(text.to_owned()),
-        _ => None,
-    });
-    rows.chain(counted).collect()
-}
-
-/// The same for those that have judged nothing.
-pub(crate) fn not_checked(checks: &CheckTable, coverage: &Coverage) -> Vec<String> {
-    let rows = checks.rows().iter().filter(|row| is_unchecked(row));
-    let rows = rows.map(|row| format!("{}: {}", row.name, why_open(row)));
-    rows.chain(not_checked_by_counters(coverage)).collect()
-}
-
-/// Whether a check has judged nothing, for another reason than that failures have ended its runs.
-pub(crate) fn is_unchecked(row: &CheckRow) -> bool {
-    let reason = row.example.as_ref().and_then(|example| example.reason);
-    row.judged() == 0 && reason != Some(Reason::NotReached)
-}
-
-pub(crate) fn not_checked_by_counters(coverage: &Coverage) -> Vec<String> {
-    let properties = coverage.counters().filter_map(|counted| match counted {
-        (Counter::NotChecked(property), _) | (Counter::Needed(property), 0) => Some(property.to_owned()),
-        _ => None,
-    });
-    properties.collect()
-}
-
-/// An invalid digest in a file.
-#[derive(Debug, thiserror::Error)]
-#[error("invalid digest `{0}`")]
-pub struct NotADigest(String);
-
-pub(crate) fn digest(text: &str) -> Result<u64, NotADigest> {
-    u64::from_str_radix(text, 16).map_err(|_| NotADigest(text.to_owned()))
-}
-
-pub(crate) fn keep_lowest(seeds: &mut BTreeMap<String, u64>, more: impl IntoIterator<Item = (String, u64)>) {
-    for (key, seed) in more {
-        let lowest = seeds.entry(key).or_insert(seed);
-        *lowest = seed.min(*lowest);
-    }
-}
-
-fn add<K: Ord>(sums: &mut BTreeMap<K, u64>, more: BTreeMap<K, u64>) {
-    for (key, n) in more {
-        *sums.entry(key).or_default() += n;
-    }
-}
-
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
@@ -531,20 +380,6 @@ pub(super) mod tests {
         let summary = Summary { runs, verdicts: verdicts.iter().copied().collect(), ..Summary::default() };
         let (seeds, simulation) = ("9".parse().expect("seeds"), sim_io::Simulation::new("any"));
         Outcome::of(&seeds, None, &[], simulation.core(), &summary, Duration::ZERO, None)
-    }
-
-    #[test]
-    fn medians_come_from_histograms() {
-        let of = |values: &[u64]| {
-            let mut runs = BTreeMap::new();
-            values.iter().for_each(|value| *runs.entry(*value).or_default() += 1);
-            let Distribution { fewest, median, .. } = Distribution::of(runs);
-            (fewest, median)
-        };
-        assert_eq!(of(&[9, 1, 5]), (1, 5));
-        assert_eq!(of(&[4, 4, 7, 7]), (4, 7));
-        assert_eq!(of(&[3, 3, 3, 8]), (3, 3));
-        assert_eq!(of(&[]), (0, 0));
     }
 
     #[test]

@@ -11,7 +11,7 @@ use sim_runtime::check::{Check, CheckRow, CheckTable, Need, Reason, State, Why};
 use sim_runtime::device::Coverage;
 use sim_runtime::words::escaped;
 
-use crate::files::outcome::{is_unchecked, not_checked_by_counters};
+use crate::files::checked::{is_unchecked, not_checked_by_counters};
 use crate::numbers::{counted, grouped};
 use crate::out::Out;
 use crate::say;

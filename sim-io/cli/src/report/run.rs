@@ -11,8 +11,9 @@ use sim_runtime::words::{counted, seconds};
 
 use super::evidence::folded;
 use super::{checks, notes};
+use crate::files::checked::not_checked;
 use crate::files::failed::of_further_failure;
-use crate::files::outcome::{not_checked, refused_calls};
+use crate::files::outcome::refused_calls;
 use crate::invocation::command_for;
 use crate::out::{Out, escaped, escaped_lines};
 use crate::say;

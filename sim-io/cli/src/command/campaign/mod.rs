@@ -13,39 +13,35 @@ mod early_finds;
 mod news;
 mod outlines;
 mod unfinished;
+mod seeds;
+mod saving;
 mod baseline;
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use sim_io::checks::OPERATIONS_OK;
 use sim_io::simulation::{Core, CoreTimeline};
-use sim_runner::campaign::{self, Event, FailedRun, Observed, Settings, Summary};
+use sim_runner::campaign::{Settings, Summary};
 use sim_runner::empty_budget::{Need, Review};
-use sim_runner::scenario::Scenario;
-use sim_runtime::verdict::{Category, Failure, RunReport};
-use sim_runtime::waiting_loops;
+use sim_runtime::verdict::{Failure, RunReport};
 
 pub use options::CampaignOptions;
 
 use super::finds::Finds;
-use super::shrinking;
 use super::time_limit::Deadline;
 use crate::configured::Configured;
 use crate::conventions::Conventions;
-use crate::files::corpus::{CorpusOutcome, UnreadableFile, file_name};
+use crate::files::corpus::{CorpusOutcome, UnreadableFile};
 use crate::files::outcome::{Direction, Outcome, Stopped};
 use crate::files::timeline::{Origin, program_version};
-use crate::files::{Kind, Outputs, check_folder, resume, suspicion, write_json, write_text};
+use crate::files::{Kind, Outputs, check_folder, resume, write_json, write_text};
 use crate::forecast::Forecast;
 use crate::numbers::counted;
 use crate::out::{Out, escaped, print_error};
 use crate::report::announcement::Announced;
 use crate::report::comparison::SIMULATOR_CHANGED;
-use crate::report::run::tell_briefly;
 use crate::report::{Detail, announcement, failures, pull_request, summary, table};
 use crate::shard::Shard;
 use crate::status::{Error, Status};
@@ -53,11 +49,6 @@ use crate::waiver::Waived;
 use crate::{say, signals, watch};
 use baseline::{Baseline, CalmRuns};
 use corpus::Corpus;
-use early_finds::{EarlyFinds, Tested};
-use news::News;
-use outlines::Outlines;
-use per_seed::PerSeed;
-use stop::StopCondition;
 
 /// Runs the campaign and prints its summary.
 ///
@@ -304,204 +295,5 @@ impl<'a> Campaign<'a> {
             None => counted(seeds, "seed"),
         };
         announcement::print(&self.simulation, forecast, &extent, detail)
-    }
-
-    /// The part of `--time` that is kept for saving and shrinking, once a run has failed.
-    fn reserve(&self) -> Duration {
-        const USUAL_KINDS: u32 = 3;
-        const LONGEST_SAVING: Duration = Duration::from_secs(120);
-        let time = self.options.time.unwrap_or_default();
-
-        if self.options.shrink {
-            (time / 2).min(self.options.shrink_time.unwrap_or(time).saturating_mul(USUAL_KINDS))
-        } else if self.options.corpus.is_some() || self.test.is_some() {
-            (time / 4).min(LONGEST_SAVING)
-        } else {
-            Duration::ZERO
-        }
-    }
-
-    fn news(&self, seeds: u64) -> News<'_> {
-        let tested = match &self.test {
-            Some(test) => Tested::TestCommand(&test.arguments),
-            None => Tested::Program(&self.origin.arguments),
-        };
-        News::new(seeds, EarlyFinds::new(tested, self.simulation.known()), self.can_pass, self.options.quiet)
-    }
-
-    /// Runs the seeds that an earlier part with `done` runs has `left` unfinished, and those after them.
-    /// `is_enough` sees each run, and can end the campaign. Its caller reports the failures.
-    #[expect(clippy::disallowed_methods, reason = "seeds per second are about real time")]
-    pub fn run_seeds(
-        &self,
-        done: u64,
-        left: &[u64],
-        mut finds: Option<&mut Finds<'_>>,
-        mut is_enough: Option<&mut dyn FnMut(&RunReport) -> bool>,
-    ) -> (Summary, Outcome) {
-        let Self { options, settings, .. } = self;
-        let total = options.seeds.count();
-        let share = self.shard().share(total) - done;
-        let mut news = self.news(share);
-        let started = Instant::now();
-        let condition = StopCondition::new(
-            options,
-            self.first_lap.saturating_sub(done),
-            started,
-            self.reserve(),
-            settings,
-        );
-        let mut per_seed = PerSeed::new(total);
-        let skipped = done + left.len() as u64;
-        let later = options.seeds.beginning_with(&self.first_seeds, self.shard(), options.reverse, skipped);
-        let seeds = condition.limit(Vec::from(left).into_iter().chain(later));
-        let mut observe = |event: Event<'_>| match event {
-            Event::Found(seed, found) => {
-                condition.note(found.report);
-                let file = finds
-                    .as_mut()
-                    .and_then(|finds| finds.save_at_once(&self.simulation.timeline(seed), found));
-                news.note_found(seed, found, file.as_deref());
-            }
-            Event::Judged(seed, findings) => news.note_judged(seed, findings),
-            Event::Ended(report, summary) => {
-                if let Some(report) = report {
-                    per_seed.add(report);
-                    if is_enough.as_mut().is_some_and(|is_enough| is_enough(report)) {
-                        condition.give_up();
-                    }
-                }
-                news.note_end(report, summary);
-            }
-            Event::Waiting(seeds) => news.show(seeds),
-        };
-        let outlines = Outlines::default();
-        let run = outlines.run_by_seed(self.simulation.clone(), self.review.clone());
-        let judged = self.test.clone().map(|test| (test, self.simulation.clone(), self.review.clone()));
-        let of_worker = condition.clone();
-        // The worker must know before it takes another seed.
-        let run = move |seed, context: &_| {
-            let mut report = judged
-                .as_ref()
-                .and_then(|(test, ..)| (test.finished_run)(seed))
-                .unwrap_or_else(|| run(seed, context));
-            if let Some((test, simulation, review)) = &judged {
-                let examine = |timeline: &_, failure: &_| (test.examine)(simulation, timeline, failure);
-                report = review.judge(&**simulation, seed, report, &examine);
-            }
-            if report.findings.has_new_failure() && !waiting_loops::has_found(&report) {
-                of_worker.note(Some(&report));
-            }
-            report
-        };
-        let mut observed = campaign::run_observed(run, seeds, settings, &mut observe);
-        let none: fn(u64) -> Vec<Failure> = |_| Vec::new();
-        unfinished::count_failed(&mut observed, self.test.as_ref().map_or(none, |test| test.failures_so_far));
-        let Observed { summary, mut abandoned, late, partial } = observed;
-        let elapsed = started.elapsed();
-        news.finish();
-        let begun = summary.runs as usize + abandoned.len();
-        abandoned.extend(left.iter().skip(begun));
-        let stopped = if summary.interrupted {
-            Some(Stopped::Interrupt)
-        } else {
-            condition.reason(summary.runs < share)
-        };
-        let outcome = Outcome {
-            abandoned_seeds: abandoned,
-            late_seeds: late,
-            ..self.outcome(&summary, elapsed, stopped)
-        };
-        let mut outcome = outlines.complete(per_seed.complete(outcome));
-        outcome.run_digests.retain(|seed, _| !partial.contains(seed));
-        if self.has_waivers {
-            outcome
-                .failures
-                .iter_mut()
-                .for_each(|failed| failed.to_turn_off = failed.offer(&self.simulation));
-        }
-        (summary, outcome)
-    }
-
-    /// Adds the lowest seed of each kind of failure to the corpus, or else the suspicious runs. Known failures are left out.
-    fn keep_failures(
-        &self,
-        summary: &Summary,
-        outcome: &Outcome,
-        mut finds: Finds<'_>,
-        out: &mut Out,
-    ) -> Result<(), Error> {
-        let is_new = |run: &&FailedRun| {
-            run.first.category.is_failure() && !self.simulation.known().contains(&run.first)
-        };
-        let failed = summary.failures.iter().filter(is_new).map(|run| (&run.seed, &run.first));
-        let suspicious = suspicion::runs_to_save(&outcome.conclusion(self.options.idle_allowed));
-        let has_hung = |seed: u64| summary.failures.iter().any(|run| run.seed == seed && run.has_hung());
-
-        let mut kinds = BTreeSet::new();
-        for (seed, first) in failed.chain(&suspicious) {
-            if kinds.insert(first.fingerprint()) {
-                let name = file_name(first.fingerprint(), &self.origin.arguments, *seed);
-                // A run that has hung after its failure is not repeated either.
-                let category = if has_hung(*seed) { Category::Hung } else { first.category };
-                let mut ending = first.clone();
-                ending.category = category;
-                let kept = finds.keep(&name, &self.simulation.timeline(*seed), &ending)?;
-                say!(out, "saved: {}", escaped(&kept.display().to_string()));
-            }
-        }
-        finds.finish();
-        Ok(())
-    }
-
-    /// Shrinks the failure of the lowest seed of each kind, the gravest first.
-    fn shrink_failures(&self, summary: &Summary, outcome: &mut Outcome, out: &mut Out) -> Result<(), Error> {
-        let Self { options, simulation, origin, .. } = self;
-        let folder = failure_folder(options);
-        // A signal that ended the campaign ends shrinking, too.
-        let settings = sim_runner::shrink::Settings {
-            stop: self.settings.stop.clone(),
-            ..shrinking::settings(options.workers.jobs, options.shrink_seeds)
-        };
-        let mut kinds = BTreeSet::new();
-        // A run that hangs would hang again, and take this process with it.
-        let is_shrunk = |run: &&FailedRun| run.first.category.is_failure() && !run.has_hung();
-        let mut shrunk: Vec<&FailedRun> = summary.failures.iter().filter(is_shrunk).collect();
-        shrunk.retain(|run| !simulation.known().contains(&run.first));
-        shrunk.sort_by_key(|run| run.first.category.rank());
-
-        // The other fingerprints of a kind have the same origin, so they would explain the same bug again.
-        let leading: BTreeSet<_> = outcome.kinds().iter().map(|runs| runs[0].fingerprint.clone()).collect();
-        shrunk.retain(|run| leading.contains(&format!("{:016x}", run.first.fingerprint())));
-
-        for run in shrunk {
-            let kind = run.first.fingerprint();
-            if !kinds.insert(kind) || settings.stop.load(Ordering::Relaxed) {
-                continue;
-            }
-            std::fs::create_dir_all(&folder).map_err(|error| Error::Write(folder.clone(), error))?;
-            let file = folder.join(file_name(kind, &origin.arguments, run.seed));
-            let shrunk = shrinking::shrink_to(
-                simulation,
-                shrinking::Start {
-                    timeline: &simulation.timeline(run.seed),
-                    origin,
-                    shortcut: self.conventions.shortcut,
-                },
-                &settings,
-                self.options.shrink_time,
-                shrinking::Target::Beside(&file),
-                options.quiet,
-                out,
-            )?;
-            let Ok(shrunk) = shrunk else { continue };
-            if let Some(story) = shrunk.story.as_ref().filter(|_| !options.quiet) {
-                tell_briefly(story, out);
-            }
-            if let Some(failed) = outcome.failures.iter_mut().find(|failed| failed.seed == run.seed) {
-                failed.shrunk = Some(shrunk.in_words());
-            }
-        }
-        Ok(())
     }
 }

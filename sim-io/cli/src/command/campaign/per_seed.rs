@@ -8,7 +8,8 @@ use sim_runtime::verdict::RunReport;
 
 use crate::files::failed::{FirstRule, note_starts};
 use crate::files::faults;
-use crate::files::outcome::{Outcome, RunSize, further_failures, keep_lowest};
+use crate::files::outcome::{Outcome, RunSize, further_failures};
+use crate::files::outcome_join::keep_lowest;
 use crate::files::stored::NoteStarts;
 
 /// With at most this many seeds, the JSON has the digest of each run, for comparison with `replay`.

@@ -130,7 +130,8 @@ impl<P: Parameters> Simulation<P> {
 /// `read`, for runs whose parameters have lost their type.
 fn reader<P: Parameters, T>(read: impl Fn(&Recorded<P>) -> T + Send + Sync + 'static) -> ReadRun<T> {
     Arc::new(move |recorded: CoreRecorded| {
-        let (timeline, run) = (recorded.timeline.clone(), recorded.run.clone());
+        let timeline = recorded.timeline.clone();
+        let run = recorded.run.clone();
         let typed = recorded.typed();
         let result = read(&typed);
         (typed.with(timeline, run), result)
@@ -454,7 +455,8 @@ impl Told {
             return;
         }
 
-        let (timeline, report) = (&*timeline, &*report);
+        let timeline = &*timeline;
+        let report = &*report;
         let run = |context: &RunContext| run_in(core, timeline, context);
         let find = |records: &[u64], before| callers_at(&run, report, records, before);
         let suspects = Suspects::of(&report.findings, story, tape, subject.last_server, &find);

@@ -30,7 +30,8 @@ async fn server(me: Node, commit: &'static str) -> std::io::Result<()> {
     let lock = Rc::new(Mutex::new(()));
     loop {
         let (_, client) = socket.recv_from(&mut [0; 8]).await?;
-        let (socket, lock) = (socket.clone(), lock.clone());
+        let socket = socket.clone();
+        let lock = lock.clone();
         spawn(async move {
             let _guard = if commit == "lock" { Some(lock.lock().await) } else { None };
             sleep(Duration::from_micros(if commit == "harmless" { 3_170 } else { 3_000 })).await;

@@ -280,7 +280,8 @@ impl Race {
     }
 
     fn opening(&self) -> String {
-        let (shown, all) = (self.shown_holds().count(), counted(self.holds as u64, "preemption"));
+        let shown = self.shown_holds().count();
+        let all = counted(self.holds as u64, "preemption");
         match self.long_hold().filter(|_| self.needs_long_hold) {
             Some(lasts) => format!(
                 "The failure depends on timing: it occurs if a thread is {lasts:.1?} late, and not with half that delay."

@@ -272,7 +272,8 @@ mod tests {
     #[test]
     fn a_loss_must_exceed_the_margin_and_the_spread() {
         let weight = |before_us: u64, least_us: u64, step_us: u64| {
-            let (before, now) = (run(before_us), run(least_us + 10 * step_us));
+            let before = run(before_us);
+            let now = run(least_us + 10 * step_us);
             let pair = Pair { seed: 1, before: &before, now: &now };
             let Some(mut suspect) = Suspect::of(pair, &[Measure::Latency].into()) else { return 0 };
             suspect.add((0..ALL_RUNS).map(|number| run(least_us + number * step_us)).collect());

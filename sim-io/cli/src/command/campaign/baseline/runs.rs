@@ -65,7 +65,8 @@ impl Runner {
         let count = ids.len() as u64;
         let seeds = Vec::from_iter(ids.iter().map(|(seed, _)| *seed));
         let ended = Arc::new(Mutex::new(BTreeMap::new()));
-        let (calm, results) = (self.calm.clone(), ended.clone());
+        let calm = self.calm.clone();
+        let results = ended.clone();
         let run_one = move |index: u64, _: &_| {
             let (seed, number) = ids[index as usize];
             let other_seed = if number == 0 { seed } else { mix(seed, number) >> 1 };

@@ -15,7 +15,7 @@ use sim_ordered::{CompactSort, OrderedMap};
 
 use crate::case::{CaseOp, prepare};
 use crate::evidence::{Budget, find_evidence};
-use crate::explain::explain;
+use crate::explain::{Wording, explain};
 use crate::history::{History, OpId};
 use crate::ranks;
 use crate::schedule::Schedule;
@@ -254,15 +254,17 @@ impl<'h, K: Ord + Clone> KeyCheck<'h, K> {
         let mut budget = Budget::of(options.evidence_nodes);
         let ops = case_of(history, &self.ids);
         let evidence = find_evidence(spec, &ops, &*self.search, &self.kept, &mut budget);
-        let explanation = explain(spec, history, &evidence);
-        Verdict::Violation(Box::new(Violation {
+        let mut violation = Violation {
             key: self.key.clone(),
             last: evidence.last,
             last_event: evidence.last_event,
             operations: evidence.operations,
             culprits: evidence.culprits,
-            explanation,
-        }))
+            reason: evidence.reason,
+            explanation: String::new(),
+        };
+        violation.explanation = explain(spec, history, &violation, Wording::default());
+        Verdict::Violation(Box::new(violation))
     }
 }
 

@@ -6,14 +6,14 @@
 //!   replaced it, but it was written only once.
 //! ```
 //!
-//! Invariants: names come from the specification, ids are positions in the history; times are the recorder's, else event indices.
+//! Invariants: names come from the specification, ids are by default positions in the history; times are the recorder's, else event indices.
 //! Not here: which operations matter (`evidence.rs`), reasons (`reason.rs`).
 
 use crate::case::{Atom, CaseOp, atoms};
-use crate::evidence::Evidence;
 use crate::history::{History, Moment, OpId, Operation, Outcome};
 use crate::ranks;
 use crate::spec::Spec;
+use crate::verdict::Violation;
 
 /// Maximum number of sentences.
 const SENTENCES: usize = 8;
@@ -21,24 +21,42 @@ const SENTENCES: usize = 8;
 /// Maximum number of operations that are named. Others are counted.
 const NAMES: usize = 12;
 
-/// The culprits, or, where there are none, the last operations of the window, one sentence each.
+/// What a caller knows beyond the history, and wants an explanation to say.
+#[derive(Clone, Copy)]
+#[non_exhaustive]
+pub struct Wording<'a> {
+    /// The id under which the reader knows an operation.
+    pub shown_id: &'a dyn Fn(OpId) -> OpId,
+    /// Whether the value that the last operation has seen was written to another key.
+    pub is_written_elsewhere: bool,
+}
+
+impl Default for Wording<'_> {
+    fn default() -> Self {
+        Self { shown_id: &|id| id, is_written_elsewhere: false }
+    }
+}
+
+/// Explains a `violation` of `history`: the culprits, or, where there are none, the last operations of the window, one sentence each.
 pub fn explain<K: PartialEq, S: Spec>(
     spec: &S,
     history: &History<K, S::Input, S::Output>,
-    evidence: &Evidence,
+    violation: &Violation<K>,
+    wording: Wording<'_>,
 ) -> String {
-    let small = evidence.operations.len() <= SENTENCES / 2;
-    let told = if small || evidence.culprits.is_empty() { &evidence.operations } else { &evidence.culprits };
+    let small = violation.operations.len() <= SENTENCES / 2;
+    let told =
+        if small || violation.culprits.is_empty() { &violation.operations } else { &violation.culprits };
     let told = &told[told.len().saturating_sub(SENTENCES)..];
-    let explainer = Explainer { spec, history, all: &evidence.operations };
+    let explainer = Explainer { spec, history, wording, all: &violation.operations };
     let mut sentences: Vec<String> = (0..told.len()).map(|at| explainer.sentence(told, at)).collect();
     sentences.extend(
-        evidence.reason.as_ref().map(|(reason, parties)| explainer.reason(*reason, parties, evidence.last)),
+        violation.reason.as_ref().map(|(reason, parties)| explainer.reason(*reason, parties, violation.last)),
     );
     let rest: Vec<String> =
-        evidence.operations.iter().filter(|id| !told.contains(id)).map(|id| explainer.name(*id)).collect();
+        violation.operations.iter().filter(|id| !told.contains(id)).map(|id| explainer.name(*id)).collect();
     sentences.push(match (told.len(), &rest[..]) {
-        (_, []) if evidence.reason.is_some() => String::new(),
+        (_, []) if violation.reason.is_some() => String::new(),
         (1, []) => "Nothing can explain that answer.".to_owned(),
         (_, []) => {
             "No order of these operations explains every answer, and no other operation helps.".to_owned()
@@ -50,10 +68,10 @@ pub fn explain<K: PartialEq, S: Spec>(
             format!("With {} more operations that belong to it, no order explains every answer.", rest.len())
         }
     });
-    let answered = explainer.operation(evidence.last).returned.map_or_else(String::new, at_time);
+    let answered = explainer.operation(violation.last).returned.map_or_else(String::new, at_time);
     sentences.push(format!(
         "Without the answer of {} {answered}, all that had been answered by then can be explained.",
-        explainer.name(evidence.last),
+        explainer.name(violation.last),
     ));
     sentences.retain(|sentence| !sentence.is_empty());
     sentences.join(" ")
@@ -80,7 +98,7 @@ pub fn conditions<K: PartialEq, S: Spec>(
     order: &[OpId],
     most: usize,
 ) -> Conditions {
-    let explainer = Explainer { spec, history, all: order };
+    let explainer = Explainer { spec, history, wording: Wording::default(), all: order };
     let is_unknown = |id: &OpId| !matches!(explainer.operation(*id).outcome, Outcome::Ok(_));
     let unknown: Vec<usize> = (0..order.len()).filter(|at| is_unknown(&order[*at])).collect();
     let told = &unknown[..unknown.len().min(most)];
@@ -122,6 +140,7 @@ pub(crate) fn label<K, S: Spec>(spec: &S, id: OpId, operation: &Operation<K, S::
 pub(crate) struct Explainer<'a, K, S: Spec> {
     pub spec: &'a S,
     pub history: &'a History<K, S::Input, S::Output>,
+    pub wording: Wording<'a>,
     /// Operations that may have seen the effect of an unknown operation.
     all: &'a [OpId],
 }
@@ -133,7 +152,7 @@ impl<K, S: Spec> Explainer<'_, K, S> {
 
     pub fn name(&self, id: OpId) -> String {
         let phrase = self.spec.phrase(&self.operation(id).input, None);
-        self.spec.operation_name(id, &phrase)
+        self.spec.operation_name((self.wording.shown_id)(id), &phrase)
     }
 
     /// Describes operation `told[at]`, and the last of the others that ended before it.
@@ -145,7 +164,7 @@ impl<K, S: Spec> Explainer<'_, K, S> {
             Outcome::Failed | Outcome::Unknown => None,
         };
         let phrase = self.spec.phrase(&operation.input, output);
-        let introduction = self.spec.introduction(id, &phrase);
+        let introduction = self.spec.introduction((self.wording.shown_id)(id), &phrase);
         let done_before = told.iter().filter(|other| self.precedes(**other, id));
         let after = done_before.max_by_key(|other| self.operation(**other).returned.map(|at| at.event));
         let after = after.map_or_else(String::new, |other| format!(" after {} was done", self.name(*other)));

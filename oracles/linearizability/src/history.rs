@@ -15,15 +15,13 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::phrases::OPERATION;
-
 /// The id of an operation: its position in the order of invocations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct OpId(pub u32);
 
 impl fmt::Display for OpId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{OPERATION}{}", self.0)
+        write!(f, "#{}", self.0)
     }
 }
 

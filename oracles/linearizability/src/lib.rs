@@ -30,7 +30,6 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `phrases` | the phrases of an explanation that are changed afterwards |
 //! | [`history`], [`read`] | recorded operations; histories from files |
 //! | [`spec`], [`models`], [`table`] | sequential objects, and the compiled form for the search |
 //! | [`check`](mod@check) | entry point: splits by key, chooses the algorithm, shares the budget |
@@ -40,7 +39,6 @@
 //!
 //! Not here: recording the calls of clients, Raft's safety properties (both in crate `oracles`).
 
-pub mod phrases;
 pub mod history;
 pub mod spec;
 pub mod models;
@@ -63,7 +61,7 @@ pub mod check;
 pub mod brute;
 
 pub use check::{Options, check, check_keys, check_until_violation};
-pub use explain::{Conditions, conditions};
+pub use explain::{Conditions, Wording, conditions, explain};
 pub use history::{History, Moment, OpId, Operation, Outcome};
 pub use spec::Spec;
 pub use verdict::{Verdict, Violation, Witness};

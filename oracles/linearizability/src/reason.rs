@@ -8,7 +8,6 @@ use sim_ordered::CompactSort;
 use crate::case::{Atom, atoms};
 use crate::explain::{Explainer, at_time};
 use crate::history::{OpId, Outcome};
-use crate::phrases::never_written;
 use crate::ranks::Reason;
 use crate::spec::Spec;
 
@@ -113,7 +112,8 @@ impl<K: PartialEq, S: Spec> Explainer<'_, K, S> {
         let (Atom::Value(value) | Atom::Element(value)) = atom;
         let value = self.spec.value_name(*value);
         match writers(atom).min_by_key(|id| (self.has_failed(*id), *id)) {
-            None => never_written(&value),
+            None if self.wording.is_written_elsewhere => format!("No operation writes {value} to this key."),
+            None => format!("No operation writes {value}."),
             Some(writer) if self.has_failed(writer) => {
                 format!(
                     "Only {} would have written {value}, and it failed, so it did not happen.",

@@ -7,6 +7,7 @@
 use std::fmt;
 
 use crate::history::OpId;
+use crate::ranks::Reason;
 
 /// The result of a check.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,7 +44,9 @@ pub struct Violation<K> {
     /// The most suspicious operations: the rest is legal without any one of them, or, if that was too expensive to find
     /// out, they contradict each other. May be empty.
     pub culprits: Vec<OpId>,
-    /// The explanation.
+    /// The contradiction, if it is known, and its operations.
+    pub(crate) reason: Option<(Reason, Vec<OpId>)>,
+    /// What [`explain`](fn@crate::explain) says with the default wording.
     pub explanation: String,
 }
 

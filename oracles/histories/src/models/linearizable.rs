@@ -1,10 +1,9 @@
 //! The models whose promise is linearizability. The crate `linearizability` checks them.
 
 use linearizability::models::{CasRegister, Kv, Mutex, Queue, Set};
-use linearizability::phrases::{never_written_to_key, renumbered};
 use linearizability::read::raw;
 use linearizability::read::{File, Format, Reading, Recorded};
-use linearizability::{History, Spec, check_keys, check_until_violation};
+use linearizability::{History, OpId, Spec, Violation, Wording, check_keys, check_until_violation, explain};
 use serde_json::Value;
 
 use crate::operation::Operation;
@@ -42,28 +41,34 @@ pub fn check(
     let ids = &ids[ids.len().saturating_sub(NAMED)..];
     let mut involved: Vec<&Operation<'_>> = ids.iter().map(|id| &operations[id.0 as usize]).collect();
     // In a simulated run, an operation has the number of its last record, as in the story of that run.
-    let number = |id: usize| events[operations.get(id)?.last_event()].record;
+    let shown_id = |id: OpId| {
+        let record = events[operations[id.0 as usize].last_event()].record;
+        record.and_then(|record| record.try_into().ok()).map_or(id, OpId)
+    };
     let actors: Vec<String> = ids
         .iter()
         .zip(&involved)
-        .map(|(id, operation)| {
-            format!("{} by {}", renumbered(&id.to_string(), &number), operation.actor_and_server())
-        })
+        .map(|(id, operation)| format!("{} by {}", shown_id(*id), operation.actor_and_server()))
         .collect();
     let key = if violation.key.is_empty() {
         String::new()
     } else {
         format!("key {}: ", violation.key.escape_debug())
     };
-    let mut sentences = file.names.restore(&renumbered(&violation.explanation, &number));
     let last = &operations[violation.last.0 as usize];
-    if matches!(model, Model::Register | Model::CasRegister) && last.is_read() {
-        if let Some(write) = write_to_other_key(last, operations) {
-            let (value, key) = (brief(last.result), write.key.map(brief).unwrap_or_default());
-            sentences = never_written_to_key(&sentences, &value);
-            sentences += &format!(" {write} wrote {value} to key {key}.");
-            involved.push(write);
-        }
+    let reads_register = matches!(model, Model::Register | Model::CasRegister) && last.is_read();
+    let foreign_write = reads_register.then(|| write_to_other_key(last, operations)).flatten();
+
+    let mut wording = Wording::default();
+    wording.shown_id = &shown_id;
+    wording.is_written_elsewhere = foreign_write.is_some();
+    let mut sentences = explained(&file, &violation, wording);
+    if let Some(write) = foreign_write {
+        let key = write.key.map(brief).unwrap_or_default();
+        sentences += &format!(" {write} wrote {} to key {key}.", brief(last.result));
+        involved.push(write);
+    }
+    if reads_register {
         let is_named = |write: &Operation<'_>| involved.iter().any(|other| other.invoked == write.invoked);
         if let Some(write) = last_write_before(last, operations).filter(|write| !is_named(write)) {
             sentences += &format!(" The last write that was acknowledged before that read is {write}.");
@@ -72,6 +77,19 @@ pub fn check(
     }
     let explanation = format!("{key}{sentences} ({})", actors.join(", "));
     Ok(Verdict::Invalid(Anomaly::new("not-linearizable", explanation, involved)))
+}
+
+fn explained(file: &File, violation: &Violation<String>, wording: Wording<'_>) -> String {
+    let text = match &file.history {
+        Recorded::Register { history, first } => {
+            explain(&CasRegister { initial: *first }, history, violation, wording)
+        }
+        Recorded::Kv(history) => explain(&Kv, history, violation, wording),
+        Recorded::Set(history) => explain(&Set, history, violation, wording),
+        Recorded::Queue(history) => explain(&Queue, history, violation, wording),
+        Recorded::Mutex(history) => explain(&Mutex, history, violation, wording),
+    };
+    file.names.restore(&text)
 }
 
 /// The operation that wrote the result of a register's `read` to another key, if none wrote it to the key of the read.

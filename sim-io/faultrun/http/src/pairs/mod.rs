@@ -16,7 +16,7 @@
 //! | `contest` | compares the outcomes in series and at once, for one pair |
 //! | `race` | what is wrong, in words |
 //! | `guarantees` | the rules in series that a fix must keep |
-//! | `stored` | the pair of a released timeline |
+//! | `stored` | the kind and the pair of a stored timeline |
 //! | `proof` | the number of attempts that a fix must pass |
 //! | `reports` | the failures of the run, and their order |
 //! | `score` | the attempts and races of a pair, whichever oracle judges it |

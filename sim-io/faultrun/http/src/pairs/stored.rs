@@ -1,10 +1,15 @@
-//! Reads the kind of a failure in a timeline of release 89ce7dbb, which did not store its pair.
-//!
-//! The sentences here are those of that release.
+//! Reads the kind of a failure in a timeline, which stores it as text.
 
 use crate::plan::pairs::{FailedPair, Guarantee};
 
+/// Whether the stored `shape` is that of an error in a race for rows.
+pub(super) fn is_shape_of_error(shape: &str) -> bool {
+    shape.contains("`: a request gets ")
+}
+
 /// The pair of `kind`, with the guarantees that its race may have broken.
+///
+/// Release 89ce7dbb did not store the pair. The sentences here are those of that release.
 pub(super) fn failed_pair(kind: &str) -> FailedPair {
     use Guarantee::*;
 

@@ -26,9 +26,9 @@ use crate::client::answer::Silence;
 use crate::client::call::Call;
 use crate::pairs::attempt::has_failed;
 use crate::pairs::race::Race;
-use crate::pairs::reports;
 use crate::pairs::score::Contender;
 use crate::pairs::serial::Order;
+use crate::pairs::{reports, stored};
 use crate::writes::lone_errors::RECOVERY;
 
 impl RowContest<'_, '_> {
@@ -141,7 +141,7 @@ impl RowContest<'_, '_> {
     /// Whether the timeline has recorded an error at once. That is not fixed while any such error occurs.
     fn is_error_wanted(&self) -> bool {
         let wanted = self.trials.context().pairs.as_ref().and_then(|plan| plan.only.as_ref());
-        wanted.is_some_and(|shape| findings::is_shape_of_error(shape))
+        wanted.is_some_and(|shape| stored::is_shape_of_error(shape))
     }
 
     fn confirm_error(&mut self, race: Race) {

@@ -63,7 +63,7 @@ pub(super) fn excess(claim: &Claim, pair: &str, at_once: &Trial) -> String {
     format!("table `{table}`: {pair} at once leaves more rows than any order in series: {}", rows.join("; "))
 }
 
-/// `alone` has the effect of each write by itself.
+/// `alone` has the effect of each write by itself. Timelines store the result, and `stored::is_shape_of_error` reads it.
 pub(super) fn shape_of_error(alone: [&Effect; 2], is_one_write: bool, call: &Call) -> String {
     let shared = shared_rows(alone);
     let is_deleted =
@@ -78,11 +78,6 @@ pub(super) fn shape_of_error(alone: [&Effect; 2], is_one_write: bool, call: &Cal
     let (table, deed) =
         meetings.into_iter().find_map(|(table, deed)| Some((table?, deed))).expect("a write changes a row");
     format!("table `{}`: a request gets {} while another {deed}", table.name, call.result())
-}
-
-/// Whether [`shape_of_error`] has made `shape`.
-pub(super) fn is_shape_of_error(shape: &str) -> bool {
-    shape.contains("`: a request gets ")
 }
 
 /// Says how the `pair` has broken the claim of the `write`.

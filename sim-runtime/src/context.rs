@@ -7,6 +7,7 @@ use std::cell::{Cell, RefCell};
 use std::mem::ManuallyDrop;
 use std::rc::Rc;
 
+use crate::export::{Exported, export};
 use crate::guest;
 use crate::handle::Handle;
 use crate::process_exit;
@@ -29,6 +30,7 @@ thread_local! {
     static CURRENT: ManuallyDrop<RefCell<Option<Handle>>> = const { ManuallyDrop::new(RefCell::new(None)) };
     static EXIT_WATCH: ExitWatch = const { ExitWatch };
     static REPORTS_NEEDS: Cell<bool> = const { Cell::new(false) };
+    static HAS_LACKED_WORLD: Cell<bool> = const { Cell::new(false) };
 }
 
 pub(crate) fn replace(world: Option<Handle>) -> Option<Handle> {
@@ -68,11 +70,26 @@ impl Drop for Entered {
 #[track_caller]
 pub(crate) fn current() -> Handle {
     note_need();
-    try_current().expect(NO_WORLD)
+    let Some(world) = try_current() else { panic_without_world() };
+    world
 }
 
-/// The message of a function that needs a world, and finds none.
-pub const NO_WORLD: &str = "no simulation runs on this thread: call this from a task of a World";
+/// Ends a function that needs a world, and finds none.
+///
+/// The payload is a text, which `#[should_panic]` and every panic hook can show. The program may turn it into any other failure, so
+/// the thread and the run of a node process keep the fact themselves.
+#[cold]
+#[track_caller]
+pub(crate) fn panic_without_world() -> ! {
+    HAS_LACKED_WORLD.set(true);
+    export(|| Exported::LackOfWorld);
+    panic!("no simulation runs on this thread: call this from a task of a World")
+}
+
+/// Whether a function has panicked on this thread for lack of a world, since the last call of this one.
+pub fn take_lack_of_world() -> bool {
+    HAS_LACKED_WORLD.take()
+}
 
 /// The caller is a function that works only in a simulation.
 #[inline]

@@ -43,6 +43,10 @@ pub struct Details {
     pub panic: Option<Panic>,
     /// If the sentence is the executor's list of waiting tasks.
     pub stuck: Option<Stuck>,
+    /// Whether its shape stands for any number of causes, as that of an exit whose cause was not printed.
+    pub has_unknown_cause: bool,
+    /// Whether a node process of its run has called a function that needs a world. It has none, so that function has panicked.
+    pub has_lacked_world: bool,
     /// Its kinds in earlier releases, as category, property and shape. Users' patterns and timelines still have them.
     pub former_kinds: Vec<(Category, String, String)>,
     /// At most one of each type.
@@ -105,6 +109,12 @@ impl Details {
     #[must_use]
     pub fn on(self, node: NodeId) -> Self {
         Self { node: Some(node), ..self }
+    }
+
+    /// Sets [`Details::has_unknown_cause`].
+    #[must_use]
+    pub fn with_unknown_cause(self, has_unknown_cause: bool) -> Self {
+        Self { has_unknown_cause, ..self }
     }
 
     /// Adds `text` to the sequel.

@@ -31,6 +31,8 @@ pub enum Exported {
         /// Its message.
         message: String,
     },
+    /// A function that needs a world is about to panic, since a node process has none.
+    LackOfWorld,
 }
 
 type Export = fn(&Exported);
@@ -62,6 +64,7 @@ impl Handle {
             Exported::Event(event) => self.import_event(event),
             Exported::Hit(hit) => self.import_hit(&hit),
             Exported::Panic { place, message } => self.import_panic(&place, &message),
+            Exported::LackOfWorld => self.core.has_lacked_world.set(true),
         }
     }
 }

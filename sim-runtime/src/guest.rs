@@ -11,7 +11,7 @@ use sim_guard::Clock;
 use tracing_core::{Dispatch, dispatcher};
 
 use crate::context;
-pub use crate::context::{NO_WORLD, report_needs, uses_of_world};
+pub use crate::context::{report_needs, take_lack_of_world, uses_of_world};
 pub use crate::forked::ForkedReport;
 use crate::handle::Handle;
 use crate::process_exit;

@@ -17,8 +17,15 @@ use crate::words::without_numbers;
 #[derive(Debug, Default)]
 pub(crate) struct Embedded {
     notes: OrderedSet<String>,
-    /// The error and the kind of the last exit of a node process.
-    last_exit: Option<(String, String)>,
+    last_exit: Option<Exit>,
+}
+
+/// An exit of a node process.
+#[derive(Debug)]
+struct Exit {
+    error: String,
+    kind: String,
+    has_unknown_cause: bool,
 }
 
 impl Embedded {
@@ -71,20 +78,25 @@ pub fn embed(note: &str) -> String {
 #[doc(hidden)]
 impl Handle {
     /// Keeps the kind of an exit, since users' code passes its error on as any type.
-    pub fn note_exit(&self, error: String, kind: String) {
-        self.core.embedded.borrow_mut().last_exit = Some((error, kind));
+    pub fn note_exit(&self, error: String, kind: String, has_unknown_cause: bool) {
+        self.core.embedded.borrow_mut().last_exit = Some(Exit { error, kind, has_unknown_cause });
     }
 
     /// The main function of the current node has returned an error, which `evidence` quotes.
     pub fn fail_for_error(&self, property: &str, evidence: String) {
         let exit = self.core.embedded.borrow_mut().last_exit.take();
-        let shape = exit.and_then(|(error, kind)| {
-            Some(format!("{} {kind}", without_numbers(evidence.split_once(&error)?.0)))
+        let quoted = exit.and_then(|Exit { error, kind, has_unknown_cause }| {
+            let (opening, _) = evidence.split_once(&error)?;
+            Some((format!("{} {kind}", without_numbers(opening)), has_unknown_cause))
         });
+        let (shape, has_unknown_cause) = quoted.unwrap_or_default();
+
         let former = without_numbers(&evidence);
-        let details =
-            Details::new(evidence).on(self.owner().node).formerly(Category::Crash, property, &former);
-        self.fail_with(Category::Crash, property, &shape.unwrap_or_default(), details);
+        let details = Details::new(evidence)
+            .on(self.owner().node)
+            .with_unknown_cause(has_unknown_cause)
+            .formerly(Category::Crash, property, &former);
+        self.fail_with(Category::Crash, property, &shape, details);
     }
 }
 

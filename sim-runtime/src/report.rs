@@ -81,7 +81,10 @@ impl Handle {
 
         let embedded = self.core.embedded.borrow();
         for failure in failures {
-            failure.amend(|details| embedded.separate(details));
+            failure.amend(|mut details| {
+                details.has_lacked_world = self.core.has_lacked_world.get();
+                embedded.separate(details)
+            });
             failure.masking = Some(masking.clone());
         }
     }

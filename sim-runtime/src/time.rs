@@ -139,7 +139,8 @@ impl Instant {
             handle.core.note_reading();
             Self(handle.local_ns(handle.owner().node))
         });
-        now.expect(context::NO_WORLD)
+        let Some(now) = now else { context::panic_without_world() };
+        now
     }
 
     /// Time since the boot of the node.

@@ -129,6 +129,8 @@ pub(crate) struct Core {
     /// Those of the secrets that no server has issued.
     pub(crate) given_secrets: RefCell<Secrets>,
     pub(crate) embedded: RefCell<Embedded>,
+    /// See [`Details::has_lacked_world`](crate::details::Details::has_lacked_world).
+    pub(crate) has_lacked_world: Cell<bool>,
     pub(crate) refused: RefCell<RefusedCalls>,
     pub(crate) status: Status,
     pub(crate) interim: Interim,
@@ -249,6 +251,7 @@ impl World {
             secrets: RefCell::default(),
             given_secrets: RefCell::default(),
             embedded: RefCell::default(),
+            has_lacked_world: Cell::new(false),
             refused: RefCell::default(),
             status: Status::default(),
             interim: Interim::default(),

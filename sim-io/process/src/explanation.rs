@@ -5,7 +5,6 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use sim_runner::known::UNKNOWN_CAUSE;
 use sim_runtime::details::{Details, Part, Passage};
 use sim_runtime::marks::HELP_IN_EVIDENCE;
 use sim_runtime::notes::embed;
@@ -74,7 +73,7 @@ impl Explanation {
         let exit = self.summary.lines().next().unwrap_or_default();
         match &self.cause {
             Some(cause) => format!("{} ({exit})", cause.words),
-            None => format!("{exit}{UNKNOWN_CAUSE}"),
+            None => format!("{exit}, cause unknown"),
         }
     }
 
@@ -85,11 +84,12 @@ impl Explanation {
         stored::cause(&format!("{}{printed}{}{hidden}", self.summary, self.formerly_quoted))
     }
 
-    /// As a failure, of which it is a part. The summary continues `sentence`, as in "db-1 exits with".
+    /// As a failure, of which it is a part, and whose shape has [`Explanation::kind`].
+    /// The summary continues `sentence`, as in "db-1 exits with".
     pub fn to_details(&self, sentence: String) -> Details {
         let mut details = Details::new(sentence + " " + &self.summary);
         details.sequel.extend(self.quoted_output().map(Passage::Text));
-        details.notes(self.all_notes()).with(self.clone())
+        details.notes(self.all_notes()).with_unknown_cause(self.cause.is_none()).with(self.clone())
     }
 
     /// The lines after the summary, each after a line break.

@@ -56,6 +56,18 @@ fn a_body_for_sim_io_gets_its_seeds() {
 }
 
 #[test]
+fn a_call_of_sim_io_is_noticed_whatever_the_failure_says() {
+    let may_fail = (MAY_FAIL, "1");
+    assert!(output("rewords_panic", &[may_fail], true).contains("runs as under `#[sim_io::test]`"));
+    assert!(output("calls_on_thread", &[may_fail], false).contains("help: add `seeds = 100`"));
+
+    if HAS_NODES {
+        let text = output("rewords_panic", &[may_fail, ("SIM_TOKIO", "process")], false);
+        assert!(text.contains("the body calls `sim-io`, which does not work"), "{text}");
+    }
+}
+
+#[test]
 fn a_test_that_needs_a_simulation_never_runs_without_one() {
     for (test, what) in [
         ("with_seeds", "`seeds`"),
@@ -149,6 +161,18 @@ mod user {
     async fn sleeps_in_sim_io() {
         sim_tokio::time::sleep(HOUR).await;
         assert!(!may_fail());
+    }
+
+    #[sim_tokio::test]
+    async fn rewords_panic() {
+        assert!(!may_fail() || std::panic::catch_unwind(sim_tokio::time::Instant::now).is_ok(), "no clock");
+    }
+
+    #[sim_tokio::test]
+    async fn calls_on_thread() {
+        if may_fail() {
+            assert!(tokio::task::spawn_blocking(sim_tokio::time::Instant::now).await.is_ok(), "no clock");
+        }
     }
 
     #[sim_tokio::test]

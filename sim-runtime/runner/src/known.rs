@@ -40,10 +40,6 @@ const MASK: &str = "***";
 /// The property of a run that has no report.
 pub(crate) const HARNESS_PANIC: &str = "panic in the harness";
 
-/// Stands in the shape of an exit whose cause was not printed. Such a kind may have any number of causes. The words of a cause
-/// have no comma, so no program can print this into a shape.
-pub const UNKNOWN_CAUSE: &str = ", cause unknown";
-
 /// One line with the name of a failed test and the way in which it fails, which other seeds and unrelated edits leave alone. Patterns
 /// match it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -265,7 +261,7 @@ fn matches_when_masked(pattern: &str, texts: &[String], failure: &Failure) -> bo
 
 /// The pattern to propose for the failures of this kind. An exit without a cause has none, since it would hide other exits.
 pub fn pattern_of(failure: &Failure) -> Option<String> {
-    (can_be_known(failure) && !failure.shape.contains(UNKNOWN_CAUSE)).then(|| proposed_kind(failure))
+    (can_be_known(failure) && !failure.details().has_unknown_cause).then(|| proposed_kind(failure))
 }
 
 /// The name of its kind.
@@ -424,6 +420,16 @@ mod tests {
         assert!(!text_matches("set: duplicated", &lost) && !text_matches("Set", &lost));
         assert_eq!(pattern_of(&failure(Category::Crash, "")).as_deref(), Some("set: value is gone"));
         assert!(KnownFailures::default().add(" ").is_err());
+    }
+
+    #[test]
+    fn only_the_details_say_that_a_cause_is_unknown() {
+        let mut exit = failure(Category::Crash, "no lock, cause unknown");
+        assert_eq!(pattern_of(&exit).as_deref(), Some("set: no lock, cause unknown"));
+
+        exit.amend(|details| details.with_unknown_cause(true));
+        assert_eq!(pattern_of(&exit), None);
+        assert!(text_matches("cause unknown", &exit));
     }
 
     #[test]

@@ -130,6 +130,7 @@ pub(crate) struct FailedStart {
     /// The evidence without output and notes.
     pub(crate) headline: String,
     pub(crate) evidence: String,
+    pub(crate) has_unknown_cause: bool,
 }
 
 #[derive(Clone, Default, Debug)]

@@ -15,6 +15,7 @@ use std::time::Duration;
 use sim_io::time::sleep;
 use sim_io::{Category, select};
 use sim_runtime::Handle;
+use sim_runtime::details::Details;
 
 use super::exit_rules::Reason;
 use super::exits::{Exit, KEEPS_FAILING};
@@ -87,7 +88,8 @@ impl Backoff {
         services.change_host(host.node, |host| host.restarts.add(exit, reason));
         if let Some(failed) = repeated_failure(exit) {
             let world = Handle::current();
-            world.fail(Category::Stuck, KEEPS_FAILING, &failed.shape, failed.evidence.clone());
+            let details = Details::new(failed.evidence.clone()).with_unknown_cause(failed.has_unknown_cause);
+            world.fail_with(Category::Stuck, KEEPS_FAILING, &failed.shape, details);
             world.end_run();
             return pending().await;
         }

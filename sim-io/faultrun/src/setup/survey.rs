@@ -88,6 +88,7 @@ pub(super) fn failure(report: &RunReport) -> FailedStart {
         shape: first.shape.clone(),
         headline: first.details().sentence.clone(),
         evidence: first.evidence.clone(),
+        has_unknown_cause: first.details().has_unknown_cause,
     }
 }
 

@@ -2,7 +2,6 @@
 
 use sim_io::Category;
 use sim_process::ProcessError;
-use sim_runner::known::UNKNOWN_CAUSE;
 use sim_runtime::details::{Details, Part};
 
 use faultrun_common::status::explained;
@@ -106,10 +105,11 @@ pub(super) fn of_unread_failures(verdicts: &[Verdict], lines: &[&str]) -> Option
     (are_all_of_tests && has_unread_failures(lines)).then(|| Verdict {
         category: Category::Invariant,
         property: "exit",
-        shape: format!("further failures{UNKNOWN_CAUSE}"),
+        shape: "further failures, cause unknown".to_owned(),
         details: Details::new(
             "the runner counts more failures than faultrun can read in its output".to_owned(),
         )
+        .with_unknown_cause(true)
         .advice(["`faultrun logs` shows them; let the runner print the name of each".to_owned()]),
     })
 }

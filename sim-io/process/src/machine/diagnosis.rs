@@ -60,7 +60,7 @@ pub(crate) fn error_of(ended: &Ended, machine: &Machine, launch: &Launch) -> Opt
     error.notes.extend(refused_calls(world.owner().node));
     error.notes.extend(launch.shell_limit_note.take());
     if !matches!(ended, Ended::Returned(_)) {
-        world.note_exit(error.to_string(), error.kind());
+        world.note_exit(error.to_string(), error.kind(), error.cause.is_none());
     }
     Some(error)
 }

@@ -75,7 +75,7 @@ fn import(ctx: &Context, mut exported: Exported, len: usize) {
     match &mut exported {
         Exported::Event(_) if !ctx.process.launch.output.borrow_mut().admit(len) => return,
         Exported::Panic { message, .. } => *message += &diagnosis::notes(&ctx.machine, message),
-        Exported::Event(_) | Exported::Hit(_) => {}
+        Exported::Event(_) | Exported::Hit(_) | Exported::LackOfWorld => {}
     }
 
     let world = Handle::current();

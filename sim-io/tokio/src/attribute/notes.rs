@@ -4,7 +4,6 @@ use std::path::PathBuf;
 use std::time::SystemTime;
 
 use sim_io::Simulation;
-use sim_io::runtime::guest::NO_WORLD;
 use sim_io::runtime::verdict::{Failure, RunReport};
 use sim_runner::refused::print_for_test;
 use sim_runner::testing::Test;
@@ -38,7 +37,7 @@ pub(super) const OF_SIM_IO: &str = "\n  note: the body calls `sim-io`, which doe
      \n  help: use `#[sim_io::test]`, under which the files, sockets and threads of `std` are real";
 
 pub(super) fn is_due_to_sim_io(failure: &Failure) -> bool {
-    failure.evidence.contains(NO_WORLD)
+    failure.details().has_lacked_world
 }
 
 pub(super) fn of_lacking_files(files: &[PathBuf]) -> String {

@@ -3,10 +3,11 @@
 //! A body that turns out to call `sim-io` starts again as under `#[sim_io::test]`, which needs no node.
 
 use std::panic::{AssertUnwindSafe, Location, catch_unwind, resume_unwind};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
-use sim_io::runtime::guest::NO_WORLD;
-use sim_io::runtime::words::panic_message;
+use sim_io::runtime::guest::take_lack_of_world;
 use sim_runner::campaign::FailedRun;
 use sim_runner::nested::Outer;
 use sim_runner::refused::print_for_test;
@@ -44,10 +45,9 @@ pub(super) fn run(
         ));
     }
 
-    let result = run_once(&main, &settings);
-    if calls_sim_io(&result) {
+    let Some(result) = run_once(&main, &settings) else {
         return run_on_our_executor(test, main, place, reason);
-    }
+    };
 
     print_for_test(
         &test.path(),
@@ -65,23 +65,27 @@ pub(super) fn run_nested(test: &Test, main: &Main, settings: Settings, outer: &O
         return outer.leave_out(&test.path());
     }
 
-    let result = run_once(main, &settings);
-    if calls_sim_io(&result) {
-        return outer.leave_out(&test.path());
-    }
+    let Some(result) = run_once(main, &settings) else { return outer.leave_out(&test.path()) };
     end_with(result);
 }
 
-/// Returns the error of the body, or its panic.
-fn run_once(main: &Main, settings: &Settings) -> thread::Result<Option<String>> {
-    let builder = settings.flavor.map_or(Builder::new_current_thread as fn() -> Builder, |it| it.builder);
-    let runtime = builder().enable_all().build().expect("tokio can build a runtime");
-    catch_unwind(AssertUnwindSafe(|| runtime.block_on(future_of(main, settings))))
-}
+/// Returns the error of the body, or its panic. `None` if it has failed after a call of `sim-io`.
+fn run_once(main: &Main, settings: &Settings) -> Option<thread::Result<Option<String>>> {
+    // Other tests run in this process too, so only this thread and those of the runtime count.
+    let has_lacked_world = Arc::new(AtomicBool::new(false));
+    let of_threads = has_lacked_world.clone();
+    let note_thread = move || _ = of_threads.fetch_or(take_lack_of_world(), Ordering::Relaxed);
+    take_lack_of_world();
 
-fn calls_sim_io(result: &thread::Result<Option<String>>) -> bool {
-    let failure = result.as_ref().map_or_else(|panic| Some(panic_message(&**panic)), Option::as_deref);
-    failure.is_some_and(|text| text.contains(NO_WORLD))
+    let builder = settings.flavor.map_or(Builder::new_current_thread as fn() -> Builder, |it| it.builder);
+    let runtime =
+        builder().enable_all().on_thread_stop(note_thread).build().expect("tokio can build a runtime");
+    let result = catch_unwind(AssertUnwindSafe(|| runtime.block_on(future_of(main, settings))));
+    // This waits for its threads.
+    drop(runtime);
+
+    let has_called_sim_io = take_lack_of_world() || has_lacked_world.load(Ordering::Relaxed);
+    (matches!(result, Ok(None)) || !has_called_sim_io).then_some(result)
 }
 
 fn end_with(result: thread::Result<Option<String>>) {

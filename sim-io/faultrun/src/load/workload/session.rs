@@ -74,7 +74,10 @@ impl Silence {
     /// As the end of `sentence`, with the output of the client.
     pub(super) fn in_full(&self, sentence: &str) -> Details {
         match self {
-            Self::Ended(error) => error.to_details(format!("{sentence}: the client ended with")),
+            // The kind of this exit enters no shape.
+            Self::Ended(error) => {
+                error.to_details(format!("{sentence}: the client ended with")).with_unknown_cause(false)
+            }
             Self::TimedOut(_) => {
                 Details::new(format!("{sentence}: {} (`operation_timeout`)", self.in_brief()))
             }

@@ -8,6 +8,8 @@
 
 use sim_ordered::OrderedMap;
 use sim_runtime::Owner;
+use sim_runtime::details::Details;
+use sim_runtime::words::counted;
 
 use crate::property::{Property, Report};
 
@@ -57,13 +59,24 @@ impl ElectionSafety {
         } else {
             "a server sends entries in a term that another one leads"
         };
-        report.because([record]).violation(Property::ElectionSafety, shape, || {
-            let say = |owner: Owner, evidence| {
-                let action =
-                    if evidence == Evidence::Elected { "was elected" } else { "sends AppendEntries" };
-                format!("{} (incarnation {}) {action}", owner.node, owner.incarnation)
+        report.because([record]).violation_with(Property::ElectionSafety, shape, || {
+            let sentence = |name: fn(Owner) -> String| {
+                let say = |owner: Owner, evidence| {
+                    let action =
+                        if evidence == Evidence::Elected { "was elected" } else { "sends AppendEntries" };
+                    format!("{} {action}", name(owner))
+                };
+                format!("in term {term}, {} and {}", say(first, first_evidence), say(owner, evidence))
             };
-            format!("in term {term}, {} and {}", say(first, first_evidence), say(owner, evidence))
+            let former = sentence(|owner| format!("{} (life {})", owner.node, owner.incarnation));
+            Details::new(sentence(with_restarts)).formerly_worded(sentence(with_restarts), former)
         });
+    }
+}
+
+fn with_restarts(Owner { node, incarnation }: Owner) -> String {
+    match incarnation {
+        ..=1 => node.to_string(),
+        _ => format!("{node} (after {})", counted(u64::from(incarnation - 1), "restart")),
     }
 }

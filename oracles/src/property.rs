@@ -10,6 +10,7 @@
 
 use std::collections::BTreeSet;
 
+use sim_runtime::details::Details;
 use sim_runtime::verdict::{Category, Findings};
 
 use crate::checks::all_rules;
@@ -175,6 +176,17 @@ impl<'a> Report<'a> {
         self.failure(Category::Invariant, property, shape, evidence);
     }
 
+    /// As [`Report::violation`], for a failure in parts.
+    #[cold]
+    pub(crate) fn violation_with(
+        &mut self,
+        property: Property,
+        shape: &str,
+        details: impl FnOnce() -> Details,
+    ) {
+        self.failure_with(Category::Invariant, property, shape, details);
+    }
+
     /// As [`Report::violation`], in another category.
     #[cold]
     pub fn failure(
@@ -184,11 +196,21 @@ impl<'a> Report<'a> {
         shape: &str,
         evidence: impl FnOnce() -> String,
     ) {
+        self.failure_with(category, property, shape, || Details::new(evidence()));
+    }
+
+    fn failure_with(
+        &mut self,
+        category: Category,
+        property: Property,
+        shape: &str,
+        details: impl FnOnce() -> Details,
+    ) {
         let mut records: Vec<u64> =
             std::mem::take(&mut self.earlier).into_iter().chain(self.record).collect();
         records.dedup();
         if self.is_new(property, shape) {
-            self.found.because(records).failure(category, property.name(), shape, evidence());
+            self.found.because(records).failure_with(category, property.name(), shape, details());
         }
     }
 

@@ -49,6 +49,9 @@ pub struct Details {
     pub has_lacked_world: bool,
     /// Its kinds in earlier releases, as category, property and shape. Users' patterns and timelines still have them.
     pub former_kinds: Vec<(Category, String, String)>,
+    /// Words of its text, each with those that earlier releases had in their place. Users' patterns may quote these.
+    #[serde(default)]
+    pub former_words: Vec<(String, String)>,
     /// At most one of each type.
     #[serde(skip)]
     parts: Vec<Arc<dyn Part>>,
@@ -131,6 +134,7 @@ impl Details {
             if is_note { Passage::Note(text.into_owned()) } else { Passage::Text(text.into_owned()) }
         });
         self.sequel.extend(passages);
+        self.former_words.extend_from_slice(&other.former_words);
         self
     }
 
@@ -162,6 +166,13 @@ impl Details {
         self
     }
 
+    /// Notes that earlier releases wrote `former` in place of `words`.
+    #[must_use]
+    pub fn formerly_worded(mut self, words: String, former: String) -> Self {
+        self.former_words.push((words, former));
+        self
+    }
+
     /// Attaches `part`, in place of an earlier one of its type.
     #[must_use]
     pub fn with<T: Part>(mut self, part: T) -> Self {
@@ -180,7 +191,7 @@ impl Details {
         self.part::<T>().is_some()
     }
 
-    /// Replaces each text by what `change` makes of it. Former kinds and attached parts stay as they are.
+    /// Replaces each text by what `change` makes of it. Former kinds, former words and attached parts stay as they are.
     #[must_use]
     pub fn map_texts(mut self, change: impl Fn(&str) -> String) -> Self {
         let mut texts = vec![&mut self.sentence];

@@ -73,6 +73,8 @@ const SIMULATOR: [(&str, &str); 12] = [
     ("sim-tokio", "sim-io/tokio"),
     ("oracles", "oracles"),
 ];
+/// This module of the included Raft only reports to the simulator, so its caller says more.
+const RECORDS_OF_RAFT: &str = "raft-async/src/trace/";
 /// The frames below this module started the run.
 const EXECUTOR: &str = "sim_runtime::executor::";
 /// The stack of a task node ends with this function of glibc instead.
@@ -85,7 +87,7 @@ impl Frame {
         let is_in = |folders: &[&str]| folders.iter().any(|folder| path.contains(folder));
         Some(if is_in(&STD) {
             Owner::Std
-        } else if is_simulator_source(path) {
+        } else if is_simulator_source(path) || path.contains(RECORDS_OF_RAFT) {
             Owner::Simulator
         } else if is_in(&DEPENDENCIES) {
             Owner::Dependency

@@ -9,17 +9,20 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use crate::context;
 use crate::details::{Details, Panic};
 use crate::export::{Exported, export};
-use crate::external::needs_process;
+use crate::external::{THREAD_OF_NODE, needs_process};
 use crate::frames::with_slashes;
 use crate::guest;
 use crate::handle::Handle;
 use crate::marks::{HELP_IN_EVIDENCE, PANICKED_AT};
+use crate::node::{NodeId, Owner};
 use crate::process_exit::{self, CurrentCode};
 use crate::rng::hash_bytes;
 use crate::trace::TaskPanicked;
 use crate::unwinding::thread_of_guest;
 use crate::verdict::{Category, PANIC};
-use crate::words::{panic_message, without_numbers};
+use crate::wait_reasons::MAIN;
+use crate::words::{counted, panic_message, without_numbers};
+use crate::world::Core;
 
 /// A part of tokio's message when its timers, sockets or tasks are used in a task of ours.
 const NO_TOKIO_RUNTIME: &str = "must be called from the context of a Tokio";
@@ -149,6 +152,34 @@ pub(crate) fn catch_in_drop(when: &str, drop: impl FnOnce()) {
     }
 }
 
+/// The code that runs now, as in ``n1 (in task `log writer`, after 2 restarts)``.
+///
+/// It begins with the node, whose name an explanation puts there. The main task and the first start go without saying.
+fn subject_of_panic(core: &Core) -> String {
+    let current = core.current.get();
+    let executor = core.executor.try_borrow().ok();
+    let task = current.task.zip(executor.as_ref()).and_then(|(id, executor)| executor.tasks.get(id as usize));
+    let Owner { node, incarnation } = task.map_or(current.owner, |task| task.info.owner);
+
+    let task_in_words = task.and_then(|task| match (task.name, task.key) {
+        (MAIN, 0) => None,
+        (THREAD_OF_NODE, _) => Some(THREAD_OF_NODE.to_owned()),
+        ("", _) => Some(format!("the task spawned at {}", task.place)),
+        (name, 0) => Some(format!("task `{name}`")),
+        (name, key) => Some(format!("task `{name}({key})`")),
+    });
+    if node == NodeId::HOST {
+        let other = if task.is_some() { "the main task" } else { "code outside any task" };
+        return task_in_words.unwrap_or_else(|| other.to_owned());
+    }
+
+    let mut remarks = Vec::from_iter(task_in_words.map(|task| format!("in {task}")));
+    if incarnation > 1 {
+        remarks.push(format!("after {}", counted(u64::from(incarnation - 1), "restart")));
+    }
+    if remarks.is_empty() { node.to_string() } else { format!("{node} ({})", remarks.join(", ")) }
+}
+
 /// A panic that has become a failure of the run.
 pub(crate) struct ReportedPanic {
     /// Its message, with its task and its place.
@@ -208,18 +239,25 @@ impl Handle {
     /// `earlier` is the last panic that the program has survived.
     fn report_panic(&self, place: &str, message: &str, earlier: Option<&Panic>) -> ReportedPanic {
         let core = &self.core;
-        let sentence = format!("{}: {PANICKED_AT}{place}: {message}", CurrentCode(core));
-        let without_notes = core.embedded.borrow().before_first_note(&sentence);
+        // Digests have this form of the sentence, so its words cannot change.
+        let recorded_opening = format!("{}: {PANICKED_AT}", CurrentCode(core));
+        let recorded = format!("{recorded_opening}{place}: {message}");
+        let without_notes = core.embedded.borrow().before_first_note(&recorded);
         self.emit(TaskPanicked { digest: hash_bytes(0, without_notes.as_bytes()) });
 
         let note = earlier.map(|it| format!("the panic before it was at {}: {}", it.place, it.message));
-        let mut details = Details::new(sentence).notes(note);
+        let mut details = Details::new(recorded).notes(note);
+        // The program may put this text into an event or a further panic, and so into the digest.
+        let reported = ReportedPanic { text: details.to_string(), record: core.trace.borrow().len() };
+
+        let opening = format!("{} {PANICKED_AT}", subject_of_panic(core));
+        details.sentence = format!("{opening}{place}: {message}");
+        details = details.formerly_worded(opening, recorded_opening);
         details.panic = Some(Panic {
             place: place.to_owned(),
             message: message.to_owned(),
             earlier_place: earlier.map(|it| it.place.clone()),
         });
-        let reported = ReportedPanic { text: details.to_string(), record: core.trace.borrow().len() };
 
         let shape = format!("{place}: {}", without_numbers(message));
         self.fail_with(Category::Crash, PANIC, &shape, details);

@@ -225,7 +225,7 @@ fn can_be_known(failure: &Failure) -> bool {
 }
 
 /// The texts in which a pattern may stand: the line of `failure` in a report without its stacks, the name of its kind, and the
-/// proposed form of that. Each is there as this release masks it, and as earlier ones did.
+/// proposed form of that. Each is there as this release masks and words it, and as earlier ones did.
 fn texts_of(failure: &Failure) -> Vec<String> {
     if !can_be_known(failure) {
         return Vec::new();
@@ -235,7 +235,10 @@ fn texts_of(failure: &Failure) -> Vec<String> {
     let mut texts = OrderedSet::new();
     for form in failure.formerly_masked().iter().chain([&failure]) {
         let Failure { category, property, evidence, .. } = form;
-        for text in [format!("{property}: {evidence}"), kind_of(form), proposed_kind(form)] {
+        let words = failure.details().former_words.iter();
+        let former = words.fold(evidence.clone(), |text, (words, former)| text.replacen(words, former, 1));
+        let lines = [evidence, &former].map(|evidence| format!("{property}: {evidence}"));
+        for text in lines.into_iter().chain([kind_of(form), proposed_kind(form)]) {
             texts.insert(format!("{category}: {text}"));
         }
     }

@@ -387,7 +387,7 @@ fn a_deadlock_has_the_lines_of_its_threads_and_not_those_of_an_earlier_start() {
 fn a_panic_of_a_thread_has_its_line_and_none_of_the_simulator() {
     let report = alone(|| async { _ = thread::spawn(|| panic!("a bug")).join() }).run_seed(1);
     let evidence = &report.findings.first().expect("it fails").evidence;
-    assert_has(evidence, &["a thread of n1 (incarnation 1): panicked at ", "spawned_threads.rs:"]);
+    assert_has(evidence, &["n1 (in a thread) panicked at ", "spawned_threads.rs:"]);
 }
 
 #[test]

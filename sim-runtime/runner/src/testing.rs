@@ -374,7 +374,7 @@ where
         let timeline = timeline_of(run.seed);
         print_log(&*scenario, &timeline, busy);
         let what = verdict_on_busy_run(&*scenario, &timeline, &reports[&run.seed]);
-        summarise(test, run.seed, &what, Vec::new(), file("SIM_SUMMARY"));
+        summarise(test, run.seed, None, &what, Vec::new(), file("SIM_SUMMARY"));
         fail(format!("seed {}: {what}{notes}\n  reproduce: {}", run.seed, test.reproduce(run.seed)));
     }
     let is_logged = match (&wanted, failing) {
@@ -413,11 +413,12 @@ where
         format!("{}: {}: {}", first.category, first.property, evidence.as_ref().unwrap_or(&first.evidence));
     let is_reordered = tokio_order::is_changed_in(&summary.coverage);
     let [page, summary] = ["SIM_HTML", "SIM_SUMMARY"].map(file);
+    let mut shrinking = None;
     // A run that hangs would hang again.
     if first.category == Category::Hung {
-        summarise(test, run.seed, &what, Vec::new(), summary);
+        summarise(test, run.seed, None, &what, Vec::new(), summary);
     } else if matches!(wanted, Wanted::One(_)) || page.is_some() || summary.is_some() {
-        as_repeat(|| explain(&*scenario, timeline_of(run.seed), test, &what, page, summary));
+        shrinking = as_repeat(|| explain(&*scenario, timeline_of(run.seed), test, &what, page, summary));
     }
     let is_controlled = !matches!(first.category, Category::Hung | Category::Nondeterministic);
     let unusual =
@@ -425,8 +426,11 @@ where
     let is_of_tokio = is_controlled && supervision.node.is_some();
     let order =
         unusual.or_else(|| is_of_tokio.then(|| unusual::line(Occurrence::AsItIs))).unwrap_or_default();
-    let message =
-        format!("seed {}: {what}{notes}{order}\n  reproduce: {}", run.seed, test.reproduce(run.seed));
+    let reproduce = test.reproduce_shrunk(run.seed, shrinking);
+    let message = format!("seed {}: {what}{notes}{order}\n  reproduce: {reproduce}", run.seed);
+    if shrinking.is_some() {
+        eprintln!("\nthe original run, before shrinking:");
+    }
     eprintln!("{}", printable(&message));
     if status::has_run_programs() && !is_logged {
         eprintln!("  logs: SIM_LOGS=1 {}", test.reproduce(run.seed));
@@ -628,6 +632,8 @@ fn file(variable: &str) -> Option<PathBuf> {
 }
 
 /// Prints the story of a failing seed, as it is or made smaller, and writes it as a page and as a summary.
+///
+/// Returns the value of `SIM_SHRINK` if the story is of a shrunk run.
 fn explain<S: Scenario<Config: PartialEq, Plan: PartialEq>>(
     scenario: &S,
     timeline: Timeline<S::Config, S::Plan>,
@@ -635,7 +641,7 @@ fn explain<S: Scenario<Config: PartialEq, Plan: PartialEq>>(
     what: &str,
     page: Option<PathBuf>,
     summary: Option<PathBuf>,
-) {
+) -> Option<u64> {
     let seed = timeline.seed;
     let limit = valid(variables::shrink()).filter(|seconds| *seconds > 0);
     let (timeline, story) = match limit {
@@ -647,8 +653,9 @@ fn explain<S: Scenario<Config: PartialEq, Plan: PartialEq>>(
         }
     };
     let has_story = !story.is_empty();
-    if has_story && limit.is_some() {
-        println!("smallest run found that fails in the same way:");
+    let shrinking = limit.filter(|_| has_story);
+    if shrinking.is_some() {
+        println!("{SMALLEST_RUN}");
     }
     for line in &story {
         println!("{}", printable(line));
@@ -659,10 +666,11 @@ fn explain<S: Scenario<Config: PartialEq, Plan: PartialEq>>(
             None => println!("  not written: {}: this run has no page", file.display()),
         }
     }
-    summarise(test, seed, what, story, summary);
+    summarise(test, seed, shrinking, what, story, summary);
     if has_story && limit.is_none() {
         println!("  shrink: SIM_SHRINK=1 {}", test.reproduce(seed));
     }
+    shrinking
 }
 
 /// Writes the file of `SIM_HTML`, unless it has other content than a page.
@@ -680,13 +688,25 @@ fn write_page(file: &Path, page: &str) {
 }
 
 /// Adds a failure to the file of `SIM_SUMMARY`, if there is one.
-fn summarise(test: &Test, seed: u64, what: &str, story: Vec<String>, file: Option<PathBuf>) {
+fn summarise(
+    test: &Test,
+    seed: u64,
+    shrinking: Option<u64>,
+    what: &str,
+    story: Vec<String>,
+    file: Option<PathBuf>,
+) {
     let Some(file) = file else { return };
     let (program, run) = (test.path(), format!("seed {seed}"));
-    let summary =
-        FailureSummary { program, run, what: what.to_owned(), reproduce: test.reproduce(seed), story };
+    let reproduce = test.reproduce_shrunk(seed, shrinking);
+    let heading = shrinking.map(|_| SMALLEST_RUN.to_owned());
+    let story = heading.into_iter().chain(story).collect();
+    let summary = FailureSummary { program, run, what: what.to_owned(), reproduce, story };
     write(&file, &summary.to_string(), OpenOptions::new().append(true));
 }
+
+/// Precedes the story of a shrunk run.
+const SMALLEST_RUN: &str = "smallest run found that fails in the same way:";
 
 /// The time between two lines of progress, which `--nocapture` shows.
 const PROGRESS: Duration = Duration::from_secs(5);
@@ -749,6 +769,11 @@ impl Test {
 
     /// The line that runs `seed` again.
     fn reproduce(&self, seed: u64) -> String {
+        self.reproduce_shrunk(seed, None)
+    }
+
+    /// The same with this value of `SIM_SHRINK`, if there is one.
+    fn reproduce_shrunk(&self, seed: u64, shrinking: Option<u64>) -> String {
         let name = self.module.split("::").next().unwrap_or_default();
         // The file or folder that the target is named after may have dashes, which names in Rust cannot have.
         let mut parts = self.file.rsplit(['/', '\\']).map(|part| part.trim_end_matches(".rs"));
@@ -763,8 +788,9 @@ impl Test {
         let kind = variables::tokio_node().ok().flatten().or(CHOSEN_NODE.get().copied());
         let kind = kind.map(TokioNode::variable);
         let kind = kind.map(|(name, value)| format!(" {name}={value}")).unwrap_or_default();
+        let shrink = shrinking.map(|value| format!(" SIM_SHRINK={value}")).unwrap_or_default();
         format!(
-            "SIM_SEED={seed}{kind} cargo test -p {}{target} {} -- --exact --nocapture",
+            "SIM_SEED={seed}{kind}{shrink} cargo test -p {}{target} {} -- --exact --nocapture",
             self.package,
             self.path()
         )

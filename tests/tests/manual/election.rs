@@ -79,6 +79,9 @@ fn the_readme_shows_the_explanation_of_seed_1() {
     let printed = String::from_utf8_lossy_owned([output.stdout, output.stderr].concat());
     let printed = Vec::from_iter(printed.split_whitespace()).join(" ");
 
+    let (_, original) = printed.split_once("the original run, before shrinking: seed 1: ").expect(&printed);
+    assert!(original.contains("reproduce: SIM_SEED=1 SIM_SHRINK=1 cargo test"), "{printed}");
+
     // `..` stands for any text.
     let mut rest = printed.as_str();
     for part in super::blocks(super::README, "console")[0].lines().skip(1).flat_map(|line| line.split("..")) {

@@ -41,8 +41,8 @@ pub(super) struct Log<S: Spec> {
     pub(super) history: History<String, S::Input, S::Output>,
     /// Of each client: operations without a known outcome. They may still take effect, beside its next ones.
     unknown: OrderedMap<NodeId, u32>,
-    /// By operation that has no event: the latest record when it was answered, which is usually the arrival of that answer.
-    answered: OrderedMap<u32, u64>,
+    /// By operation that has no event: its client, and the latest record when it was answered, which is usually the arrival of that answer.
+    answered: OrderedMap<u32, (NodeId, u64)>,
     /// The number of operations that have returned an output.
     succeeded: u64,
 }
@@ -200,7 +200,7 @@ impl<S: Spec> Operation<S> {
         if let Some(world) = &world {
             log.history.tick(world.now_ns());
             let latest = world.record_count().checked_sub(1).filter(|_| matches!(outcome, Outcome::Ok(_)));
-            log.answered.extend(latest.map(|record| (id.0, record)));
+            log.answered.extend(latest.map(|record| (id.0, (self.client, record))));
         }
         let counter = log.end(self.client, id, outcome);
         if let Some(world) = world {
@@ -225,7 +225,7 @@ impl<S: Spec> Drop for Operation<S> {
     }
 }
 
-/// The [`Operations`] of a run that are checked, whatever their specifications, for its page.
+/// The [`Operations`] of a run that are checked, whatever their specifications, for its explanation and its page.
 #[derive(Default)]
 pub(crate) struct KeptOperations(RefCell<Vec<ReadOperations>>);
 
@@ -262,10 +262,11 @@ impl<S: Spec + Default + 'static> Linearizable<S> {
     pub fn of<P>(run: &Run<P>) -> Self {
         let operations: Rc<Operations<S>> = run.shared();
         let log = operations.0.clone();
-        run.shared::<KeptOperations>()
-            .0
-            .borrow_mut()
-            .push(Box::new(move || TimedOperation::of_history(&log.borrow().history)));
+        let read = move || {
+            let log = log.borrow();
+            TimedOperation::of_history(&log.history, &log.answered)
+        };
+        run.shared::<KeptOperations>().0.borrow_mut().push(Box::new(read));
         Self { operations, spec: S::default() }
     }
 }
@@ -279,6 +280,6 @@ impl<S: Spec> Invariant for Linearizable<S> {
 
     fn finish(&mut self, view: &View<'_>, found: &mut Findings) {
         let log = self.operations.0.borrow();
-        log.judge(&self.spec, view, found, |OpId(id)| log.answered.get(id).copied());
+        log.judge(&self.spec, view, found, |OpId(id)| log.answered.get(id).map(|(_, record)| *record));
     }
 }

@@ -34,6 +34,7 @@ use crate::plan::{self, FaultKind};
 use crate::story::code::Code;
 use crate::story::diagnosis::{Case, Reruns, Subject, note_answers};
 use crate::story::necessity::explain;
+use crate::story::operations::note_operations;
 use crate::story::suspects::{Suspects, is_about_recovery};
 use crate::story::traffic::decode_sessions;
 use crate::story::{
@@ -400,6 +401,7 @@ impl Core {
             decode_sessions(&mut entries, &recorded.tape);
         }
         note_answers(&mut entries, &recorded.tape, subject);
+        note_operations(&mut entries, &recorded.run.shared::<KeptOperations>().timed());
         let mut proof = Proof::of_first(&recorded.report.findings, &entries, &recorded.tape);
         if let (Some(state), Some(failure)) = (self.tell_state, recorded.report.findings.first()) {
             proof.sentences.extend(state(&recorded.run.processes(), &recorded.tape, failure));

@@ -89,6 +89,14 @@ pub struct Description {
 }
 
 impl Description {
+    /// Keeps the note that it has.
+    pub(super) fn add_note(&mut self, note: &str) {
+        if !self.note.is_empty() {
+            self.note += "; ";
+        }
+        self.note += note;
+    }
+
     /// Words of a weight.
     pub fn new(weight: Weight, text: impl Into<String>) -> Self {
         Self { text: text.into(), weight, mark: '●', ..Self::default() }

@@ -117,6 +117,9 @@ impl TimelineEntries {
             if reader.is_sent_again(record) {
                 description.note = "sent again".to_owned();
             }
+            if reader.is_duplicate(&seen) {
+                description.add_note("duplicate");
+            }
             description.causes.extend(seen.sent);
             let Record { time_ns, node, incarnation, .. } = *record;
             reader.all.push(TimelineEntry { time_ns, node, incarnation, description, passage });
@@ -242,6 +245,13 @@ impl<'a> Reader<'a> {
     fn is_sent_again(&self, record: &Record) -> bool {
         let Some(io::FlightSent { connection, to, len, .. }) = record.get() else { return false };
         len > 0 && self.flights.get(&(connection, to)).is_some_and(|flights| flights.is_repeated)
+    }
+
+    /// Whether a record is the arrival of a datagram that has arrived before.
+    fn is_duplicate(&self, seen: &Seen<'_>) -> bool {
+        let sending = seen.record.get::<io::DatagramDelivered>().and(seen.sent);
+        let passage = sending.and_then(|sent| self.all.get(sent as usize)).map(|entry| &entry.passage);
+        matches!(passage, Some(Passage::Sent { arrivals, .. }) if arrivals.len() > 1)
     }
 
     /// Finds what belongs to a record of the network.

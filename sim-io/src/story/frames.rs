@@ -141,7 +141,7 @@ fn http_bytes(stream: &[u8]) -> usize {
 const LONGEST_TEXT: usize = 160;
 const MOST_HEX_BYTES: usize = 8;
 /// A shorter one in other bytes may be there by chance.
-const SHORTEST_TEXT: usize = 5;
+pub(super) const SHORTEST_TEXT: usize = 5;
 
 /// What a message says, as far as its bytes tell: its text, the first line and the body of an HTTP message, or else its
 /// length and the texts in it or its first bytes.
@@ -155,9 +155,7 @@ pub fn describe(bytes: &[u8]) -> String {
         if !texts.is_empty() {
             return format!("{} bytes with {texts}", bytes.len());
         }
-        let hex: String = bytes.iter().take(MOST_HEX_BYTES).map(|byte| format!(" {byte:02x}")).collect();
-        let more = if bytes.len() > MOST_HEX_BYTES { " .." } else { "" };
-        return format!("{}:{hex}{more}", counted(bytes.len() as u64, "byte"));
+        return in_hex(bytes);
     };
     let words: Vec<&str> = text.split_whitespace().collect();
     // JSON without spaces would be a single word, which no line can be broken in.
@@ -166,6 +164,13 @@ pub fn describe(bytes: &[u8]) -> String {
         Some((end, _)) => format!("{}.. ({} bytes)", &text[..end], bytes.len()),
         None => text,
     }
+}
+
+/// The length of a message, and its first bytes.
+pub(super) fn in_hex(bytes: &[u8]) -> String {
+    let hex: String = bytes.iter().take(MOST_HEX_BYTES).map(|byte| format!(" {byte:02x}")).collect();
+    let more = if bytes.len() > MOST_HEX_BYTES { " .." } else { "" };
+    format!("{}:{hex}{more}", counted(bytes.len() as u64, "byte"))
 }
 
 /// The texts in other bytes, in quotes.

@@ -7,13 +7,15 @@
 //!
 //! An operation of any program is a span whose track begins with "operation". The mark of its last entry is its result.
 
+use std::fmt::Debug;
+
 use linearizability::{History, Outcome};
 use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 use sim_runtime::event::{Event, Value};
 
 use super::description::{Description, Span, Weight, without_middle};
-use super::entries::TimelineEntries;
+use super::entries::{Passage, TimelineEntries};
 use super::labels::{Label, Track};
 use super::spans::{TimelineSpan, spans};
 use crate::checks::{OPERATION_BEGINS, OPERATION_ENDS};
@@ -62,6 +64,34 @@ pub(crate) struct TimedOperation {
     pub completion: Completion,
     /// Its last record, if it has any.
     pub record: Option<u64>,
+    /// Present if it has no records, and has returned an output.
+    pub answer: Option<Answer>,
+}
+
+/// The successful end of an operation that has no records.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Answer {
+    pub client: NodeId,
+    /// The latest record of the run at that time.
+    pub latest_record: u64,
+    pub output: String,
+}
+
+/// Names each operation that has no records at the last message that its client has received during it.
+pub(crate) fn note_operations(entries: &mut TimelineEntries, operations: &[TimedOperation]) {
+    for TimedOperation { name, from_ns, answer, .. } in operations {
+        let Some(Answer { client, latest_record, output }) = answer else { continue };
+        let earlier = (0..entries.len().min(latest_record + 1)).rev();
+        let is_receipt = |at: &u64| {
+            entries[*at].node == *client && matches!(entries[*at].passage, Passage::Received { .. })
+        };
+        let Some(receipt) = earlier.take_while(|at| entries[*at].time_ns >= *from_ns).find(is_receipt) else {
+            continue;
+        };
+
+        let [name, output] = [name, output].map(|text| without_middle(text, LONGEST_VALUE));
+        entries.description_mut(receipt).add_note(&format!("{name} returns {output}"));
+    }
 }
 
 /// The operations that the entries tell of.
@@ -91,13 +121,22 @@ impl TimedOperation {
             completion: completion(entries, &span),
             record: Some(span.ends.unwrap_or(span.begins)),
             name: span.name,
+            answer: None,
         };
         operation_spans(entries).into_iter().map(timed).collect()
     }
 
-    /// Those of a history that was kept beside the trace.
-    pub(crate) fn of_history<I: std::fmt::Debug, O>(history: &History<String, I, O>) -> Vec<Self> {
-        let timed = history.operations().iter().map(|operation| Self {
+    /// Those of a history that was kept beside the trace. `answered` has the client and the latest record, by the number of an operation.
+    pub(crate) fn of_history<I: Debug, O: Debug>(
+        history: &History<String, I, O>,
+        answered: &OrderedMap<u32, (NodeId, u64)>,
+    ) -> Vec<Self> {
+        let answer = |number: u32, outcome: &Outcome<O>| {
+            let Outcome::Ok(output) = outcome else { return None };
+            let &(client, latest_record) = answered.get(&number)?;
+            Some(Answer { client, latest_record, output: format!("{output:?}") })
+        };
+        let timed = (0..).zip(history.operations()).map(|(number, operation)| Self {
             name: format!("{}: {:?}", operation.key, operation.input),
             from_ns: operation.invoked.time_ns.unwrap_or(0),
             to_ns: operation.returned.and_then(|returned| returned.time_ns),
@@ -107,6 +146,7 @@ impl TimedOperation {
                 Outcome::Unknown => Completion::Info,
             },
             record: None,
+            answer: answer(number, &operation.outcome),
         });
         timed.collect()
     }

@@ -95,7 +95,7 @@ pub(super) fn is_steering(fault_name: &str) -> bool {
 
 /// `[name, function, from, to, result, record]`, as the script reads it.
 fn plotted(operation: &TimedOperation) -> Value {
-    let TimedOperation { name, from_ns, to_ns, completion, record } = operation;
+    let TimedOperation { name, from_ns, to_ns, completion, record, .. } = operation;
     json!([name, operation.function(), from_ns, to_ns, completion.name(), record])
 }
 

@@ -7,7 +7,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use sim_ordered::{CompactSort, OrderedMap};
+use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
 use sim_runtime::event::{Event, FACT};
 use sim_runtime::trace::{NodeUp, TaskPanicked};
@@ -41,6 +41,8 @@ pub struct Plain {
     facts: OrderedMap<(NodeId, u32, String), String>,
     /// Ports of datagrams, by number.
     ports: OrderedMap<u64, (u16, u16)>,
+    /// The lengths of the short datagrams so far that were no text.
+    binary_lengths: OrderedSet<usize>,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -90,12 +92,25 @@ impl Plain {
         event.target == FACT && self.facts.insert(key(), describe(event)) == Some(describe(event))
     }
 
-    fn messages(&self, seen: &Seen<'_>) -> Description {
-        let text =
-            |bytes| self.reads.and_then(|reads| reads(bytes)).unwrap_or_else(|| frames::describe(bytes));
+    fn messages(&mut self, seen: &Seen<'_>, socket: Socket) -> Description {
+        let mut text = |bytes| match self.reads.and_then(|reads| reads(bytes)) {
+            Some(text) => text,
+            None if matches!(socket, Socket::Port(_)) && self.is_binary(bytes) => frames::in_hex(bytes),
+            None => frames::describe(bytes),
+        };
         Description::joined(
             seen.messages.iter().map(|(bytes, _)| Description::new(Weight::Cause, text(bytes))),
         )
+    }
+
+    /// Whether a datagram is short, and it or an earlier one of its length is no text. A small number is often a letter by chance.
+    ///
+    /// Later datagrams do not count, so that two runs have the same words until they differ.
+    fn is_binary(&mut self, bytes: &[u8]) -> bool {
+        if bytes.len() < frames::SHORTEST_TEXT && frames::as_text(bytes).is_none() {
+            self.binary_lengths.insert(bytes.len());
+        }
+        self.binary_lengths.contains(&bytes.len())
     }
 
     /// The most frequent kinds among `sample`, each with its share and an example.
@@ -162,13 +177,13 @@ impl Program for Plain {
                 let latest = self.latest.get(&node).copied();
                 let asked = self.arrived.remove(&(node, socket));
                 let before = latest.filter(|_| asked.is_some() && asked != latest);
-                let description = self.messages(seen).labelled(Label::Message);
+                let description = self.messages(seen, socket).labelled(Label::Message);
                 Description { before, ..description.after(asked.or(latest)) }
             }
             (None, Some((socket, false))) => {
                 self.arrived.insert((node, socket), at);
                 let before = self.latest.get(&node).copied();
-                Description { before, ..self.messages(seen) }
+                Description { before, ..self.messages(seen, socket) }
             }
             (None, None) => return None,
         };

@@ -44,6 +44,7 @@ mod stored;
 mod story;
 mod story_causes;
 mod story_of_applications;
+mod story_of_protocols;
 mod story_of_servers;
 mod story_of_values;
 mod story_opening;

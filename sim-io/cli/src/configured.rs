@@ -105,7 +105,7 @@ impl Configured<'_> {
 
     /// Says how to turn off the rule of `failure`, if that is possible.
     pub(crate) fn print_offer(&self, simulation: &Core, failure: &Failure, out: &mut Out) {
-        let offer = Offer::of(simulation, &failure.property, failure.is_of_premise());
+        let offer = Offer::of(simulation, &failure.property);
         offer.filter(|_| self.has_waivers()).inspect(|offer| offer.print(out));
     }
 

@@ -68,13 +68,14 @@ pub(crate) fn apply(simulation: Core, name: &str) -> Result<Core, String> {
             return Ok(simulation.with_known(&acceptance(name)));
         }
     }
-    if simulation.has_undeclared_rules() && !name.trim().is_empty() {
-        return Ok(simulation.without_rule(name));
-    }
 
     known.extend(simulation.declared_rules().keys().map(|rule| (*rule).to_owned()));
     let help = match most_similar(name, &known) {
         Some(similar) => format!("did you mean `{}`?", option(&similar)),
+        None if simulation.declared_rules().is_empty() => format!(
+            "the checks are: {}. To turn off a rule, first declare it with `Simulation::rule`",
+            Vec::from_iter(known).join("; ")
+        ),
         None => format!("the names are: {}", Vec::from_iter(known).join("; ")),
     };
     let option = escaped(&option(name));
@@ -128,27 +129,24 @@ impl Waived {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Offer {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    assumes: Option<String>,
+    assumes: String,
     option: String,
 }
 
 impl Offer {
     /// `None` if [`apply`] would not turn off the failures with this property.
-    pub(crate) fn of(simulation: &Core, property: &str, is_protocol_rule: bool) -> Option<Self> {
-        let assumes = simulation.declared_rules().get(property).map(|design| (*design).to_owned());
-        let can_be_off = assumes.is_some() || is_protocol_rule && simulation.has_undeclared_rules();
-        can_be_off.then(|| Self { assumes, option: option(property) })
+    pub(crate) fn of(simulation: &Core, property: &str) -> Option<Self> {
+        let assumes = simulation.declared_rules().get(property)?;
+        Some(Self { assumes: (*assumes).to_owned(), option: option(property) })
     }
 
     /// Each line of a report, as a term and its text.
     pub(crate) fn entries(&self) -> impl Iterator<Item = (&'static str, &str)> {
-        let assumes = self.assumes.as_deref().map(|design| (ASSUMES, design));
-        assumes.into_iter().chain([(TURN_OFF, self.option.as_str())])
+        [(ASSUMES, self.assumes.as_str()), (TURN_OFF, self.option.as_str())].into_iter()
     }
 
     pub(crate) fn print(&self, out: &mut Out) {
-        self.assumes.iter().for_each(|design| say!(out, "  {ASSUMES}: {}", escaped(design)));
+        say!(out, "  {ASSUMES}: {}", escaped(&self.assumes));
         out.command(format_args!("  {TURN_OFF}: {}", escaped(&self.option)));
     }
 }

@@ -54,7 +54,7 @@ impl<P: Parameters> Simulation<P> {
     /// [violation](Findings::violation).
     ///
     /// When the rule is broken, a command line of `sim-cli` prints the design that it `assumes`, and the option `--waive` that turns it
-    /// off. A simulation that declares one protocol rule should declare all, since that option then refuses other names.
+    /// off. That option refuses a rule that is not declared.
     ///
     /// ```
     /// # use sim_io::Simulation;
@@ -71,11 +71,6 @@ impl Core {
     /// The design that each rule of [`Simulation::rule`] assumes, by the name of the rule.
     pub fn declared_rules(&self) -> &BTreeMap<&'static str, &'static str> {
         &self.rules.assumptions
-    }
-
-    /// Whether protocol rules fail its runs, and their names are not known before one is broken.
-    pub fn has_undeclared_rules(&self) -> bool {
-        self.rules.is_strict && self.rules.assumptions.is_empty()
     }
 
     /// The same simulation with this rule turned off.

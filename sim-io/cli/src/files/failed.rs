@@ -82,7 +82,7 @@ impl Failed {
     /// How to turn off the rule with which it begins, if `simulation` allows that.
     pub(crate) fn offer(&self, simulation: &Core) -> Option<Offer> {
         let rule = self.origin.as_ref().map_or(&self.property, |origin| &origin.rule);
-        Offer::of(simulation, rule, self.origin.is_some())
+        Offer::of(simulation, rule)
     }
 
     /// Whether the run has broken `rule`, first or later.

@@ -149,3 +149,17 @@ impl Compared {
         report.chain(self.commands.iter().map(command)).collect()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_loss_survives_a_merge_in_either_order() {
+        let of = |verdict| Some(Compared::new(verdict, 0, Vec::new()));
+        for other in [CostVerdict::Undecided, CostVerdict::Pass, CostVerdict::LeftToFirstShard] {
+            assert_eq!(Compared::merged(of(CostVerdict::Loss), of(other)), of(CostVerdict::Loss));
+            assert_eq!(Compared::merged(of(other), of(CostVerdict::Loss)), of(CostVerdict::Loss));
+        }
+    }
+}

@@ -11,12 +11,15 @@ use sim_io::checks::{self, Operations, ReportedOperation};
 use sim_io::net::{NetConfig, UdpSocket, addr_of};
 use sim_io::sync::Mutex;
 use sim_io::time::sleep;
-use sim_io::{Node, NodeId, Simulation, spawn};
+use sim_io::{Findings, Invariant, Node, NodeId, Simulation, View, spawn};
+use sim_runtime::Handle;
 use tempfile::{TempDir, tempdir};
 
 use crate::inputs::{serve, start};
 
 const PORT: u16 = 7_000;
+/// More operations than a calm run gets to.
+const LONG_RUN: u64 = 500;
 
 #[derive(clap::Args, Clone, Debug)]
 struct Flags {
@@ -60,10 +63,42 @@ async fn client(me: Node, has_events: bool, commit: &'static str) -> std::io::Re
     Ok(())
 }
 
+/// Objects to the runs of the commits with long calm runs, once those have more operations than a seed.
+struct Auditor(&'static str, Handle);
+
+impl Auditor {
+    fn is_in_calm_run(&self) -> bool {
+        self.1.counted(checks::OPERATIONS_OK) > 10
+    }
+}
+
+impl Invariant for Auditor {
+    fn name(&self) -> &'static str {
+        "audit"
+    }
+
+    fn observe(&mut self, _view: &View<'_>, found: &mut Findings) {
+        match self.0 {
+            _ if !self.is_in_calm_run() => {}
+            "long and hasty" => found.premise("haste", || "n1 answers before it syncs".to_owned()),
+            "long and known" => found.violation("audit", "old bug", "an old bug".to_owned()),
+            "long and wrong" => found.violation("audit", "new bug", "a new bug".to_owned()),
+            _ => {}
+        }
+    }
+
+    fn finish(&mut self, _view: &View<'_>, found: &mut Findings) {
+        if self.is_in_calm_run() && self.1.counted(checks::OPERATIONS_OK) < LONG_RUN {
+            found.violation("audit", "unfinished", "the client has not finished".to_owned());
+        }
+    }
+}
+
 #[test]
 #[ignore = "the other tests start it"]
 fn command_line() {
     let commit: &str = env::var("COMMIT").unwrap().leak();
+    let is_long = commit.starts_with("long");
     serve(&Program::new(move |&Flags { events }: &Flags| {
         let store = Simulation::new(if commit == "renamed" { "cache" } else { "store" })
             .processes(1, move |me| server(me, commit))
@@ -75,7 +110,19 @@ fn command_line() {
                 config.workloads =
                     draws.pick("clients", if commit == "redrawn" { &[2, 3] } else { &[1, 1, 4] });
                 config.operations = 20;
-            });
+                if is_long {
+                    (config.workloads, config.operations) = (1, LONG_RUN);
+                }
+            })
+            .rule("haste", "a server syncs before it answers")
+            .strict_premises();
+        let store = match commit {
+            "costly" => store.with_costly_runs(),
+            _ if is_long => store
+                .observe(move |_, world| world.watch(Auditor(commit, world.handle())))
+                .known_failure("an old bug"),
+            _ => store,
+        };
         if events { store.invariant(checks::linearizable::<Kv>) } else { store.linearizable::<Kv>() }
     }));
 }
@@ -199,4 +246,39 @@ fn merged_shards_have_the_costs_and_the_verdict_of_one_campaign() {
     let baseline = " --baseline base.json";
     assert!(merge("lock", [baseline, baseline], [1, 0, 1]).contains("mean latency: from"));
     assert!(merge("lock", ["", baseline], [0, 0, 3]).contains("shard 1 has run without `--baseline`"));
+}
+
+#[test]
+fn only_new_failures_before_the_end_of_the_measurement_fail_a_calm_run() {
+    let folder = Folder(tempdir().unwrap());
+    let line = "campaign --seeds 1 --calm-runs 1 --json new.json";
+    folder.run("long", line, 0);
+    folder.run("long and known", line, 0);
+    folder.says("long and wrong", line, 1, &["a calm run has failed", "a new bug"]);
+    folder.says("long and hasty", line, 1, &["a calm run has failed", "answers before it syncs"]);
+}
+
+#[test]
+fn calm_runs_that_are_cut_short_are_neither_a_pass_nor_a_baseline() {
+    let folder = Folder(tempdir().unwrap());
+    // These runs would take a hundred times as long.
+    folder.run("long", "campaign --seeds 1 --time 100ms --calm-runs 1000 --jobs 1 --json new.json", 3);
+    let result = folder.read("new.json");
+    assert_eq!((&result["baseline"]["verdict"], result.get("costs")), (&json!("undecided"), None));
+}
+
+#[test]
+fn costly_runs_are_measured_only_on_request() {
+    let folder = Folder(tempdir().unwrap());
+    folder.run("costly", "campaign --seeds 16 --json new.json", 0);
+    assert_eq!(folder.read("new.json").get("costs"), None);
+    folder.run("costly", "campaign --seeds 1 --calm-runs 1 --json new.json", 0);
+    assert!(folder.read("new.json")["costs"]["runs"]["1"].is_object());
+}
+
+#[test]
+fn a_waiver_does_not_prevent_a_comparison() {
+    for (recorded, compared) in [("", " --waive haste"), (" --waive haste", "")] {
+        Folder::new(recorded).says("first", &format!("{COMPARE}{compared}"), 0, &["no clear loss"]);
+    }
 }

@@ -2,7 +2,7 @@
 //!
 //! The figures are those between two samples, so they leave out the start of the servers and the time after the last operation.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
 use std::rc::Rc;
@@ -87,20 +87,25 @@ pub(super) struct Readings {
     successes: Cell<u64>,
     /// The end and the latency of each operation, in nanoseconds.
     latencies: RefCell<Vec<(u64, u64)>>,
-    was_sound_at_cut: Cell<bool>,
-    /// They become failures only when the run is over.
-    rules_broken_at_cut: RefCell<Vec<&'static str>>,
+    /// What had been found when the meter ended the run.
+    found_at_cut: OnceCell<Findings>,
 }
 
 impl Readings {
-    /// Whether the meter has ended the run, and nothing had failed until then.
-    pub(super) fn was_sound_at_cut(&self) -> bool {
-        self.was_sound_at_cut.get()
-    }
+    /// Whether `failure` was found only after the meter ended the run. The checks at the end cannot judge a run that is cut short.
+    pub(super) fn follows_cut(&self, failure: &Failure) -> bool {
+        let Some(earlier) = self.found_at_cut.get() else { return false };
+        // A broken protocol rule becomes a failure only when the run is over.
+        if failure.is_of_premise() {
+            return !earlier.premise.contains_key(failure.property.as_str());
+        }
 
-    /// Whether `failure` is of a protocol rule that was broken before the meter ended the run.
-    pub(super) fn was_broken_at_cut(&self, failure: &Failure) -> bool {
-        failure.is_of_premise() && self.rules_broken_at_cut.borrow().contains(&failure.property.as_str())
+        // The texts may since have been amended or masked.
+        let is_same = |other: &Failure| {
+            (other.category, &other.property, other.record)
+                == (failure.category, &failure.property, failure.record)
+        };
+        !earlier.failures.iter().any(is_same)
     }
 
     /// Adds those of the operations that leave no events.
@@ -253,9 +258,8 @@ impl Invariant for Meter {
         readings.successes.set(successes);
         readings.first_ns.set(readings.first_ns.get().or(Some(view.now_ns())));
 
-        if operations >= OPERATIONS && !readings.was_sound_at_cut.get() {
-            readings.was_sound_at_cut.set(found.failures.is_empty());
-            readings.rules_broken_at_cut.replace(found.premise.keys().copied().collect());
+        if operations >= OPERATIONS {
+            readings.found_at_cut.get_or_init(|| found.clone());
             self.world.end_run();
         }
     }

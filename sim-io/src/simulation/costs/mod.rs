@@ -104,17 +104,9 @@ impl Core {
             timeline,
             &|readings| WaitTimer::new(timeline.config.processes, readings),
             |timer, readings, report| {
-                let found = &report.findings;
-                let failure = if readings.was_sound_at_cut() {
-                    // The checks at the end of a run cannot judge one that the meter has cut short.
-                    found
-                        .failures
-                        .iter()
-                        .find(|it| readings.was_broken_at_cut(it) && self.known().matching(it).is_none())
-                } else {
-                    found.first()
-                };
-                let failure = failure.filter(|_| found.has_new_failure());
+                let mut found = report.findings.clone();
+                found.failures.retain(|failure| !readings.follows_cut(failure));
+                let failure = found.first().filter(|_| found.has_new_failure());
                 let run = CalmRun {
                     figures: readings.figures(),
                     waits: timer.shares(&timeline.config, &report.findings.hosts),

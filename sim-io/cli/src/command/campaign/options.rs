@@ -54,7 +54,7 @@ pub struct CampaignOptions {
     #[arg(long, value_name = "FILE", help_heading = heading::SEARCH)]
     pub(super) baseline: Option<PathBuf>,
     /// Measure costs in so many runs without faults, for a later `--baseline` [default: one for 16 seeds, at most 125; none with
-    /// a time limit]
+    /// a time limit, and none for a cluster of real programs]
     #[arg(long, value_name = "N", requires = "json", conflicts_with = "baseline", value_parser = clap::value_parser!(u64).range(..=10_000), help_heading = heading::SEARCH)]
     pub(super) calm_runs: Option<u64>,
     /// The file of `--json`.

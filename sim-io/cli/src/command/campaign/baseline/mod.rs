@@ -170,6 +170,18 @@ fn cut_short() -> Compared {
     Compared::new(CostVerdict::Undecided, 0, vec![why])
 }
 
+/// The comparison of a resumed campaign. `has_costs` says whether this part has made calm runs.
+fn with_earlier_part(earlier: Option<Compared>, now: Option<Compared>, has_costs: bool) -> Option<Compared> {
+    match (earlier, now) {
+        (Some(earlier), Some(now)) if earlier.verdict == CostVerdict::Loss && now == cut_short() => {
+            Some(earlier)
+        }
+        // This part has made the runs that the earlier part could not.
+        (Some(earlier), None) if has_costs && earlier == cut_short() => None,
+        (earlier, now) => now.or(earlier),
+    }
+}
+
 /// The calm runs of one campaign. They follow its seeds, so that they delay no failure. Under `--time`, the seeds would leave them none.
 pub(super) struct CalmRuns<'a> {
     campaign: &'a Campaign<'a>,
@@ -202,14 +214,7 @@ impl<'a> CalmRuns<'a> {
                 self.make(if is_useful { MOST_RUNS.min(options.seeds.count() / SEEDS_PER_RUN) } else { 0 })
             }
         };
-        outcome.baseline = match (outcome.baseline.take(), compared) {
-            (Some(earlier), Some(now)) if earlier.verdict == CostVerdict::Loss && now == cut_short() => {
-                Some(earlier)
-            }
-            // This part has made the runs that the earlier part could not.
-            (Some(earlier), None) if costs.is_some() && earlier == cut_short() => None,
-            (earlier, now) => now.or(earlier),
-        };
+        outcome.baseline = with_earlier_part(outcome.baseline.take(), compared, costs.is_some());
         outcome.costs = costs.or(outcome.costs.take());
     }
 
@@ -235,5 +240,23 @@ impl<'a> CalmRuns<'a> {
             Ok(costs) => (Some(costs), None),
             Err(CutShort { failed }) => (failed, Some(cut_short())),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_interruption_keeps_an_earlier_loss_and_lasts_until_the_runs_are_made() {
+        let loss = || Some(Compared::new(CostVerdict::Loss, 24, Vec::new()));
+        let pass = || Some(Compared::new(CostVerdict::Pass, 24, Vec::new()));
+        let cut = || Some(cut_short());
+
+        assert_eq!(with_earlier_part(loss(), cut(), false), loss());
+        assert_eq!(with_earlier_part(pass(), cut(), false), cut());
+        assert_eq!(with_earlier_part(cut(), None, false), cut());
+        assert_eq!(with_earlier_part(cut(), None, true), None);
+        assert_eq!(with_earlier_part(cut(), pass(), true), pass());
     }
 }

@@ -48,7 +48,8 @@ pub(super) fn report(
     [lines, code].concat()
 }
 
-/// For each count of messages, syncs or bytes that has grown, the task that has added most to it, and its code.
+/// For each count of messages, syncs or bytes that has grown, the task that has added most to it, and its code. The largest
+/// growth comes first.
 fn grown_sources(pair: Pair<'_>, calm: &Core) -> Vec<String> {
     let mut grown = Vec::new();
     for (measure, tasks) in &pair.now.sources {
@@ -59,9 +60,13 @@ fn grown_sources(pair: Pair<'_>, calm: &Core) -> Vec<String> {
             changes.filter(|(.., before, now)| now > before).max_by_key(|(.., before, now)| now - before);
         grown.extend(most.filter(|_| pair.size(*measure) >= Some(margin(*measure))));
     }
-    // More bytes follow from more messages or syncs of the same task, which come first.
-    let mut tasks = BTreeSet::new();
-    grown.retain(|(_, task, ..)| tasks.insert(*task));
+    // More bytes follow from more messages or syncs of the same task, which come first. But other code sends than writes.
+    let is_of_disk = |measure: Measure| matches!(measure, Measure::Syncs | Measure::BytesWritten);
+    let mut told = BTreeSet::new();
+    grown.retain(|(measure, task, ..)| told.insert((*task, is_of_disk(*measure))));
+
+    let size = |measure: Measure| pair.size(measure).unwrap_or_default();
+    grown.sort_by(|(one, ..), (other, ..)| size(*other).total_cmp(&size(*one)));
     grown.truncate(MOST_SOURCES);
     if grown.is_empty() || pair.before.sources.is_empty() {
         return Vec::new();

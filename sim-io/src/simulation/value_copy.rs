@@ -28,7 +28,11 @@ const BYTES_PER_CALL: usize = 4_096;
 /// A hash table repeats so many of its control bytes.
 const GROUP_BYTES: usize = if cfg!(target_arch = "x86_64") { 16 } else { 8 };
 const MOST_WEAK_REFERENCES: usize = 16;
-const LARGEST_TABLE_ENTRY: usize = 256;
+/// The control byte of an entry that has never been used, and of one that was removed. That of a used entry is lower than both.
+const EMPTY: u8 = 0xff;
+const REMOVED: u8 = 0x80;
+/// Each size of entry up to this one is tried at any address that may be a hash table's.
+const LARGEST_USUAL_ENTRY: usize = 256;
 /// A larger block that is no collection is not read.
 const LARGEST_UNKNOWN_BYTES: usize = 1 << 20;
 /// One block gets at most this part of the budget, so that an old address of a large buffer does not use it up.
@@ -155,7 +159,7 @@ impl Block {
             Form::Items { used_bytes } => offset < used_bytes,
             Form::Table { control_offset, entry_bytes } => {
                 let entry = control_offset.checked_sub(offset + 1).map(|distance| distance / entry_bytes);
-                entry.and_then(|entry| self.bytes.get(control_offset + entry)).is_some_and(|it| *it < 0x80)
+                entry.and_then(|entry| self.bytes.get(control_offset + entry)).is_some_and(|it| *it < REMOVED)
             }
         }
     }
@@ -323,19 +327,48 @@ impl<'a> Finder<'a> {
 
     /// A hash table has the address of its control bytes, which follow its entries, and then its number of entries less one.
     fn hash_table(&mut self, control: usize, mask: usize) -> Option<(Range<usize>, Form)> {
-        let entries = mask.checked_add(1).filter(|it| it.is_power_of_two() && (4..1 << 24).contains(it))?;
+        let entries = mask.checked_add(1).filter(|it| it.is_power_of_two() && (4..1 << 32).contains(it))?;
         self.spend(BYTES_PER_CALL)?;
 
-        (1..=LARGEST_TABLE_ENTRY).find_map(|entry_bytes| {
-            let control_offset = Some(entries * entry_bytes).filter(|it| it.is_multiple_of(ALIGNMENT))?;
-            let start = control.checked_sub(control_offset)?;
-            let len = self.memory.allocation_len(start)?;
+        let usual = (1..=LARGEST_USUAL_ENTRY).find_map(|size| self.table_with(control, entries, size));
+        if usual.is_some() || self.most_followed_bytes.is_none() || !self.has_used_entry(control, entries)? {
+            return usual;
+        }
 
-            // An unused entry can have the header of an earlier allocation, so the spare bytes may be another's.
-            let spare = len.checked_sub(control_offset + entries + GROUP_BYTES)?;
-            let range = (spare < most_spare(len)).then_some(start..start + len - spare)?;
-            Some((range, Form::Table { control_offset, entry_bytes }))
-        })
+        // Only the budget ends this, so a search that leaves out a table is partial. An entry with an address consists of words.
+        let mut entry_bytes = LARGEST_USUAL_ENTRY;
+        loop {
+            entry_bytes += WORD;
+            self.spend(BYTES_PER_CALL)?;
+            if let Some(table) = self.table_with(control, entries, entry_bytes) {
+                return Some(table);
+            }
+        }
+    }
+
+    /// The table, if an allocation begins where its entries would with this size, and ends with it.
+    fn table_with(&self, control: usize, entries: usize, entry_bytes: usize) -> Option<(Range<usize>, Form)> {
+        let control_offset = Some(entries * entry_bytes).filter(|it| it.is_multiple_of(ALIGNMENT))?;
+        let start = control.checked_sub(control_offset)?;
+        let len = self.memory.allocation_len(start)?;
+
+        // An unused entry can have the header of an earlier allocation, so the spare bytes may be another's.
+        let spare = len.checked_sub(control_offset + entries + GROUP_BYTES)?;
+        let range = (spare < most_spare(len)).then_some(start..start + len - spare)?;
+        Some((range, Form::Table { control_offset, entry_bytes }))
+    }
+
+    /// Whether `control` is the address of a table's control bytes, and one says that its entry is used. No table is ever full.
+    fn has_used_entry(&mut self, control: usize, entries: usize) -> Option<bool> {
+        let group_at = |start: usize| self.memory.read(start..start + entries.min(GROUP_BYTES));
+        if group_at(control)? != group_at(control + entries.max(GROUP_BYTES))? {
+            return Some(false);
+        }
+
+        self.spend(entries)?;
+        let bytes = self.memory.read(control..control + entries)?;
+        let are_valid = bytes.iter().all(|it| *it <= REMOVED || *it == EMPTY) && bytes.contains(&EMPTY);
+        Some(are_valid && bytes.iter().any(|it| *it < REMOVED))
     }
 
     fn allocation_len(&mut self, address: usize) -> Option<usize> {

@@ -57,6 +57,24 @@ fn an_arc_in_a_collection_is_a_part_of_the_value() {
     assert_refused(&simulation, &["has only a copy of", "HashMap<u16"]);
 }
 
+/// The node process holds an `Arc` from a table whose entries have more than `BYTES`.
+fn with_large_entries<const BYTES: usize>() -> Simulation {
+    Simulation::new("table").workloads(1, |me: Node| {
+        let of_nodes = me.shared::<RefCell<HashMap<u16, ([u8; BYTES], Arc<AtomicU32>)>>>();
+        let count = Arc::new(AtomicU32::new(0));
+        of_nodes.borrow_mut().insert(me.id.0, ([0; BYTES], count.clone()));
+
+        let captured = HashMap::from([(me.id.0, ([0_u8; BYTES], count))]);
+        process(move || captured.values().for_each(|(_, count)| _ = count.fetch_add(1, SeqCst)))
+    })
+}
+
+#[sim_tokio::test]
+fn an_arc_in_a_large_entry_of_a_table_is_a_part_of_the_value() {
+    assert_refused(&with_large_entries::<300>(), &["has only a copy of", "HashMap<u16"]);
+    assert_refused(&with_large_entries::<5_000>(), &["has only a copy of", "HashMap<u16"]);
+}
+
 #[sim_tokio::test]
 fn an_arc_within_the_value_is_a_part_of_it() {
     let simulation = Simulation::new("arc").workloads(2, |me: Node| {

@@ -7,13 +7,14 @@
 //!   images/DIGEST      {"config": the configuration as text, "tree": digest}
 //!   names/DIGEST       {"name": the full name, "image": digest, "tagged": [time, time]}, under the digest of the name
 //!   saved/KEY          {"label": text, "trees": [digest], "data": anything}
+//!   saved/KEY.sealed   a line with {"label": text, "data": anything}, and then bytes that their writer has encrypted
 //!   tmp/               files that are being written
 //! ```
 //!
 //! Every file is written in `tmp` and then renamed, after the files that it refers to. So a command can be killed at
 //! any point, and writers need no lock between them. Every user holds a shared lock on `v1`, and `prune` an exclusive one.
 //!
-//! Only the owner can enter the folders, since images and saved disks hold secrets.
+//! Only the owner can enter the folders, since images can hold secrets.
 
 use std::fs::{self, File};
 use std::io::{ErrorKind, Read, Write};
@@ -62,7 +63,7 @@ struct Locked {
     lock: File,
 }
 
-/// A result that can be computed again, such as the disk after a first start. Pruning removes it.
+/// A result that can be computed again, such as an unpacked layer. Pruning removes it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Saved {
     /// Says to the user what this is.
@@ -111,9 +112,11 @@ impl Cache {
             for part in [CONTENTS, TREES, IMAGES, NAMES, SAVED, TEMPORARY] {
                 DirBuilder::new().recursive(true).mode(0o700).create(folder.join(part))?;
             }
-            let lock = File::open(&folder)?;
-            rustix::io::retry_on_intr(|| flock(&lock, FlockOperation::LockShared))?;
-            Ok(Self(Arc::new(Locked { folder, lock })))
+            let cache = Self(Arc::new(Locked { lock: File::open(&folder)?, folder }));
+            // If the cache is read-only or in use, a later command does that.
+            _ = cache.remove_unencrypted_results();
+            rustix::io::retry_on_intr(|| flock(&cache.0.lock, FlockOperation::LockShared))?;
+            Ok(cache)
         };
         open().map_err(|error| Error::file(folder, error))
     }
@@ -318,7 +321,7 @@ impl Temporary {
     }
 
     #[cfg_attr(not(unix), expect(unused_variables, reason = "files have no modes"))]
-    fn publish(self, destination: &Path, mode: u32) -> Result<(), Error> {
+    pub(crate) fn publish(self, destination: &Path, mode: u32) -> Result<(), Error> {
         let (file, path) = self.0.into_parts();
         let failed = |error| Error::file(destination, error);
         #[cfg(unix)]

@@ -20,6 +20,7 @@
 //! | `builder` | makes trees |
 //! | `image` | a configuration with a tree |
 //! | `cache` | the folder that stores all of these |
+//! | `sealed` | encrypted results in that folder |
 //! | `prune` | lists the cache and removes what is unused |
 
 #![expect(clippy::disallowed_methods, reason = "the cache is a real folder")]
@@ -32,6 +33,7 @@ mod tree;
 mod builder;
 mod image;
 mod cache;
+mod sealed;
 mod prune;
 #[cfg(all(test, unix))] // Elsewhere no cache can be opened.
 mod tests;

@@ -9,6 +9,7 @@ use crate::cache::{CONTENTS, Cache, IMAGES, NAMES, SAVED, TEMPORARY, TREES, dige
 use crate::digest::Digest;
 use crate::error::{Cause, Error};
 use crate::name::ImageName;
+use crate::sealed::first_line;
 
 /// The parts of a cache, each before those that it refers to. Removal in this order can be interrupted.
 const PARTS: [&str; 6] = [NAMES, SAVED, IMAGES, TREES, CONTENTS, TEMPORARY];
@@ -24,7 +25,7 @@ impl Cache {
 
     /// The label of each saved result.
     pub fn saved_labels(&self) -> Result<Vec<String>, Error> {
-        let label = |path: &PathBuf| Some(read_record(path).ok()??["label"].as_str()?.to_owned());
+        let label = |path: &PathBuf| Some(first_line(path)?.0["label"].as_str()?.to_owned());
         Ok(self.files(SAVED)?.iter().filter_map(label).collect())
     }
 
@@ -50,8 +51,56 @@ impl Cache {
                 Err(error) => return Err(error),
             }
         }
+        self.remove_all_but(&needed, &PARTS)
+    }
+
+    /// Removes the results of runs that releases before 0.2.0 have saved, whose disks can hold passwords. The lock is lost.
+    ///
+    /// No record refers to the disks of a result that was computed again, so this removes all files that no other record needs.
+    #[cfg(unix)]
+    pub(crate) fn remove_unencrypted_results(&self) -> Result<(), Error> {
+        let records = |part| -> Result<Vec<_>, Error> {
+            let plain = self.files(part)?.into_iter().filter(|path| digest_of_file(path).is_some());
+            let with_record = |path: PathBuf| match read_record(&path) {
+                Ok(None) | Err(Error(Cause::Damaged(_))) => None,
+                record => Some(record.map(|record| (path, record.unwrap_or_default()))),
+            };
+            plain.filter_map(with_record).collect()
+        };
+        let is_of_run = |(_, record): &(PathBuf, serde_json::Value)| record["data"].get("inputs").is_some();
+        if !records(SAVED)?.iter().any(is_of_run) {
+            return Ok(());
+        }
+
+        self.lock_exclusively()?;
+        let (of_runs, others): (Vec<_>, Vec<_>) = records(SAVED)?.into_iter().partition(is_of_run);
+        let mut needed = OrderedSet::new();
+        for (path, record) in others.into_iter().chain(records(IMAGES)?) {
+            for digest in record["trees"].as_array().into_iter().flatten().chain(record.get("tree")) {
+                let tree = match digest_in(digest, &path).and_then(|digest| self.tree(digest)) {
+                    Err(Error(Cause::Damaged(_))) => continue,
+                    tree => tree?,
+                };
+                needed.insert((TREES, tree.digest()));
+                needed.extend(tree.contents().map(|contents| (CONTENTS, contents.digest)));
+            }
+        }
+
+        // The records go last, so that the next command repeats an interrupted removal.
+        self.remove_all_but(&needed, &[TREES, CONTENTS, TEMPORARY])?;
+        of_runs
+            .iter()
+            .try_for_each(|(path, _)| fs::remove_file(path).map_err(|error| Error::file(path, error)))
+    }
+
+    /// Returns the number of bytes.
+    fn remove_all_but(
+        &self,
+        needed: &OrderedSet<(&'static str, Digest)>,
+        parts: &[&'static str],
+    ) -> Result<u64, Error> {
         let mut removed_bytes = 0;
-        for part in PARTS {
+        for &part in parts {
             for file in self.files(part)? {
                 if !digest_of_file(&file).is_some_and(|digest| needed.contains(&(part, digest))) {
                     removed_bytes += size_of_file(&file);

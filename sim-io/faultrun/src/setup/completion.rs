@@ -13,8 +13,8 @@ use faultrun_http::plan::gaps::{Gap, Topic};
 use faultrun_http::plan::learned::Plan;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use sim_images::{Cache, Tree};
 use sim_runtime::check::Reason;
+use sim_world::fs::inodes::SharedBytes;
 
 use super::pilot::Pilot;
 use super::saved::{Outcome, Runs, Steps};
@@ -29,11 +29,11 @@ struct Completed {
 }
 
 impl Outcome for Completed {
-    fn save(&self, _: &Cache, _: &mut Vec<Tree>) -> Option<Value> {
+    fn save(&self, _: &mut Vec<SharedBytes>) -> Option<Value> {
         serde_json::to_value(self).ok()
     }
 
-    fn load(data: &Value, _: &[Tree], _: &Cluster) -> Option<Self> {
+    fn load(data: &Value, _: &[SharedBytes], _: &Cluster) -> Option<Self> {
         Self::deserialize(data).ok()
     }
 }

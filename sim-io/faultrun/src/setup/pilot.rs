@@ -15,12 +15,12 @@ use faultrun_http::context::study::{Lessons, Study};
 use serde::Deserialize;
 use serde_json::Value;
 use sim_cli::internal::out::print_error;
-use sim_images::{Cache, Tree};
 use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{NodeId, Scenario};
 use sim_process::time_shares::cpu_seconds;
 use sim_runtime::Handle;
 use sim_runtime::task::task;
+use sim_world::fs::inodes::SharedBytes;
 use sim_world::moments::{ChangeCounts, FileChange, MomentKind, count_changes};
 
 use super::restart::Restart;
@@ -131,11 +131,11 @@ impl Pilot {
 }
 
 impl Outcome for Pace {
-    fn save(&self, _: &Cache, _: &mut Vec<Tree>) -> Option<Value> {
+    fn save(&self, _: &mut Vec<SharedBytes>) -> Option<Value> {
         serde_json::to_value(self).ok()
     }
 
-    fn load(data: &Value, _: &[Tree], _: &Cluster) -> Option<Self> {
+    fn load(data: &Value, _: &[SharedBytes], _: &Cluster) -> Option<Self> {
         Self::deserialize(data).ok()
     }
 }

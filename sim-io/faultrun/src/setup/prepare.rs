@@ -9,12 +9,12 @@ use std::time::Duration;
 use faultrun_common::status::{last_lines, refused_calls};
 use serde_json::{Value, json};
 use sim_cli::internal::out::print_error;
-use sim_images::{Cache, Tree};
 use sim_io::fs::Side;
 use sim_io::time::timeout;
 use sim_io::{Category, Findings, Invariant, NodeId, Scenario};
 use sim_runtime::Handle;
 use sim_runtime::details::Details;
+use sim_world::fs::inodes::SharedBytes;
 
 use super::saved::{Outcome, Runs, Steps, seed_of};
 use super::simulation::surroundings;
@@ -34,14 +34,14 @@ struct Preparation {
 impl Outcome for Preparation {
     const USES_CLIENT: bool = false;
 
-    fn save(&self, cache: &Cache, trees: &mut Vec<Tree>) -> Option<Value> {
-        Some(json!({ "disks": self.disks.save(cache, trees)?, "notes": self.notes }))
+    fn save(&self, files: &mut Vec<SharedBytes>) -> Option<Value> {
+        Some(json!({ "disks": self.disks.save(files)?, "notes": self.notes }))
     }
 
-    fn load(data: &Value, trees: &[Tree], cluster: &Cluster) -> Option<Self> {
+    fn load(data: &Value, files: &[SharedBytes], cluster: &Cluster) -> Option<Self> {
         let notes = data["notes"].as_array()?.iter().map(|note| note.as_str().map(str::to_owned));
         Some(Self {
-            disks: Disks::load(&data["disks"], trees, cluster)?,
+            disks: Disks::load(&data["disks"], files, cluster)?,
             notes: notes.collect::<Option<_>>()?,
         })
     }

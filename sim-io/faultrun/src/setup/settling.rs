@@ -17,8 +17,8 @@ use faultrun_http::plan::learned::Plan;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use sim_cli::internal::watch;
-use sim_images::{Cache, Tree};
 use sim_runtime::check::Reason;
+use sim_world::fs::inodes::SharedBytes;
 
 use super::installation::{self, FirstStart};
 use super::pilot::Pilot;
@@ -42,17 +42,16 @@ struct Settled {
 }
 
 impl Outcome for Settled {
-    fn save(&self, cache: &Cache, trees: &mut Vec<Tree>) -> Option<Value> {
+    fn save(&self, files: &mut Vec<SharedBytes>) -> Option<Value> {
         let (times, pace) = (self.installation.as_ref().map(|it| &it.times), self.pace.as_ref().ok()?);
-        let disks =
-            self.installation.as_ref().map_or(&Disks::default(), |it| &it.disks).save(cache, trees)?;
+        let disks = self.installation.as_ref().map_or(&Disks::default(), |it| &it.disks).save(files)?;
         Some(json!([disks, (times, &self.why_unsettled, &self.plan, &self.postponed, self.suite, pace)]))
     }
 
-    fn load(data: &Value, trees: &[Tree], cluster: &Cluster) -> Option<Self> {
+    fn load(data: &Value, files: &[SharedBytes], cluster: &Cluster) -> Option<Self> {
         let (times, why_unsettled, plan, postponed, suite, pace) =
             <(Option<FirstStartTimes>, _, _, _, _, _)>::deserialize(&data[1]).ok()?;
-        let disks = Disks::load(&data[0], trees, cluster)?;
+        let disks = Disks::load(&data[0], files, cluster)?;
         let installation = times.map(|times| Installation { disks, times });
         Some(Self { installation, why_unsettled, plan, postponed, suite, pace: Ok(pace) })
     }

@@ -4,6 +4,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 
 use serde_json::{Value, json};
+use sim_images::{Cache, Digest, Metadata, Saved, TreeBuilder};
 
 use crate::project::Project;
 use crate::services_with_images::add_image;
@@ -107,6 +108,75 @@ x-faultrun:
     let project = project.with("input", "later\n");
     project.run("replay 1 --trace --all").expect(0, &["later"]);
     project.with("absent", "present\n").run("replay 1 --trace --all").expect(0, &["present"]);
+}
+
+fn cache_has(project: &Project, text: &str) -> bool {
+    let mut grep = std::process::Command::new("grep");
+    let status = grep.args(["-rqF", text]).arg(project.cache()).status().unwrap();
+    assert!(matches!(status.code(), Some(0 | 1)), "{status}");
+    status.success()
+}
+
+#[test]
+fn the_cache_shows_no_password_of_a_file_of_the_project() {
+    const CLUSTER: &str = r#"
+services:
+  app:
+    command: [sh, -c, 'wc -l made; exec sleep 1000']
+    environment: {FIRST: Zq7pw-cluster, SECOND: $SECOND}
+    env_file: app.env
+    secrets: [key]
+    volumes: ["./mounted:/mounted"]
+secrets: {key: {file: key}}
+x-faultrun:
+  client: "true"
+  clients: 1
+  faults: none
+  prepare: {app: [sh, -c, 'env | cat - /run/secrets/key /mounted /cluster/read | grep Zq7pw > made']}
+"#;
+    let project = Project::new(CLUSTER)
+        .with(".env", "SECOND=Zq7pw-dot\n")
+        .with("app.env", "THIRD=Zq7pw-env\n")
+        .with("key", "Zq7pw-secret\n")
+        .with("mounted", "Zq7pw-mounted\n")
+        .with("read", "Zq7pw-read\n");
+    let cold = digest(&project, "replay 1");
+    let results = saved(&project);
+    assert_eq!(results.len(), 2);
+    assert!(cache_has(&project, "`prepare` of") && !cache_has(&project, "Zq7pw"));
+    // The key has the contents of the listed inputs.
+    for input in ["key", "mounted", "read"] {
+        assert!(cache_has(&project, &json!(project.path(input)).to_string()), "{input}");
+    }
+
+    project.run("replay 1 --trace --all").expect(0, &["6 made", &cold]);
+    assert_eq!(saved(&project), results);
+    project.run("images").expect(0, &["saved: `prepare` of"]);
+}
+
+#[test]
+fn unencrypted_disks_of_an_earlier_release_are_removed_and_images_stay() {
+    let project =
+        Project::new("services: {app: {image: base, command: sleep 1d}}\nx-faultrun: {faults: none}");
+    add_image(&project, "base", &json!({}));
+
+    let cache = Cache::open(&project.cache().join("faultrun")).unwrap();
+    let save = |name: &str, contents: &str, data: Value| {
+        let mut tree = TreeBuilder::new(&cache);
+        tree.file("0", Metadata::new(0o444), &mut contents.as_bytes()).unwrap();
+        let saved = Saved { label: name.to_owned(), trees: vec![tree.finish().unwrap()], data };
+        cache.save(Digest::of(name.as_bytes()), &saved).unwrap();
+    };
+    save("first start", "Zq7pw-replaced", json!({ "inputs": [], "result": [] }));
+    save("first start", "Zq7pw-current", json!({ "inputs": [], "result": [] }));
+    save("unpacked layer", "of a layer", json!(10));
+    drop(cache);
+    assert!(cache_has(&project, "Zq7pw"));
+
+    project.run("images").expect(0, &["saved: unpacked layer"]);
+    assert!(!cache_has(&project, "Zq7pw") && cache_has(&project, "of a layer"));
+    assert_eq!(saved(&project).len(), 1);
+    project.run("replay 1").expect(0, &[]);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The real files that runs have consulted, with their states at that time.
 //!
-//! The state of a file is its inode, length and times, so a large one is never read. No program can set the time of an inode's
+//! The state of a file is its inode, length and times, so a change shows without reading it. No program can set the time of an inode's
 //! last change.
 //!
 //! Invariant: a state is taken before the run reads the file, and so long after its last change that another change would get
@@ -28,6 +28,11 @@ const COARSE_TICK: Duration = Duration::from_secs(2);
 const TYPES_OF_OUTPUT: [&str; 14] =
     ["", "log", "out", "err", "txt", "md", "json", "html", "xml", "csv", "edn", "bak", "swp", "tmp"];
 
+/// The programs and libraries of the machine are large, and hold no password of the project.
+const FOLDERS_OF_SYSTEM: [&str; 5] = ["/usr", "/bin", "/sbin", "/lib", "/lib64"];
+/// A small file is copied to a disk even if no program opens it. A disk only refers to one of this size.
+const LARGE_FILE_BYTES: u64 = 1 << 16;
+
 /// In the cache, an aspect is its index here.
 const ASPECTS: [Aspect; 4] = [Aspect::Entry, Aspect::Names, Aspect::Contents, Aspect::CopiedNames];
 
@@ -52,6 +57,19 @@ impl Inputs {
     /// Reports them as the runs would have that a result from the cache stands for.
     pub(super) fn report(&self) {
         self.0.keys().for_each(|(path, aspect)| consulted::note(path, *aspect));
+    }
+
+    /// The files whose bytes a result may hold, apart from those of the system. A `project` can lie in one of its folders.
+    pub(super) fn read_files<'a>(&'a self, project: &'a Path) -> impl Iterator<Item = &'a Path> {
+        let is_of_system = move |path: &Path| {
+            !path.starts_with(project) && FOLDERS_OF_SYSTEM.iter().any(|folder| path.starts_with(folder))
+        };
+        let is_read = |path: &Path, aspect: Aspect| {
+            let file = fs::metadata(path).ok().filter(Metadata::is_file);
+            file.is_some_and(|file| aspect == Aspect::Contents || file.len() < LARGE_FILE_BYTES)
+        };
+        let read = self.0.keys().filter(move |(path, aspect)| !is_of_system(path) && is_read(path, *aspect));
+        read.map(|(path, _)| &**path)
     }
 
     /// `None` if a change of one of them could be missed.
@@ -148,6 +166,20 @@ mod tests {
     use std::os::unix::fs::symlink;
 
     use super::*;
+
+    #[test]
+    fn the_read_files_are_the_opened_and_the_small_ones_outside_the_system() {
+        let project = tempfile::tempdir().unwrap();
+        let at = |name: &str| project.path().join(name);
+        for (name, len) in [("large", LARGE_FILE_BYTES), ("opened", LARGE_FILE_BYTES), ("small", 1)] {
+            fs::File::create(at(name)).unwrap().set_len(len).unwrap();
+        }
+
+        let entries = ["", "large", "missing", "small"].map(|name| (at(name), Aspect::Entry));
+        let opened = [at("opened"), "/bin/sh".into()].map(|path| (path, Aspect::Contents));
+        let inputs = Inputs(entries.into_iter().chain(opened).map(|input| (input, None)).collect());
+        assert_eq!(Vec::from_iter(inputs.read_files(project.path())), [at("opened"), at("small")]);
+    }
 
     #[test]
     fn every_kind_of_change_is_seen() {

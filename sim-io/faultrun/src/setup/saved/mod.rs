@@ -1,12 +1,13 @@
 //! Keeps the results of the runs that precede a campaign in the cache: `prepare`, the first start and the pilot.
 //!
 //! ```text
-//!   faultrun, the machine, the cluster, the step ──key──► { result, the real files that this and the earlier steps consulted }
+//!   faultrun, the machine, the cluster, the step ──name──► { the encrypted result, the real files that this and the earlier steps consulted }
 //! ```
 //!
 //! | module | contents |
 //! |---|---|
 //! | `inputs` | the state of real files |
+//! | `sealing` | the encryption of a result |
 //! | `disks` | the disks that a step leaves |
 //!
 //! Invariants: a result from the cache equals the one that its runs would give, unless an unrelated file matters (`inputs`);
@@ -14,30 +15,34 @@
 //! time; a failure is never kept, nor anything of a cluster that has a secret from the shell.
 
 mod inputs;
+mod sealing;
 mod disks;
 
 use std::fs;
+use std::io::Read;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use sim_cli::internal::watch;
-use sim_images::{Cache, Digest, Saved, Tree};
+use sim_images::{Cache, Digest};
 use sim_runtime::rng::{hash_name, mix};
 use sim_runtime::verdict::{Category, RunReport};
+use sim_world::fs::inodes::SharedBytes;
 
 use crate::model::cluster::{Cluster, Load};
 use inputs::Inputs;
+use sealing::Keys;
 
 /// The result of a step.
 pub(crate) trait Outcome: Sized {
     /// Whether the HTTP client takes part in the step. Otherwise a new login leaves the result valid.
     const USES_CLIENT: bool = true;
 
-    /// Its data. It puts its files into `cache`, and adds their trees to `trees`.
-    fn save(&self, cache: &Cache, trees: &mut Vec<Tree>) -> Option<Value>;
+    /// Its data. It adds the bytes of its files to `files`.
+    fn save(&self, files: &mut Vec<SharedBytes>) -> Option<Value>;
     /// The reverse.
-    fn load(data: &Value, trees: &[Tree], cluster: &Cluster) -> Option<Self>;
+    fn load(data: &Value, files: &[SharedBytes], cluster: &Cluster) -> Option<Self>;
 }
 
 /// Learns of the runs of a step.
@@ -61,13 +66,42 @@ pub(crate) struct Steps {
     /// The same without the settings of the HTTP client.
     description_of_hosts: String,
     /// With the inputs of the steps so far. `None` without a cache, and after a step that may not repeat.
-    cache: Mutex<Option<(Cache, Inputs)>>,
+    store: Mutex<Option<(Store, Inputs)>>,
+}
+
+/// The encrypted results in the cache. Each is known by the `description` of its step and cluster.
+struct Store {
+    cache: Cache,
+    keys: Keys,
+}
+
+impl Store {
+    fn load<T: Outcome>(&mut self, cluster: &Cluster, description: &str) -> Option<(T, Inputs)> {
+        let (listed, mut reader) = self.cache.sealed(Digest::of(description.as_bytes()))?;
+        let inputs = Inputs::unchanged(&listed, &cluster.folder)?;
+        let mut sealed = Vec::new();
+        reader.read_to_end(&mut sealed).ok()?;
+
+        let (data, files) = self.keys.of(description, inputs.read_files(&cluster.folder)).open(sealed)?;
+        Some((T::load(&data, &files, cluster)?, inputs))
+    }
+
+    fn seal(
+        &mut self,
+        cluster: &Cluster,
+        description: &str,
+        inputs: &Inputs,
+        result: &impl Outcome,
+    ) -> Option<Vec<u8>> {
+        let mut files = Vec::new();
+        let data = result.save(&mut files)?;
+        self.keys.of(description, inputs.read_files(&cluster.folder)).seal(&data, &files)
+    }
 }
 
 impl Steps {
     pub(crate) fn new(cluster: &Cluster) -> Self {
         let program = inputs::state_of_file(Path::new("/proc/self/exe"));
-        // A program can write a secret to its disk in any form, so no search of the disks would be enough.
         let cache =
             program.as_ref().filter(|_| !cluster.has_outer_secret).and_then(|_| Cache::of_user().ok());
         // `Debug` covers every field, also one that is added later. It shows an image as its digest.
@@ -85,7 +119,7 @@ impl Steps {
         Self {
             description,
             description_of_hosts,
-            cache: Mutex::new(cache.map(|cache| (cache, Inputs::default()))),
+            store: Mutex::new(cache.map(|cache| (Store { cache, keys: Keys::default() }, Inputs::default()))),
         }
     }
 
@@ -106,27 +140,25 @@ impl Steps {
         step: &str,
         run: impl FnOnce(&mut Runs) -> Result<T, String>,
     ) -> Result<T, String> {
-        let (mut state, mut runs) =
-            (self.cache.lock().unwrap_or_else(PoisonError::into_inner), Runs::default());
-        let Some((cache, earlier)) = state.take() else { return run(&mut runs) };
+        let mut state = self.store.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut runs = Runs::default();
+        let Some((mut store, earlier)) = state.take() else { return run(&mut runs) };
+
         let description = if T::USES_CLIENT { &self.description } else { &self.description_of_hosts };
-        let key = Digest::of(format!("{step} {description}").as_bytes());
-        if let Ok(Some(Saved { data, trees, .. })) = cache.saved(key)
-            && let Some(inputs) = Inputs::unchanged(&data["inputs"], &cluster.folder)
-            && let Some(result) = T::load(&data["result"], &trees, cluster)
-        {
+        let description = format!("{step} {description}");
+        if let Some((result, inputs)) = store.load(cluster, &description) {
             inputs.report();
-            *state = Some((cache, inputs));
+            *state = Some((store, inputs));
             return Ok(result);
         }
+
         let (result, inputs) = earlier.extended_by(|| run(&mut runs));
-        if let (Ok(result), false, Some(json)) = (&result, runs.were_disturbed, inputs.to_json()) {
-            let (label, mut trees) = (format!("{step} of {}", cluster.folder.display()), Vec::new());
-            if let Some(result) = result.save(&cache, &mut trees) {
-                _ = cache
-                    .save(key, &Saved { label, trees, data: json!({ "inputs": json, "result": result }) });
+        if let (Ok(result), false, Some(listed)) = (&result, runs.were_disturbed, inputs.to_json()) {
+            if let Some(sealed) = store.seal(cluster, &description, &inputs, result) {
+                let label = format!("{step} of {}", cluster.folder.display());
+                _ = store.cache.save_sealed(Digest::of(description.as_bytes()), &label, &listed, &sealed);
             }
-            *state = Some((cache, inputs));
+            *state = Some((store, inputs));
         }
         result
     }

@@ -400,7 +400,7 @@ impl Activity {
 pub mod tokio_tasks {
     use std::path::{Path, PathBuf};
 
-    pub use crate::tokio_report::{Report, RunningTests, Test, is_tool};
+    pub use crate::tokio_report::{Report, RunningTests, Test, has_tokio, is_tool};
 
     /// It sees nothing.
     #[derive(Clone)]

@@ -1,7 +1,10 @@
 //! What a watch of tokio's tasks has seen. These types exist on all systems.
 
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use sim_binary::Elf;
 
 /// The programs and tests of one command.
 #[derive(Default)]
@@ -52,6 +55,23 @@ impl RunningTests {
     pub fn lock(&self) -> MutexGuard<'_, Vec<String>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Whether the real file `program` is an executable with a runtime of tokio.
+#[expect(clippy::disallowed_methods, reason = "the executable is a real file")]
+pub fn has_tokio(program: &Path) -> bool {
+    /// Each `block_on` can panic with this message. Unlike tokio's symbols, the message is also in a stripped executable.
+    const MESSAGE: &str = "Cannot start a runtime from within a runtime.";
+
+    // The path could be that of a pipe, whose opening would block.
+    let file = program.is_file().then(|| File::open(program).ok()).flatten();
+    let Some(elf) = file.and_then(Elf::of) else { return false };
+    let contains = |section: &str, text: &str| {
+        elf.contents(section).is_some_and(|bytes| String::from_utf8_lossy(&bytes).contains(text))
+    };
+
+    // The list of compilers has a few bytes. Testing it first spares other languages the search of their constants.
+    contains(".comment", "rustc") && contains(".rodata", MESSAGE)
 }
 
 /// Whether `program` only builds or starts tests, although it can contain tokio.

@@ -45,11 +45,13 @@
 // | module | contents |
 // |---|---|
 // | `attribute` | chooses the kind of node for the body of a test, and runs its seeds |
+// | `executed` | whether the program of `exec` has tokio |
 // | `native` | task nodes, and the order of tokio's tasks; all unsafe code |
 // | `other_systems` | the same interface where nodes cannot run |
 
 #[doc(hidden)]
 pub mod attribute;
+mod executed;
 #[cfg_attr(not(nodes), path = "other_systems.rs")]
 mod native;
 pub mod stores;
@@ -57,6 +59,7 @@ pub mod stores;
 use std::cell::Cell;
 use std::future::Future;
 use std::path::Path;
+use std::process::Command;
 use std::rc::Rc;
 
 pub use sim_io::*;
@@ -81,7 +84,7 @@ pub use sim_io::*;
 /// without a simulation is ignored there. `SIM_TOKIO=native` asks for that single run on Linux too.
 pub use sim_macros::sim_tokio_test as test;
 pub use sim_process::{
-    Container, Image, ImageError, Process, ProcessError, exec, hold_threads, kill_process, process,
+    Container, Image, ImageError, Process, ProcessError, hold_threads, kill_process, process,
 };
 
 // It registers the reader of stacks.
@@ -128,6 +131,17 @@ where
 
     native::run_in_task(Builder::new_current_thread, None, native::IN_TURNS, main).await;
     output.take().expect("the future has ended")
+}
+
+/// Runs an executable as the program of a node. It can be written in any language; see [`sim_process::exec`].
+///
+/// The seed does not order the tasks of its tokio, so a pass warns if it has one. [`on_tokio`] has that order.
+///
+/// # Cancel safety
+/// The future is not cancel safe: see [`Process`].
+pub fn exec(command: &mut Command) -> Process {
+    executed::note_tokio_of(command);
+    sim_process::exec(command)
 }
 
 /// Lets the tasks of the calling node run in tokio's own order from now on, in every seed. The seed then also leaves their budgets,

@@ -8,12 +8,9 @@ use std::path::{Path, PathBuf};
 
 use sim_binary::Elf;
 use sim_cli::internal::out::escaped;
-use sim_process::tokio_tasks::is_tool;
+use sim_process::tokio_tasks::{has_tokio, is_tool};
 use sim_runtime::marks::HELP;
 use sim_runtime::words::counted;
-
-/// Each `block_on` of tokio can panic with this message. Unlike tokio's symbols, the message is also in a stripped executable.
-const TOKIO_MESSAGE: &str = "Cannot start a runtime from within a runtime.";
 
 /// What a run does with the order of tokio's tasks.
 #[derive(Copy, Clone, PartialEq, Eq, Default)]
@@ -46,7 +43,7 @@ impl TokioUse {
             |program: &Path| program.canonicalize().is_ok_and(|program| known.contains(&program));
 
         let mut candidates = programs.iter().filter(|it| !is_tool(it) && !is_indirect(it) && !is_ordered(it));
-        let program = candidates.find(|it| self.order == TaskOrder::Varied && has_unordered_tasks(it))?;
+        let program = candidates.find(|it| self.order == TaskOrder::Varied && has_tokio(it))?;
 
         let (reason, help) = if read_section(program, ".symtab").is_none() {
             ("contains tokio, and is stripped", "build the tests with `strip = \"none\"` in their profile")
@@ -93,16 +90,6 @@ impl TokioUse {
             _ => Some("tokio's tasks ran only in their usual order"),
         }
     }
-}
-
-fn has_unordered_tasks(program: &Path) -> bool {
-    let contains = |section: &str, text: &str| {
-        read_section(program, section).is_some_and(|bytes| String::from_utf8_lossy(&bytes).contains(text))
-    };
-
-    // The list of compilers has a few bytes. Testing it first spares other languages the search of their constants.
-    let is_rust = contains(".comment", "rustc");
-    is_rust && contains(".rodata", TOKIO_MESSAGE)
 }
 
 /// Whether the executable has `text` among its constants, or cannot be read.

@@ -61,7 +61,7 @@ use crate::native::memory::Memory;
 use crate::native::seccomp::SystemCall;
 use crate::native::tokio::{self, Program, Reach, Stub};
 use crate::native::tracee::Tracee;
-pub use crate::tokio_report::{Report, RunningTests, Test, is_tool};
+pub use crate::tokio_report::{Report, RunningTests, Test, has_tokio, is_tool};
 
 /// So many polls take about as long as a system call, and as a reading of a clock does on average over all seeds.
 const POLLS_PER_CALL: u64 = 16;

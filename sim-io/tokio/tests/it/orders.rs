@@ -183,6 +183,19 @@ fn a_failure_is_shrunk_to_one_overtaking_and_names_both_tasks() {
 }
 
 #[sim_tokio::test]
+fn the_tokio_of_an_executable_is_reported_as_not_covered() {
+    let warning = |program: std::path::PathBuf| {
+        let start =
+            move |_| sim_tokio::exec(std::process::Command::new(&program).args(["--list", "no test"]));
+        let report = Simulation::new("exec").workloads(1, start).run_seed(2);
+        assert!(report.findings.first().is_none(), "{:?}", report.findings);
+        tokio_order::warning(&report.coverage)
+    };
+    assert!(warning(std::env::current_exe().unwrap()).is_some_and(|text| text.contains("program's own")));
+    assert_eq!(warning("true".into()), None);
+}
+
+#[sim_tokio::test]
 fn a_runtime_that_the_program_builds_is_reported_as_not_covered() {
     let warning = |simulation: Simulation| tokio_order::warning(&simulation.run_seed(2).coverage);
     let own = || Builder::new_current_thread().build().unwrap().block_on(three_tasks(Log::default()));

@@ -179,6 +179,11 @@ impl DiskCopy {
         let mut digest = 0;
         for link in self.disk.pending.iter().flat_map(|change| &change.links) {
             digest = hash_bytes(mix(digest, link.dir.0), link.name.as_encoded_bytes());
+            // A file that has lost its name can come back, although no program sees it now.
+            for id in [link.before, link.after] {
+                let content = id.and_then(|id| self.disk.content(id));
+                digest = mix(digest, content.map_or(0, |it| mix(it.len(), it.visible().digest())));
+            }
         }
         for id in self.disk.files() {
             let Some(content) = self.disk.content(id).filter(|content| !content.is_settled()) else {

@@ -24,20 +24,19 @@ const GROUP: u64 = 8;
 /// The data of the test's entries, by the checksum that ours hold in its place.
 static DATA: Mutex<BTreeMap<u64, Vec<u8>>> = Mutex::new(BTreeMap::new());
 
+/// Most appends fill the small segments. In the large ones, a write has many sectors, and intact frames can follow a torn one.
+const SEGMENTS_BYTES: [u64; 2] = [700, 4_000];
+
 struct Files {
     config: Config,
     files: Recovered,
 }
 
 impl Files {
-    async fn open(folder: &Path, planted: Planted) -> Result<Self> {
+    async fn open(folder: &Path, planted: Planted, segment_bytes: u64) -> Result<Self> {
         let servers = [(ServerId(1), addr_of(NodeId(1), 7000))].into();
-        let config = Config {
-            dir: folder.join("raft"),
-            segment_bytes: 700,
-            planted,
-            ..Config::new(ServerId(1), servers)
-        };
+        let config =
+            Config { dir: folder.join("raft"), segment_bytes, planted, ..Config::new(ServerId(1), servers) };
         let files = storage::recover(&config, &Handle::current()).await?;
         Ok(Self { config, files })
     }
@@ -67,8 +66,12 @@ impl RaftLog for Files {
         let base = entries.base().last;
         let purged = (base.index.0 > 0).then(|| LogId::new(base.index.0 / GROUP, base.term.0));
 
-        // A group that a crash has cut does not count.
-        let (groups, _cut) = entries.batch(base.index.next(), usize::MAX).as_chunks::<{ GROUP as usize }>();
+        // A group that a crash has cut does not count, so the model does not see its terms.
+        let all = entries.batch(base.index.next(), usize::MAX);
+        if !all.is_sorted_by_key(|entry| entry.term) {
+            return Err("an entry follows one of a later term".into());
+        }
+        let (groups, _cut) = all.as_chunks::<{ GROUP as usize }>();
         let found = groups.iter().zip(base.index.0 / GROUP + 1..).map(|(group, index)| {
             let data = match group[0].command {
                 Command::EndSessions { idle_ms, .. }
@@ -129,21 +132,23 @@ impl RaftLog for Files {
 }
 
 /// The Raft is written for any POSIX file system.
-fn store(planted: Planted) -> Store<Files> {
-    Store::raft_log(async move |folder| Files::open(folder, planted).await).posix()
+fn store(planted: Planted, segment_bytes: u64) -> Store<Files> {
+    Store::raft_log(async move |folder| Files::open(folder, planted, segment_bytes).await).posix()
 }
 
 #[sim_tokio::test]
 fn the_storage_survives_the_crashes_of_two_seeds() {
-    store(Planted::NONE).seeds(2).run();
+    store(Planted::NONE, SEGMENTS_BYTES[0]).seeds(2).run();
 }
 
 #[sim_tokio::test]
 #[ignore = "slow"]
 fn slow_the_storage_survives_crashes() {
-    store(Planted::NONE).run();
-    store(Planted::NONE).failing_disk().run();
-    Store::raft_log(async |folder| Files::open(folder, Planted::NONE).await).run();
+    let [small, large] = SEGMENTS_BYTES;
+    store(Planted::NONE, small).run();
+    store(Planted::NONE, large).run();
+    store(Planted::NONE, small).failing_disk().run();
+    Store::raft_log(async move |folder| Files::open(folder, Planted::NONE, small).await).run();
 }
 
 #[cfg(feature = "mutants")]
@@ -155,19 +160,19 @@ fn slow_the_planted_defects_of_storage_fail() {
     use crate::mutant::Mutant::{self, *};
 
     let fails = |mutant: &Mutant| {
-        let store = store(Planted::one(*mutant));
+        let store = store(Planted::one(*mutant), SEGMENTS_BYTES[usize::from(*mutant == WalNoChain)]);
         let store = if *mutant == FsyncErrorIgnored { store.failing_disk() } else { store };
         let report = catch_unwind(AssertUnwindSafe(|| store.run())).err();
         report.is_some_and(|report| {
             report.downcast_ref::<String>().is_some_and(|text| text.starts_with("seed "))
         })
     };
-    // Not `WalNoChain`, which needs two torn writes that end at the same frame.
     let mutants = [
         UnpersistedVote,
         SingleSlot,
         WalNoTailTrim,
         WalNoCrc,
+        WalNoChain,
         TruncateFrontToBack,
         SegmentNoDirsync,
         SnapshotRenameUnsynced,

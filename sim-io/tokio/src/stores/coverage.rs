@@ -63,7 +63,8 @@ impl Tally {
         self.has_changed_contents |= recording.reads.iter().any(|read| *read != recording.reads[0]);
         self.has_changed_files |=
             recording.points.iter().any(|it| it.operation.is_some() && it.progress.stage > Stage::Open);
-        for taken in &recording.steps {
+        // The check of statics calls each operation, but never crashes.
+        for taken in recording.steps.iter().filter(|_| !recording.plan.is_reference) {
             if let Step::Call(call) = &taken.step {
                 self.called.insert(call.operation.to_string());
             }

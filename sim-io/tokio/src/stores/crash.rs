@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use sim_calls::parts::{Step, Stop};
 use sim_io::fs::DiskConfig;
+use sim_io::runtime::condition::Override;
 use sim_io::runtime::rng::mix;
 use sim_io::runtime::{Options, World};
 use sim_world::fs::{DiskCopy, LostChange, WorstCase};
@@ -22,6 +23,8 @@ const DRAWS_AT_SYNC: u64 = 6;
 pub(super) enum Way {
     Kill,
     Worst(WorstCase),
+    /// A truncation is lost, and the writes after it are kept. The old tail of the file then follows new data. ext4 rules this out.
+    CutLost,
     Drawn(u64),
 }
 
@@ -85,15 +88,18 @@ impl Incarnation {
     }
 
     /// A power loss that finds nothing unsynced is left out: it leaves what a kill does, and fewer calls must survive it.
-    pub(super) fn crashes(self: &Rc<Self>, has_power_losses: bool) -> Vec<Crash> {
+    pub(super) fn crashes(self: &Rc<Self>, power_losses: Option<&PowerLosses>) -> Vec<Crash> {
         let mut crashes = Vec::new();
         for (index, point) in self.recording.points.iter().enumerate() {
             let mut ways = vec![Way::Kill];
             let unsynced = point.disk.unsynced();
-            if has_power_losses && unsynced != (false, false) {
+            if let Some(PowerLosses { config, .. }) = power_losses.filter(|_| unsynced != (false, false)) {
                 let is_at_sync = point.operation.as_ref().is_some_and(|it| it.kind == MomentKind::Sync);
                 ways.extend(WorstCase::possible(unsynced).map(Way::Worst));
                 ways.extend((0..if is_at_sync { DRAWS_AT_SYNC } else { DRAWS }).map(Way::Drawn));
+                if is_at_sync && !config.journalled && self.recording.has_written_over_cut(index) {
+                    ways.push(Way::CutLost);
+                }
             }
             crashes.extend(ways.into_iter().map(|way| Crash { of: self.clone(), point: index, way }));
         }
@@ -170,19 +176,20 @@ pub(super) struct PowerLosses {
     usual: World,
     data_lost: World,
     all_lost: World,
+    cut_lost: World,
 }
 
 impl PowerLosses {
     pub(super) fn new(config: DiskConfig) -> Self {
-        let world = |case: Option<WorstCase>| {
-            let overrides = case.into_iter().flat_map(|case| case.overrides(0)).collect();
-            World::new(1, Options { overrides, ..Options::default() })
+        let world = |overrides: &[Override]| {
+            World::new(1, Options { overrides: overrides.to_vec(), ..Options::default() })
         };
         Self {
             config,
-            usual: world(None),
-            data_lost: world(Some(WorstCase::DataLost)),
-            all_lost: world(Some(WorstCase::AllLost)),
+            usual: world(&[]),
+            data_lost: world(&WorstCase::DataLost.overrides(0)),
+            all_lost: world(&WorstCase::AllLost.overrides(0)),
+            cut_lost: world(&WorstCase::overrides_of_lost_lengths()),
         }
     }
 
@@ -193,6 +200,7 @@ impl PowerLosses {
             Way::Kill => return (point.disk.clone(), Vec::new()),
             Way::Worst(WorstCase::DataLost) => (&self.data_lost, 0),
             Way::Worst(WorstCase::AllLost) => (&self.all_lost, 0),
+            Way::CutLost => (&self.cut_lost, 0),
             Way::Drawn(draw) => (&self.usual, draw),
         };
         // The key has no number of a call, so that shrinking keeps the result.

@@ -85,7 +85,17 @@ impl Judge<'_, '_> {
         {
             judgement = self.follow_matches(parts, &returned, &states, needed);
         }
-        judgement.unwrap_or_else(|| mismatch(found, &history, &states, needed))
+        let mut judgement = judgement.unwrap_or_else(|| mismatch(found, &history, &states, needed));
+        // Reads before a close can be stale, and nothing tells which of the two is right.
+        if let (
+            Judgement::Broken(breach @ Breach { rule: Rule::LostCall, stage: Stage::Open, .. }),
+            Stop::Exit,
+            1,
+        ) = (&mut judgement, stop, parts.len())
+        {
+            breach.evidence += &format!(". Without the restart, the store has {}", states[history.len()]);
+        }
+        judgement
     }
 
     /// `None` if no prefix with all promised calls gives the first read of `parts`.

@@ -69,6 +69,8 @@ pub(super) struct Recording {
     pub(super) points: Vec<CrashPoint>,
     /// The file operations that are no crash points, for [`DENSE_POINTS`].
     pub(super) thinned: u64,
+    /// Also those of a reference.
+    pub(super) syncs: u64,
     /// The stacks of the changes that were asked for.
     pub(super) stacks: Vec<(ChangeId, Stack)>,
 }
@@ -79,6 +81,9 @@ pub(super) enum Stack {
     /// In the form that std prints.
     OfProcess(String),
 }
+
+/// Returns the stack of the code that makes an operation of this kind now, if any code does.
+pub(super) type TakeStack = fn(MomentKind) -> Option<Stack>;
 
 impl Recording {
     pub(super) fn new(plan: Plan, start: Option<Arc<DiskCopy>>) -> Self {
@@ -93,6 +98,7 @@ impl Recording {
             has_disk_error: false,
             points: Vec::new(),
             thinned: 0,
+            syncs: 0,
             stacks: Vec::new(),
         }
     }
@@ -100,6 +106,18 @@ impl Recording {
     /// The contents after all its steps, if it has steps and has come so far.
     pub(super) fn last_read(&self) -> Option<&Contents> {
         self.reads.get(1..)?.last()
+    }
+
+    /// Whether the file of the point `index` has been truncated and then written since its latest sync.
+    pub(super) fn has_written_over_cut(&self, index: usize) -> bool {
+        let Some(FileOperation { path, .. }) = &self.points[index].operation else { return false };
+        let earlier = self.points[..index].iter().rev().filter_map(|point| point.operation.as_ref());
+        earlier
+            .filter(|operation| operation.path == *path)
+            .map(|operation| operation.kind)
+            .take_while(|kind| *kind != MomentKind::Synced)
+            .skip_while(|kind| *kind != MomentKind::Write)
+            .any(|kind| kind == MomentKind::Truncate)
     }
 
     /// Its problem, unless an error of the disk excuses that.
@@ -126,11 +144,11 @@ pub(super) struct State {
     /// The writes and syncs of this stage until one fails, with that one.
     until_error: Option<u32>,
     wanted_stacks: Vec<ChangeId>,
-    take_stack: fn() -> Stack,
+    take_stack: TakeStack,
 }
 
 impl Recorder {
-    pub(super) fn new(recording: Recording, wanted_stacks: Vec<ChangeId>, take_stack: fn() -> Stack) -> Self {
+    pub(super) fn new(recording: Recording, wanted_stacks: Vec<ChangeId>, take_stack: TakeStack) -> Self {
         Self(RefCell::new(State {
             recording: Some(recording),
             latest_note_ns: 0,
@@ -236,8 +254,9 @@ impl Follower for Recorder {
         };
         state.signs_of_life += 1;
         if let Some(change) = operation.change.filter(|change| state.wanted_stacks.contains(change)) {
-            recording.stacks.push((change, (state.take_stack)()));
+            recording.stacks.extend((state.take_stack)(operation.kind).map(|stack| (change, stack)));
         }
+        recording.syncs += u64::from(operation.kind == MomentKind::Sync);
 
         let pattern = operation.path.as_deref().map(path_pattern).unwrap_or_default();
         let count = state.counts.entry((operation.kind, pattern)).or_default();

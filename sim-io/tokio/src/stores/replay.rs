@@ -187,7 +187,8 @@ impl Replay<'_> {
             recording.has_disk_error && recording.problem.as_ref().is_some_and(|(at, _)| *at <= stage);
         let stages = [stage, if has_given_up { Stage::Close } else { stage }];
 
-        let mut crashes = incarnation.crashes(*stop == Stop::PowerLoss);
+        let mut crashes =
+            incarnation.crashes((*stop == Stop::PowerLoss).then_some(&self.tester.power_losses));
         crashes.retain(|crash| stages.contains(&crash.point().progress.stage));
         crashes.retain(|crash| match stop {
             Stop::Exit if has_given_up => crash.way == Way::Kill && crash.point().operation.is_none(),

@@ -19,6 +19,7 @@ use sim_process::Activity;
 use sim_runner::isolation::isolated;
 use sim_runner::variables::TokioNode;
 use sim_world::fs::{ChangeId, DiskCopy, follow_files};
+use sim_world::moments::MomentKind;
 
 use super::declaration::Declaration;
 use super::program::{self, FOLDER, Note, Plan, Problem};
@@ -36,17 +37,19 @@ const LOOKS_EVERY: Duration = Duration::from_millis(20);
 /// A process spins if it makes so many system calls without a note, a change of a file, or a byte read. To spin for all of [`PATIENCE`]
 /// would take most of a minute in reality, so the node is paused for that time instead, which lets its own timeouts expire.
 const CALLS_OF_SPIN: u64 = 10_000;
+/// Reads no longer count once they have covered the disk so often, as those of a recovery that follows a cycle of pages.
+const MOST_REREADS: u64 = 50;
 /// It hangs if it spins again after so many pauses.
 const MOST_PAUSES: u32 = 2;
 
 /// Work is counted in units of about a microsecond in a debug build. `results/stores.md` has the times.
-const COST_OF_TASK_NODE: u64 = 3_000;
-const COST_OF_PROCESS: u64 = 20_000;
+const COST_OF_TASK_NODE: u64 = 2_500;
+const COST_OF_PROCESS: u64 = 15_000;
 /// Only those of a process are counted.
 const COST_OF_SYSTEM_CALL: u64 = 100;
 const COST_OF_RECORD: u64 = 20;
-/// Most steps of a task node switch between its threads.
-const COST_OF_STEP: u64 = 60;
+/// Most steps of a task node switch between its threads, or make a system call. They take 95 µs in fjall and 170 µs in cacache.
+const COST_OF_STEP: u64 = 120;
 const COST_OF_POINT: u64 = 60;
 /// The bytes of the disk are copied, hashed, and mostly read by the store.
 const BYTES_PER_COST: u64 = 20;
@@ -169,29 +172,53 @@ async fn supervise(recorder: Rc<Recorder>, begins: Duration) -> u64 {
         let state = recorder.0.borrow();
         state.has_ended || Duration::from_nanos(world.now_ns() - state.latest_note_ns) > PATIENCE + DOWN
     };
-    let mut progress = (0, 0);
-    let mut calls_at_progress = 0;
+    let mut headway = Headway::default();
     let mut pauses = 0;
     while !is_over() {
         sleep(LOOKS_EVERY).await;
-
-        let Activity { calls, read_bytes, .. } = Activity::of_run();
-        let latest = (recorder.0.borrow().signs_of_life, read_bytes);
-        if std::mem::replace(&mut progress, latest) != latest {
-            calls_at_progress = calls;
-        } else if calls - calls_at_progress > CALLS_OF_SPIN {
-            if pauses == MOST_PAUSES {
-                break;
-            }
-            pauses += 1;
-            calls_at_progress = calls;
-            world.pause(NODE);
-            sleep(PATIENCE).await;
-            world.resume(NODE);
-            recorder.0.borrow_mut().latest_note_ns = world.now_ns();
+        let signs_of_life = recorder.0.borrow().signs_of_life;
+        if !headway.has_spun(&world, signs_of_life) {
+            continue;
         }
+        if pauses == MOST_PAUSES {
+            break;
+        }
+
+        pauses += 1;
+        world.pause(NODE);
+        sleep(PATIENCE).await;
+        world.resume(NODE);
+        recorder.0.borrow_mut().latest_note_ns = world.now_ns();
     }
     Activity::of_run().calls
+}
+
+/// Tells a process that works from one that spins.
+#[derive(Default)]
+struct Headway {
+    signs_of_life: u64,
+    /// The bytes that it had read at its latest sign of life.
+    read_at_sign: u64,
+    /// Its system calls and bytes read when the current series of calls began.
+    calls: u64,
+    read_bytes: u64,
+}
+
+impl Headway {
+    /// Whether a series of [`CALLS_OF_SPIN`] has ended in which it has not got on.
+    fn has_spun(&mut self, world: &Handle, signs_of_life: u64) -> bool {
+        let Activity { calls, read_bytes, .. } = Activity::of_run();
+        if signs_of_life != self.signs_of_life {
+            *self = Self { signs_of_life, read_at_sign: read_bytes, calls, read_bytes };
+        }
+        if calls - self.calls <= CALLS_OF_SPIN {
+            return false;
+        }
+
+        let has_read = read_bytes > self.read_bytes;
+        (self.calls, self.read_bytes) = (calls, read_bytes);
+        !has_read || read_bytes - self.read_at_sign > MOST_REREADS * DiskCopy::of(world, NODE).stored_bytes()
+    }
 }
 
 async fn in_node(declaration: Arc<Declaration>, plan: Plan, node: TokioNode, recorder: Rc<Recorder>) {
@@ -248,15 +275,20 @@ fn first_line(failure: &Failure) -> String {
     failure.evidence.lines().next().unwrap_or_default().to_owned()
 }
 
-fn stack_of_task() -> Stack {
-    Stack::OfTask(Backtrace::force_capture())
+fn stack_of_task(_: MomentKind) -> Option<Stack> {
+    Some(Stack::OfTask(Backtrace::force_capture()))
 }
 
-fn stack_of_process() -> Stack {
+fn stack_of_process(kind: MomentKind) -> Option<Stack> {
     #[cfg(nodes)]
     let callers = sim_process::inspect::Location::of_calling_thread().callers;
     #[cfg(not(nodes))]
     let callers = Vec::<sim_process::inspect::Caller>::new();
+
+    // A store to a mapped file reaches the disk later, while its thread is in some other call.
+    if kind == MomentKind::Write && !is_in_write(callers.iter().map(|caller| caller.function.as_str())) {
+        return None;
+    }
 
     let mut text = String::new();
     for (number, caller) in callers.iter().enumerate() {
@@ -265,5 +297,13 @@ fn stack_of_process() -> Stack {
             text += &format!("at {}:{}:0\n", caller.file, caller.line);
         }
     }
-    Stack::OfProcess(text)
+    Some(Stack::OfProcess(text))
+}
+
+/// Whether a thread with these `functions`, the innermost first, is in a system call that writes to a file.
+fn is_in_write<'a>(functions: impl Iterator<Item = &'a str>) -> bool {
+    const WRITES: [&str; 5] = ["write", "copy_file_range", "sendfile", "splice", "fallocate"];
+    let mut names = functions.filter_map(|function| function.rsplit("::").next());
+    let call = names.find(|name| !name.is_empty() && !name.contains("syscall"));
+    call.is_some_and(|call| WRITES.iter().any(|write| call.contains(write)))
 }

@@ -112,7 +112,8 @@ pub(super) fn run_seed(tester: &mut Tester, seed: u64) -> Vec<Attempt> {
     let mut parents = vec![first];
     for (level, quota) in LEVELS.into_iter().enumerate() {
         let has_power_losses = search.tester.declaration.strongest_promise() == Survives::PowerLoss;
-        let crashes = parents.iter().flat_map(|parent| parent.crashes(has_power_losses));
+        let power_losses = has_power_losses.then_some(&search.tester.power_losses);
+        let crashes = parents.iter().flat_map(|parent| parent.crashes(power_losses));
         let (of_creation, others): (Vec<_>, Vec<_>) =
             crashes.partition(|crash| level == 0 && crash.point().progress.stage == Stage::Open);
 
@@ -179,13 +180,27 @@ impl Search<'_> {
             if matches!(verdict, Verdict::Holds) && has_points {
                 next.push(incarnation);
             }
-            // A kill at the same point may be enough, and says more about the bug.
-            if self.note(verdict) && crash.way != Way::Kill {
-                queue.push_front(crash.as_kill());
+            if self.note(verdict)
+                && let Some(milder) = self.milder(&crash)
+            {
+                queue.push_front(milder);
                 is_wanted = true;
             }
         }
         next
+    }
+
+    /// A kill may be enough for the failure of a power loss, and a close after the same calls for that of a kill. That says more about
+    /// the bug.
+    fn milder(&mut self, crash: &Crash) -> Option<Crash> {
+        if crash.way != Way::Kill {
+            return Some(crash.as_kill());
+        }
+        let (Stage::Step(last), None) = (crash.point().progress.stage, &crash.of.after) else { return None };
+        let mut plan = crash.of.recording.plan.clone();
+        plan.steps.truncate(last + 1);
+        let (closed, _) = self.tester.start(None, &plan, true);
+        closed.crashes(None).into_iter().find(|crash| crash.stop() == Stop::Exit)
     }
 
     fn in_rounds(&self, crashes: Vec<Crash>) -> Vec<Crash> {
@@ -206,6 +221,8 @@ impl Search<'_> {
             let round: &mut u64 = rounds.entry((before, calls, crash.place(), crash.way)).or_default();
             // Each point has one kill and many power losses, and the end of a call has the most promises.
             *round += match (crash.way, &crash.point().operation) {
+                // Only few of these find an intact record in the old tail.
+                (Way::CutLost, _) => 2,
                 (Way::Kill, _) => 16,
                 (_, None) => 20,
                 _ => 24,
@@ -235,6 +252,14 @@ impl Search<'_> {
         // A failure that a mild crash shows mostly follows the worse ones too. But a known failure must hide no other, and only its
         // shrunk story tells whether it is known.
         if !self.tester.has_known_failures {
+            // Contents that are wrong after a close are also wrong after a crash within any later call.
+            let is_wrong = |failed: &Failed| {
+                failed.alarm.rule == Rule::WrongContents && failed.breach.stage == Stage::Open
+            };
+            if self.failures.iter().any(|failed| is_wrong(failed) && worst_stop(failed) == Some(Stop::Exit)) {
+                self.failures.retain(|failed| !is_wrong(failed) || worst_stop(failed) == Some(Stop::Exit));
+            }
+
             let mut shown = BTreeSet::new();
             self.failures
                 .retain(|failed| shown.insert((failed.alarm.rule as usize, failed.breach.detail.clone())));

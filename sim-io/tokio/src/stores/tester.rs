@@ -251,12 +251,13 @@ impl Tester {
         self.obstacle.get_or_insert_with(|| format!("{VARIES}\n  note: {evidence}\n  {CURE_FOR_VARYING}"));
     }
 
-    /// Task nodes share their statics, which a real crash would reset. If the first run does not repeat, these matter.
+    /// Task nodes share their statics, which a real crash would reset. If the first run does not repeat, these matter. Its syncs
+    /// count too, since a store may sync its folder once in each process.
     fn check_statics(&mut self) {
         if self.placement.node != TokioNode::Task {
             return;
         }
-        let steps = vec![call_step(1, self.declaration.operations[0].name)];
+        let steps = (1..).zip(&self.declaration.operations).map(|(id, it)| call_step(id, it.name)).collect();
         let again = self.run(
             &Plan { steps, draws: None, seed: 1, is_reference: true, has_last_read: true },
             None,
@@ -267,7 +268,8 @@ impl Tester {
             None => self.canary = Some(again),
             Some(first)
                 if self.obstacle.is_some()
-                    || (&first.reads, &first.problem) == (&again.reads, &again.problem) => {}
+                    || (&first.reads, &first.problem, first.syncs)
+                        == (&again.reads, &again.problem, again.syncs) => {}
             Some(_) => {
                 self.obstacle = Some(
                     self.placement.move_to_processes("it keeps state in statics, which a crash would reset"),

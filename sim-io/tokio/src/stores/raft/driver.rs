@@ -70,8 +70,10 @@ pub(in crate::stores) struct Driver {
     log: Option<Seen>,
     /// The last entry that this incarnation has seen to be durable.
     flushed: Option<u64>,
-    /// Since the last append.
-    has_truncated: bool,
+    /// The entries that were truncated since the last append.
+    truncated: usize,
+    /// Whether nothing was appended since a recovery. That may have cut entries too, which a new leader then replaces.
+    has_recovered: bool,
 }
 
 #[derive(Copy, Clone)]
@@ -79,6 +81,8 @@ enum Kind {
     Append,
     BeginAppend,
     Truncate,
+    /// A truncation with an append, as in a follower whose log conflicts with that of its leader.
+    Replace,
     Purge,
     InstallSnapshot,
     Vote,
@@ -86,13 +90,14 @@ enum Kind {
 }
 
 /// Each with its weight. Most bugs are in what follows a truncation or a purge.
-const OPERATIONS: [(&str, Kind, usize); 7] = [
+const OPERATIONS: [(&str, Kind, usize); 8] = [
     ("append", Kind::Append, 3),
-    ("truncate", Kind::Truncate, 5),
+    ("truncate", Kind::Truncate, 2),
+    ("replace", Kind::Replace, 5),
     ("purge", Kind::Purge, 3),
     ("vote", Kind::Vote, 2),
     ("begin_append", Kind::BeginAppend, 1),
-    ("install_snapshot", Kind::InstallSnapshot, 1),
+    ("install_snapshot", Kind::InstallSnapshot, 2),
     ("commit", Kind::Commit, 1),
 ];
 
@@ -129,13 +134,17 @@ pub(super) async fn read<S: RaftLog<L> + 'static, L>(opened: &mut Opened) -> Res
         committed: state.committed,
         damaged: state.entries.iter().find(|entry| !is_intact(entry)).map(|entry| entry.id),
     };
-    opened.driver.log.get_or_insert_with(|| seen.clone());
+    if opened.driver.log.is_none() {
+        opened.driver =
+            Driver { log: Some(seen.clone()), has_recovered: seen.vote.is_some(), ..Driver::default() };
+    }
     Ok(Contents::Log(seen))
 }
 
 async fn make<S: RaftLog<L> + 'static, L>(opened: &mut Opened, kind: Kind, call: Call) -> Result {
     let changes = opened.driver.changes(kind, &call, S::FIRST_INDEX);
-    let needs_append = S::TRUNCATES_BY_APPEND && matches!(changes.last(), Some(Change::Truncate(..)));
+    let truncates = matches!(changes.last(), Some(Change::Truncate(..)));
+    let needs_append = matches!(kind, Kind::Replace) || truncates && S::TRUNCATES_BY_APPEND;
     apply::<S, L>(opened, changes).await?;
     if needs_append {
         apply::<S, L>(opened, opened.driver.changes(Kind::Append, &call, S::FIRST_INDEX)).await?;
@@ -172,12 +181,27 @@ impl fmt::Debug for Entries {
     }
 }
 
+/// An argument of the first append after a recovery.
+#[derive(Copy, Clone)]
+struct NewTerm(bool);
+
+impl fmt::Debug for NewTerm {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(if self.0 { "new term" } else { "same term" })
+    }
+}
+
 impl Driver {
     fn changes(&self, kind: Kind, call: &Call, first_index: u64) -> Vec<Change> {
         let log = self.log.as_ref().expect("an incarnation begins with a read");
         let last = log.entries.last().map(|entry| entry.id).or(log.purged);
         let next_index = last.map_or(first_index, |id| id.index + 1);
         let count = |most: usize| (most > 0).then(|| call.choose((1..=most).map(Entries)).0);
+        // One truncated entry leaves nothing behind the next one, so the other counts are three times as likely.
+        let several = |most: usize| {
+            let counts = (1..=most).chain(2..=most).chain(2..=most);
+            (most > 0).then(|| call.choose(counts.map(Entries)).0)
+        };
 
         let voted = log.vote.map_or(0, |vote| vote.term);
         let last_term = last.map_or(0, |id| id.term);
@@ -191,11 +215,19 @@ impl Driver {
         let changes = match kind {
             Kind::Vote => Some(vec![vote(voted.max(last_term) + 1)]),
             Kind::Append | Kind::BeginAppend => {
-                // A truncated entry can only come back behind fewer new ones.
-                let counts = if self.has_truncated { [1, 1, 1, 2, 3] } else { [1, 2, 2, 3, 3] };
+                // A truncated entry can only come back behind fewer new ones. An empty log gets enough for that.
+                let counts = match self.truncated {
+                    0 if !self.has_recovered && log.entries.is_empty() => [1, 2, 3, 3, 3],
+                    0 if !self.has_recovered => [1, 2, 2, 3, 3],
+                    2 => [1, 1, 1, 1, 2],
+                    _ => [1, 1, 1, 2, 3],
+                };
                 let Entries(count) = call.choose(counts.map(Entries));
                 let size_bytes = call.text().len();
-                Some(in_term(last_term.max(1), &|term| {
+                let has_choice = self.has_recovered && self.truncated == 0;
+                let is_new_term = has_choice && call.choose([false, true].map(NewTerm)).0;
+                let least_term = if is_new_term { voted.max(last_term) + 1 } else { last_term.max(1) };
+                Some(in_term(least_term, &|term| {
                     let ids = (next_index..).take(count).map(|index| LogId::new(index, term));
                     Change::Append(
                         ids.map(|id| Logged { id, size_bytes }).collect(),
@@ -203,10 +235,10 @@ impl Driver {
                     )
                 }))
             }
-            Kind::Truncate => {
+            Kind::Truncate | Kind::Replace => {
                 // openraft never truncates its entry 0.
                 let fixed = log.committed.unwrap_or(0);
-                count(log.entries.iter().filter(|entry| entry.id.index > fixed).count()).map(|count| {
+                several(log.entries.iter().filter(|entry| entry.id.index > fixed).count()).map(|count| {
                     let (kept, removed) = log.entries.split_at(log.entries.len() - count);
                     let last_kept = kept.last().map(|entry| entry.id).or(log.purged);
                     in_term(last_term + 1, &|_| Change::Truncate(removed[0].id, last_kept))
@@ -233,14 +265,14 @@ impl Driver {
             Change::Vote(vote) => log.vote = Some(vote),
             Change::Append(entries, is_durable) => {
                 log.entries.extend(entries);
-                self.has_truncated = false;
+                self.truncated = 0;
+                self.has_recovered = false;
                 if is_durable {
                     self.flushed = log.entries.last().map(|entry| entry.id.index);
                 }
             }
             Change::Truncate(from, last_kept) => {
-                log.entries.retain(|entry| entry.id.index < from.index);
-                self.has_truncated = true;
+                self.truncated += log.entries.extract_if(.., |entry| entry.id.index >= from.index).count();
                 self.flushed = self.flushed.min(last_kept.map(|id| id.index));
             }
             Change::Purge(upto) => {

@@ -4,9 +4,10 @@ mod masking;
 mod styles;
 mod tutorial;
 
+use std::fs::File;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
-use std::sync::Mutex;
+use std::sync::{Mutex, Once};
 use std::time::Duration;
 
 use sim_tokio::stores::{Store, Survives};
@@ -109,6 +110,14 @@ fn replays_reach_a_recovery_a_close_a_second_crash_and_a_failing_sync() {
     }
 }
 
+/// The first kill leaves either value in `a`. After the second, the disks differ only in the file that a power loss brings back.
+#[sim_tokio::test]
+fn disks_are_not_alike_if_their_replaced_files_differ() {
+    let put = |number| format!("call {number}: store.put(\"a\")\n");
+    let story = format!("{}{}kill\n{}kill\nlose power", put(1), put(2), put(3));
+    files(Defect::None).posix().replay(&story).run();
+}
+
 #[sim_tokio::test]
 fn a_call_may_be_half_done_only_if_it_is_marked() {
     let story = "call 1: store.put(\"a\")\ncall 2: store.put(\"b\")\ncall 3: store.clear()\nkill";
@@ -130,15 +139,20 @@ fn a_checkpoint_after_a_recovery_may_remove_other_items_but_hides_no_defect() {
 
 #[sim_tokio::test]
 #[ignore = "its caller runs it"]
-fn spins_on_a_lock() {
+fn spins() {
     let story = "call 1: store.set()\nkill";
     expect(locked(Duration::MAX).replay(story), "does not open: hang", 1);
     locked(Duration::from_secs(30)).replay(story).run();
+
+    let story = "call 1: store.set()\nclose\nstart again";
+    expect(rereading(100, u64::MAX).replay(story), "does not open: hang", 1);
+    rereading(4_000, 10).replay(story).run();
 }
 
 #[test]
-fn a_process_that_spins_in_open_hangs_unless_it_has_a_timeout() {
-    output_in(Path::new("."), "stores::spins_on_a_lock", &[("SIM_TOKIO", "process")], true);
+#[ignore = "slow"]
+fn slow_a_process_that_spins_in_open_hangs_unless_it_has_a_timeout_or_gets_on() {
+    output_in(Path::new("."), "stores::spins", &[("SIM_TOKIO", "process")], true);
 }
 
 #[sim_tokio::test]
@@ -188,7 +202,9 @@ fn a_store_that_cannot_be_judged_is_no_pass() {
 fn a_mapped_file_moves_the_test_to_processes() {
     let story = "call 1: store.store()\nkill\ncall 2: store.sync()\nlose power";
     mapped(Defect::None).replay(story).run();
-    expect(mapped(Defect::NoSync).replay(&story.replace("kill", "")), "lost call", 2);
+    let story = expect(mapped(Defect::NoSync).replay(&story.replace("kill", "")), "lost call", 2);
+    // No system call has made that write.
+    assert_has(&story, &["not synced, and lost: bytes 0..32 of /data/log\n"]);
 }
 
 #[sim_tokio::test]
@@ -196,6 +212,44 @@ fn a_mapped_file_moves_the_test_to_processes() {
 fn slow_correct_stores_pass_as_processes() {
     mapped(Defect::None).run();
     log_on_thread(Defect::None).run();
+}
+
+/// In task nodes, only the first run would sync the folder.
+#[sim_tokio::test]
+#[allow(clippy::disallowed_methods, reason = "stores use the files of std")]
+fn a_store_may_sync_its_folder_once_in_each_process() {
+    static SYNCED: Once = Once::new();
+    let open = async |folder: &Path| Ok((Log::open(folder, Defect::NoFolderSync)?, File::open(folder)?));
+    Store::new(open, async |(log, _)| Ok(log.records.clone()))
+        .op("buffer", Survives::Nothing, async |(log, _), call| Ok(log.append(&call.bytes())?))
+        .op("sync", Survives::PowerLoss, async |(log, folder), _| {
+            SYNCED.call_once(|| folder.sync_all().unwrap());
+            Ok(log.sync()?)
+        })
+        .posix()
+        .replay("call 1: store.buffer()\ncall 2: store.sync()\nlose power")
+        .run();
+}
+
+/// Its reads are stale until it is opened again.
+#[sim_tokio::test]
+fn a_kill_is_not_blamed_if_a_close_does_the_same() {
+    let open = async |folder: &Path| {
+        let log = Log::open(folder, Defect::None)?;
+        Ok((log.records.last().cloned(), log))
+    };
+    let store = Store::new(open, async |(cached, _)| Ok(Vec::from_iter(cached.clone()))).op(
+        "write",
+        Survives::Kill,
+        async |(cached, log), call| {
+            let bytes = call.bytes();
+            cached.get_or_insert(bytes.clone());
+            Ok(log.append(&bytes).and_then(|()| log.flush())?)
+        },
+    );
+    let report = report_of(store.seeds(1));
+    assert_has(&report, &["after a close"]);
+    assert_lacks(&report, &["lost call: write, after a kill"]);
 }
 
 /// In task nodes, the static would keep each record.

@@ -4,6 +4,7 @@
 use std::fs::{self, File};
 use std::hash::{DefaultHasher, Hasher};
 use std::io::{self, BufWriter, Read, Write};
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc;
 use std::thread;
@@ -253,6 +254,20 @@ pub fn locked(patience: Duration) -> Store<PathBuf> {
     };
     Store::new(open, async |flag| Ok(vec![flag.exists()]))
         .op("set", Survives::Kill, async |flag, _| Ok(File::create(flag)?))
+}
+
+/// Its recovery reads a file of `length_bytes` one byte at a time, `rounds` times.
+pub fn rereading(length_bytes: usize, rounds: u64) -> Store<PathBuf> {
+    let open = async move |folder: &Path| {
+        if let Ok(file) = File::open(folder.join("file")) {
+            for _ in 0..rounds {
+                (0..length_bytes as u64).try_for_each(|offset| file.read_at(&mut [0], offset).map(drop))?;
+            }
+        }
+        Ok(folder.join("file"))
+    };
+    Store::new(open, async |path| Ok(vec![path.exists()]))
+        .op("set", Survives::Kill, async move |path, _| Ok(fs::write(path, vec![1; length_bytes])?))
 }
 
 /// Records in a mapped file, which only a process can have.

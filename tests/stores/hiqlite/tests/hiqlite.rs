@@ -9,5 +9,5 @@ fn hiqlite_wal_brings_a_truncated_entry_back_after_a_kill() {
     let store = Store::raft_log(async |folder| {
         Ok(LogStore::<Types>::start(folder.display().to_string(), LogSync::Immediate, 16_384).await?)
     });
-    assert!(expect_fault(store, "broken log: stale entry, after a kill").contains("store.truncate("));
+    assert!(expect_fault(store, "broken log: stale entry, after a kill").contains("truncates from entry"));
 }

@@ -93,7 +93,7 @@ fn natively_a_commit_after_set_len_is_lost() -> Result {
 
 #[sim_tokio::test]
 fn a_truncated_batch_comes_back() {
-    expect(store(true), "which it should not have");
+    expect(store(true), "wrong contents: after a close");
 }
 
 #[test]

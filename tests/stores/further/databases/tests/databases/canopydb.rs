@@ -1,4 +1,5 @@
 use canopydb::{Database, Error, Tree};
+use checks::expect_fault;
 use sim_tokio::stores::Survives::{Kill, Nothing, PowerLoss};
 use sim_tokio::stores::{Result, Store};
 
@@ -34,7 +35,13 @@ fn store() -> Store<Database> {
 }
 
 #[sim_tokio::test]
-#[ignore = "it has no verdict: see results/stores.md"]
+fn a_kill_within_a_compaction_prevents_open() {
+    let story = r#"store.insert("c", 100 bytes); store.checkpoint(); store.compact(); kill"#;
+    expect_fault(store(), story, "Data file is smaller than expected");
+}
+
+#[sim_tokio::test]
+#[ignore = "a search, which fails"]
 fn search() {
     store().run();
 }

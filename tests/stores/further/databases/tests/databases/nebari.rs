@@ -69,3 +69,9 @@ async fn real_half_of_an_interrupted_transaction_comes_back() -> Result {
     assert_eq!(contents(&open(folder.path())?)?, expected);
     Ok(())
 }
+
+#[sim_tokio::test]
+#[ignore = "a search"]
+fn search() {
+    store().known_failure("lost call").known_failure("wrong contents").run();
+}

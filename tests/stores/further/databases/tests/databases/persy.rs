@@ -1,5 +1,6 @@
 use std::path::Path;
 
+use checks::expect_fault;
 use persy::{ByteVec, OpenOptions, Persy, Transaction, ValueMode};
 use sim_tokio::stores::Survives::PowerLoss;
 use sim_tokio::stores::{Result, Store};
@@ -57,7 +58,13 @@ fn store() -> Store<Persy> {
 }
 
 #[sim_tokio::test]
-#[ignore = "it has no verdict: see results/stores.md"]
+fn the_recovery_spins_after_a_power_loss() {
+    let story = "choose schedule = 3; store.insert(600 bytes); store.update(600 bytes); lose power";
+    expect_fault(store(), story, "does not open: hang");
+}
+
+#[sim_tokio::test]
+#[ignore = "a search, which fails"]
 fn search() {
     store().run();
 }

@@ -50,8 +50,8 @@ fn only_wal() -> Store<Database> {
 
 #[sim_tokio::test]
 fn a_restart_changes_a_stale_value() {
-    let story = r#"store.put("b", 5000 bytes); store.put("b", 5000 bytes); kill"#;
-    expect_fault(store(), story, "lost call");
+    let story = r#"store.put("b", 5000 bytes); store.put("b", 5000 bytes); close; start again"#;
+    expect_fault(store(), story, "Without the restart, the store has");
 }
 
 #[sim_tokio::test]

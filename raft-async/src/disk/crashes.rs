@@ -58,6 +58,15 @@ fn entry(term: u64, checksum: u64) -> Entry {
     }
 }
 
+fn data_of(found: &Entry) -> Option<Vec<u8>> {
+    match found.command {
+        Command::EndSessions { idle_ms, .. } if *found == entry(found.term.0, idle_ms) => {
+            DATA.lock().unwrap().get(&idle_ms).cloned()
+        }
+        _ => None,
+    }
+}
+
 impl RaftLog for Files {
     async fn read(&mut self) -> Result<LogState> {
         let Recovered { hard_state, entries, .. } = &self.files;
@@ -66,21 +75,17 @@ impl RaftLog for Files {
         let base = entries.base().last;
         let purged = (base.index.0 > 0).then(|| LogId::new(base.index.0 / GROUP, base.term.0));
 
-        // A group that a crash has cut does not count, so the model does not see its terms.
+        // A group that a crash has cut does not count, so the model does not see its entries.
         let all = entries.batch(base.index.next(), usize::MAX);
         if !all.is_sorted_by_key(|entry| entry.term) {
             return Err("an entry follows one of a later term".into());
         }
-        let (groups, _cut) = all.as_chunks::<{ GROUP as usize }>();
+        let (groups, cut) = all.as_chunks::<{ GROUP as usize }>();
+        if !cut.iter().all(|entry| data_of(entry).is_some()) {
+            return Err("an entry is damaged".into());
+        }
         let found = groups.iter().zip(base.index.0 / GROUP + 1..).map(|(group, index)| {
-            let data = match group[0].command {
-                Command::EndSessions { idle_ms, .. }
-                    if group.iter().all(|it| *it == entry(group[0].term.0, idle_ms)) =>
-                {
-                    DATA.lock().unwrap().get(&idle_ms).cloned()
-                }
-                _ => None,
-            };
+            let data = data_of(&group[0]).filter(|_| group.iter().all(|entry| *entry == group[0]));
             raft::Entry::new(LogId::new(index, group[0].term.0), data.unwrap_or_default())
         });
         Ok(LogState::new(vote, purged, found.collect()))
@@ -159,9 +164,9 @@ fn slow_the_planted_defects_of_storage_fail() {
 
     use crate::mutant::Mutant::{self, *};
 
-    let fails = |mutant: &Mutant| {
-        let store = store(Planted::one(*mutant), SEGMENTS_BYTES[usize::from(*mutant == WalNoChain)]);
-        let store = if *mutant == FsyncErrorIgnored { store.failing_disk() } else { store };
+    let fails = |mutant: Mutant, segment_bytes| {
+        let store = store(Planted::one(mutant), segment_bytes);
+        let store = if mutant == FsyncErrorIgnored { store.failing_disk() } else { store };
         let report = catch_unwind(AssertUnwindSafe(|| store.run())).err();
         report.is_some_and(|report| {
             report.downcast_ref::<String>().is_some_and(|text| text.starts_with("seed "))
@@ -178,5 +183,6 @@ fn slow_the_planted_defects_of_storage_fail() {
         SnapshotRenameUnsynced,
         FsyncErrorIgnored,
     ];
-    assert_eq!(Vec::from_iter(mutants.into_iter().filter(|mutant| !fails(mutant))), []);
+    let passes = |mutant: &Mutant| !SEGMENTS_BYTES.into_iter().any(|bytes| fails(*mutant, bytes));
+    assert_eq!(Vec::from_iter(mutants.into_iter().filter(passes)), []);
 }

@@ -34,6 +34,8 @@ fn run_child(folder: &Path, options: &[&str]) -> (ExitStatus, String) {
 }
 
 /// The folder that `work` leaves if it gets `SIGKILL` before its `nth` system call among `calls` on `file`. Call it first in a test.
+///
+/// An empty `file` stands for any. Each thread has its own count.
 pub async fn killed_before<T>(
     nth: usize,
     calls: &str,
@@ -43,7 +45,8 @@ pub async fn killed_before<T>(
     let folder = work_if_child(work).await;
     let path = folder.path().join(file).display().to_string();
     let inject = format!("inject={calls}:signal=KILL:when={nth}");
-    let (status, trace) = run_child(folder.path(), &["-P", &path, "-e", &inject]);
+    let (status, trace) =
+        run_child(folder.path(), &["-P", &path, "-e", &inject][if file.is_empty() { 2 } else { 0 }..]);
     assert_eq!(status.signal(), Some(9), "{trace}");
     folder
 }

@@ -1,5 +1,7 @@
 use canopydb::{Database, Error, Tree};
-use checks::expect_fault;
+use std::path::Path;
+
+use checks::{expect_fault, real};
 use sim_tokio::stores::Survives::{Kill, Nothing, PowerLoss};
 use sim_tokio::stores::{Result, Store};
 
@@ -38,6 +40,26 @@ fn store() -> Store<Database> {
 fn a_kill_within_a_compaction_prevents_open() {
     let story = r#"store.insert("c", 100 bytes); store.checkpoint(); store.compact(); kill"#;
     expect_fault(store(), story, "Data file is smaller than expected");
+}
+
+/// Its folder has a random name, and threads of its own make the syncs. So each sync is tried in turn.
+#[tokio::test]
+async fn real_kill_within_a_compaction_prevents_open() {
+    let work = async |folder: &Path| {
+        let db = Database::new(folder)?;
+        commit(&db, false, |tree| tree.insert(b"c", &[1; 100]))?;
+        db.checkpoint()?;
+        db.compact()?;
+        Ok(db)
+    };
+    for nth in 1.. {
+        let folder = real::killed_before(nth, "fdatasync", "", work).await;
+        if Database::new(folder.path())
+            .is_err_and(|error| error.to_string().contains("smaller than expected"))
+        {
+            break;
+        }
+    }
 }
 
 #[sim_tokio::test]

@@ -71,7 +71,6 @@ async fn real_half_of_an_interrupted_transaction_comes_back() -> Result {
 }
 
 #[sim_tokio::test]
-#[ignore = "a search"]
-fn search() {
+fn has_no_other_kind_of_failure() {
     store().known_failure("lost call").known_failure("wrong contents").run();
 }

@@ -1,6 +1,9 @@
+use std::env;
+use std::fs::{self, File};
 use std::path::Path;
+use std::process::Command;
 
-use checks::expect_fault;
+use checks::{expect_fault, real};
 use persy::{ByteVec, OpenOptions, Persy, Transaction, ValueMode};
 use sim_tokio::stores::Survives::PowerLoss;
 use sim_tokio::stores::{Result, Store};
@@ -61,6 +64,41 @@ fn store() -> Store<Persy> {
 fn the_recovery_spins_after_a_power_loss() {
     let story = "choose schedule = 3; store.insert(600 bytes); store.update(600 bytes); lose power";
     expect_fault(store(), story, "does not open: hang");
+}
+
+#[tokio::test]
+async fn real_recovery_spins_without_one_unsynced_page() -> Result {
+    let work = async |folder: &Path| {
+        let db = open(folder)?;
+        commit(&db, |tx| Ok(tx.insert("records", &[1; 600])?))?;
+        File::open(folder.join("db"))?.sync_all()?;
+        fs::copy(folder.join("db"), folder.join("synced"))?;
+        let id = least_record(&db)?.ok_or("no record")?;
+        commit(&db, |tx| Ok(tx.update("records", &id, &[2; 600])?))
+    };
+    let folder = real::killed_before(8, "fsync,fdatasync", "db", work).await;
+    let torn = tempfile::tempdir()?;
+    let mut bytes = fs::read(folder.path().join("db"))?;
+    bytes[2048..2112].copy_from_slice(&fs::read(folder.path().join("synced"))?[2048..2112]);
+    fs::write(torn.path().join("db"), bytes)?;
+
+    assert!(opens_in_time(folder.path(), 20)? && !opens_in_time(torn.path(), 3)?);
+    Ok(())
+}
+
+/// Only a process can be ended while it spins.
+fn opens_in_time(folder: &Path, seconds: u32) -> Result<bool> {
+    let mut command = Command::new("timeout");
+    command.arg(seconds.to_string()).arg(env::current_exe()?).args(["persy::opens", "--exact", "--ignored"]);
+    let status = command.env("FOLDER", folder).output()?.status;
+    assert!(status.success() || status.code() == Some(124), "{status}");
+    Ok(status.success())
+}
+
+#[test]
+#[ignore = "its caller runs it"]
+fn opens() -> Result {
+    open(Path::new(&env::var("FOLDER")?)).map(drop)
 }
 
 #[sim_tokio::test]

@@ -4,6 +4,7 @@
 //! follow a truncation have a higher term than those that it has removed. An operation that cannot keep these does nothing.
 
 use std::fmt;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use sim_calls::Call;
@@ -160,7 +161,10 @@ async fn apply<S: RaftLog<L> + 'static, L>(opened: &mut Opened, changes: Vec<Cha
         match &change {
             Change::Vote(vote) => store.save_vote(*vote).await?,
             Change::Append(logged, true) => store.append(entries(logged)).await?,
-            Change::Append(logged, false) => store.begin_append(entries(logged)).await?,
+            Change::Append(logged, false) => {
+                store.begin_append(entries(logged)).await?;
+                let_sync_begin().await;
+            }
             Change::Truncate(from, last_kept) => store.truncate(*from, *last_kept).await?,
             Change::Purge(upto) => store.purge(*upto).await?,
             Change::Commit(upto) => store.commit(*upto).await?,
@@ -169,6 +173,14 @@ async fn apply<S: RaftLog<L> + 'static, L>(opened: &mut Opened, changes: Vec<Cha
         opened.driver.apply(change);
     }
     Ok(())
+}
+
+/// Lets the store's tasks and threads run for less time than a sync takes, so that the next call comes during their sync.
+async fn let_sync_begin() {
+    tokio::task::yield_now().await;
+    // tokio's timers wait for a whole millisecond.
+    #[expect(clippy::disallowed_methods, reason = "a node has virtual time")]
+    std::thread::sleep(Duration::from_micros(1));
 }
 
 /// An argument of a call.

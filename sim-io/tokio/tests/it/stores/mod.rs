@@ -1,5 +1,6 @@
 //! Crash tests of stores: correct ones of several styles pass, and each defect fails with a short story.
 
+mod group_commit;
 mod masking;
 mod styles;
 mod tutorial;

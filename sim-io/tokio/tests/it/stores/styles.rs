@@ -325,6 +325,17 @@ pub struct Changes {
 }
 
 impl Changes {
+    pub fn open(folder: &Path, defect: Defect) -> io::Result<Self> {
+        let mut store =
+            Self { log: Log::open(folder, defect)?, state: LogState::new(None, None, Vec::new()) };
+        store.log.records.clone().iter().for_each(|record| store.apply(record));
+        Ok(store)
+    }
+
+    pub fn file(&self) -> io::Result<File> {
+        self.log.file.get_ref().try_clone()
+    }
+
     fn apply(&mut self, record: &[u8]) {
         let mut rest = &record[1..];
         let [first, second] = [(); 2].map(|()| {
@@ -388,10 +399,5 @@ impl RaftLog for Changes {
 }
 
 pub fn raft_log(defect: Defect) -> Store<Changes> {
-    Store::raft_log(async move |folder| {
-        let mut store =
-            Changes { log: Log::open(folder, defect)?, state: LogState::new(None, None, Vec::new()) };
-        store.log.records.clone().iter().for_each(|record| store.apply(record));
-        Ok(store)
-    })
+    Store::raft_log(async move |folder| Ok(Changes::open(folder, defect)?))
 }

@@ -264,6 +264,35 @@ fn a_wrong_entry_names_the_code_that_has_sent_it() {
     assert_has(&screen, &["That follows from a message of", "`send_entries`"]);
 }
 
+/// The first line after the one that contains `text`.
+#[track_caller]
+fn line_after<'a>(story: &'a str, text: &str) -> &'a str {
+    let line = story.lines().skip_while(|line| !line.contains(text)).nth(1);
+    line.unwrap_or_else(|| panic!("no `{text}` in:\n{story:.8000}")).trim()
+}
+
+fn lenient_story(seed: &str, mutant: &str) -> String {
+    let mut replay = command(&["replay", seed, "--trace", "--lenient-premises", "--mutant", mutant]);
+    stdout(&replay.current_dir(folder(&format!("lenient-{mutant}"))).output().unwrap())
+}
+
+#[test]
+fn the_message_behind_a_step_was_sent_to_its_server() {
+    let story = lenient_story("2", "heartbeat_commit_overreach");
+    let server = line_after(&story, "The code behind the failure:").split(' ').next().unwrap();
+    assert_has(line_after(&story, "That follows from a message of"), &[&format!(" to {server},")]);
+}
+
+#[test]
+fn the_code_begins_with_the_record_that_the_cause_cites() {
+    let story = lenient_story("15", "ack_before_fsync");
+    let (_, cause) = story.split_once("Cause: ").unwrap();
+    let server = cause.split(' ').next().unwrap();
+    let record = cause.split(['(', ')']).nth(1).unwrap();
+    assert_has(line_after(&story, "The code behind the failure:"), &[&format!("({record})")]);
+    assert_has(&story, &[&format!("Before that, {server} has run:")]);
+}
+
 #[test]
 fn a_damaged_disk_cites_its_latest_use_in_words() {
     let Texts { report, story, .. } = checked("raft", "wal_no_tail_trim");

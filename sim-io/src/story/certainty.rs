@@ -80,6 +80,10 @@ fn headline(certainty: &Certainty) -> String {
             continuations(before),
             millis(before.time_ns)
         ),
+        Onset::AtSymptom(Point { failed: 0, runs, time_ns, .. }) => format!(
+            "{name} is not certain before its symptom: at {}, none of {runs} reruns fails.",
+            millis(time_ns)
+        ),
         Onset::AtSymptom(before) => format!(
             "{name} is not certain before its symptom: at {}, only {} fail.",
             millis(before.time_ns),

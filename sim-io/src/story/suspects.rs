@@ -37,7 +37,7 @@ const MOST_LAST: usize = 24;
 /// Records, each list with the most telling first.
 #[derive(Default)]
 pub(crate) struct Suspects {
-    /// Those of the first broken rule and of the program's own cause, or else those of the violation.
+    /// Those of the program's own cause and of the first broken rule, or else those of the violation.
     pub(super) blamed: Vec<u64>,
     /// Those at which the harm was noticed.
     pub(super) noticing: Vec<u64>,
@@ -70,8 +70,13 @@ impl Suspects {
         let deciding = |records: Vec<u64>| {
             Vec::from_iter(records.into_iter().filter_map(|it| deciding_record(it, entries)))
         };
-        let own = story.cause.iter().flat_map(|cause| cause.records.clone());
-        let mut blamed = deciding(of_first_rule(found, first, tape).into_iter().chain(own).collect());
+        let mut blamed = deciding(story.cause.iter().flat_map(|cause| cause.records.clone()).collect());
+        let mut of_rule = deciding(of_first_rule(found, first, tape));
+        // A breach that fails no run, on another node than the stated cause, is a different violation.
+        if let Some(&own) = blamed.first().filter(|_| found.origin().is_none()) {
+            of_rule.retain(|record| entries[*record].node == entries[own].node);
+        }
+        blamed.extend(of_rule);
         let mut noticing = deciding(of_violation(found, first, proof, tape));
         let callers = find(&[&blamed[..], &noticing].concat(), None);
         for records in [&mut blamed, &mut noticing] {
@@ -136,11 +141,17 @@ fn last_changes(node: NodeId, end: u64, entries: &TimelineEntries) -> Vec<u64> {
 }
 
 /// The program's record just before a sending, if there is one. A stream is written by a task that decides nothing.
+///
+/// Messages to several peers can be decided before the first is written, so a record that the sending names as its cause is preferred.
 fn deciding_step(sent: u64, entries: &TimelineEntries) -> u64 {
     let instant = (0..sent).rev().take_while(|at| entries[*at].time_ns == entries[sent].time_ns);
-    let mut own = instant.filter(|at| entries[*at].node == entries[sent].node);
-    own.find(|at| entries[*at].passage == Passage::None && entries[*at].description.origin == Origin::Program)
-        .unwrap_or(sent)
+    let mut steps = instant.filter(|at| {
+        let entry = &entries[*at];
+        let is_own = entry.passage == Passage::None && entry.description.origin == Origin::Program;
+        is_own && entry.node == entries[sent].node
+    });
+    let named = steps.clone().find(|at| entries[sent].description.causes.contains(at));
+    named.or_else(|| steps.next()).unwrap_or(sent)
 }
 
 /// Whether it says that the program has not recovered after the faults.

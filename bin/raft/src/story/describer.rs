@@ -21,6 +21,7 @@ use sim_runtime::trace::Record;
 use super::beliefs::Beliefs;
 use super::history::{History, Receipt, records};
 use super::inputs;
+use super::messages::Announcement;
 use super::stuck::Stalled;
 use super::words::{self, Call};
 
@@ -42,6 +43,8 @@ pub(super) struct Describer {
     own_commands: OrderedMap<u64, Command>,
     /// For an AppendEntries, its first sending. For a reply to one, the sending that it answers.
     pub asked: OrderedMap<FrameId, Option<u64>>,
+    /// The records of this instant that announce a message which has not left yet, the oldest first.
+    pub announced: Vec<(Announcement, u64)>,
     pub beliefs: Beliefs,
     pub leaders: Vec<Leader>,
     pub lost: Vec<Lost>,
@@ -137,6 +140,7 @@ impl Describer {
                 .map(|command| (command.digest(), command))
                 .into(),
             asked: OrderedMap::new(),
+            announced: Vec::new(),
             beliefs: Beliefs::default(),
             leaders: Vec::new(),
             lost: Vec::new(),
@@ -413,6 +417,10 @@ impl Program for Describer {
 
     fn describe(&mut self, seen: &Seen<'_>) -> Option<Description> {
         let (at, record) = (seen.ordinal, seen.record);
+        if self.times_ns.last() != Some(&record.time_ns) {
+            self.announced.clear();
+        }
+        self.announced.extend(Announcement::of_record(record).map(|it| (it, at)));
         self.times_ns.resize(at as usize + 1, record.time_ns);
         self.update(at, record);
         self.note_traffic(seen);

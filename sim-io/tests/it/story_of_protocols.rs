@@ -45,7 +45,7 @@ fn stale_read(requests: &'static [[u8; 2]]) -> Simulation {
 
 #[test]
 fn an_answer_names_its_operation_and_short_datagrams_keep_their_format() {
-    let story = story(&stale_read(&[[b'A', 1], *b"A2"]));
+    let story = story(&stale_read(&const { [[b'A', 1], *b"A2"] }));
     assert!(story.contains("2 bytes: 41 01 [x: Put(Register(5)) returns Written]"), "{story}");
     assert!(story.contains("2 bytes: 41 32 [x: Get returns Value(None)]"), "{story}");
 }

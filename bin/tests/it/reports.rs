@@ -161,7 +161,9 @@ fn has_code(file: &Path, line: usize, function: Option<&str>) -> bool {
 /// The texts of a defect that fails within 200 seeds. They have no flaw.
 #[track_caller]
 fn checked(protocol: &str, mutant: &str) -> Texts {
-    let texts = Texts::of("quick", protocol, mutant).expect("a seed fails");
+    // Two tests may use one defect at the same time, so each has its own folder.
+    let test = std::thread::current().name().expect("a test's thread has its name").replace("::", "-");
+    let texts = Texts::of(&test, protocol, mutant).expect("a seed fails");
     assert_eq!(texts.flaws(), [""; 0]);
     texts
 }

@@ -229,7 +229,7 @@ fn who_is_blamed_for_a_panic_at_the_end_of_a_task_is_the_task() {
         time::sleep(2 * MS).await;
     });
     let evidence = &world.report().findings.failures[0].evidence;
-    assert!(evidence.starts_with("worker of host") && evidence.contains("not now"), "{evidence}");
+    assert!(evidence.starts_with("task `worker` panicked") && evidence.contains("not now"), "{evidence}");
 }
 
 /// A scheduler that owns the handle of a task of its world.

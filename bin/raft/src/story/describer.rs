@@ -18,11 +18,11 @@ use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 use sim_runtime::trace::Record;
 
+use super::announcement::Announcement;
 use super::beliefs::Beliefs;
 use super::history::{History, Receipt, records};
 use super::inputs;
-use super::messages::Announcement;
-use super::stuck::Stalled;
+use super::stalled::Stalled;
 use super::words::{self, Call};
 
 /// Describes runs of Raft. Numbers without another meaning are ordinals of records.

@@ -5,6 +5,8 @@
 //! | `words` | names of operations, values and messages |
 //! | `history` | the records that changed the state of a node |
 //! | `beliefs` | configurations, leases and pre-votes as causes |
+//! | `announcement` | which record has announced a message |
+//! | `stalled` | what is known of a stall |
 //! | `describer`, `logs`, `snapshots`, `messages`, `reads`, `restarts` | text and causes of records and messages |
 //! | `inputs` | text of the records that only oracles read |
 //! | `evidence` | votes, losses and operations that explain a failure |
@@ -19,6 +21,8 @@
 mod words;
 mod beliefs;
 mod history;
+mod announcement;
+mod stalled;
 mod describer;
 mod logs;
 mod snapshots;
@@ -40,7 +44,7 @@ use sim_runtime::verdict::{Category, Failure};
 use super::flapping;
 use super::parameters::Parameters;
 use describer::Describer;
-use stuck::{Finding, Stalled};
+use stalled::{Finding, Stalled};
 
 /// The story of a recorded run.
 pub(super) fn read(recorded: &Recorded<Parameters>) -> Story {

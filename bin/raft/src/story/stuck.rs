@@ -17,82 +17,17 @@
 use oracles::internal::Replica;
 use raft_async::types::{RoleKind, ServerId};
 use raft_async::wire::{self, AppendOutcome, Message};
-use sim_io::story::{Cause, Seen};
-use sim_ordered::OrderedMap;
+use sim_io::story::Seen;
 use sim_runtime::NodeId;
 use sim_runtime::words::{listed, millis};
 
 use super::describer::Describer;
+use super::stalled::{Finding, Stalled};
 
 /// The names that the Raft gives its tasks.
 const LOG_WRITER: &str = "log writer";
 const APPLIER: &str = "applier";
 const ROLE: &str = "role";
-
-/// What a link has carried in the second half of a stall.
-#[derive(Copy, Clone, Debug, Default)]
-struct Traffic {
-    is_used: bool,
-    has_arrivals: bool,
-    has_entries: bool,
-    has_snapshot: bool,
-    /// Of the AppendEntries that have fitted the log of their receiver: the highest last index, and commit index up to that.
-    fitting: u64,
-    commit: u64,
-    /// The highest index in a reply to one.
-    matched: Option<u64>,
-    has_refusals: bool,
-    has_snapshot_replies: bool,
-    has_vote_requests: bool,
-}
-
-/// A stall, as far as it is read.
-#[derive(Debug)]
-pub(super) struct Stalled {
-    /// The servers that it concerns.
-    servers: Vec<NodeId>,
-    /// The one that had to advance the work, if the check says that.
-    driver: Option<NodeId>,
-    /// Otherwise a request without an answer may be one that its client has given up.
-    concerns_clients: bool,
-    /// The beginning of its second half, by which earlier work has ended.
-    lasting_ns: u64,
-    /// Since then, by sender and receiver.
-    traffic: OrderedMap<(NodeId, NodeId), Traffic>,
-    /// At the failure.
-    pub found: Option<Finding>,
-}
-
-impl Stalled {
-    pub fn new(
-        servers: Vec<NodeId>,
-        driver: Option<NodeId>,
-        concerns_clients: bool,
-        lasting_ns: u64,
-    ) -> Self {
-        Self { servers, driver, concerns_clients, lasting_ns, traffic: OrderedMap::new(), found: None }
-    }
-
-    fn traffic(&self, from: NodeId, to: NodeId) -> Traffic {
-        self.traffic.get(&(from, to)).copied().unwrap_or_default()
-    }
-}
-
-/// The servers that are stuck, and why.
-#[derive(Debug)]
-pub(super) struct Finding {
-    pub nodes: Vec<NodeId>,
-    pub cause: Cause,
-    /// The work that waits, and what its server has received last.
-    pub records: Vec<u64>,
-}
-
-impl Finding {
-    fn new(nodes: &[NodeId], sentence: String, records: impl IntoIterator<Item = Option<u64>>) -> Self {
-        let cause = Cause::new(sentence).stuck(nodes.iter().copied());
-        Self { nodes: nodes.to_vec(), cause, records: records.into_iter().flatten().collect() }
-    }
-}
 
 impl Describer {
     /// Must see every record.

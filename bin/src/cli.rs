@@ -9,6 +9,7 @@ use std::process::ExitCode;
 
 use clap::builder::PossibleValue;
 use clap::{Arg, Args, Command};
+use raft_simulation::{Parameters, Raft};
 use sim_cli::Program;
 use sim_cli::internal::app::{App, Examples, OwnCommand, Selector, Subject};
 use sim_cli::internal::out::print_error;
@@ -18,7 +19,7 @@ use sim_io::byzantine::{Behaviour, Traitors};
 
 use crate::mutants::{self, example};
 use crate::protocols::{Example, ExampleFlags, HotStuff, Paxos, Premises};
-use crate::raft::{Parameters, Raft, stored};
+use crate::stored;
 
 /// Flags of Raft.
 #[derive(Args, Clone, Debug)]

@@ -7,15 +7,16 @@
 //! | module | contents |
 //! |---|---|
 //! | [`cli`] | the protocols, and the commands that only this program has |
-//! | [`raft`] | Raft as a program under test: parameters, clients, oracles, stories |
+//! | `stored` | reads the Raft's timeline files of format 1 |
 //! | `protocols` | the flags and defects of Paxos and HotStuff |
 //! | `catalogue` | the defects of any protocol, for `mutants` |
 //! | `mutants` | `mutants`: how much searching each planted defect takes |
 //!
-//! Not here: `campaign`, `replay` and all other commands (`sim_cli`).
+//! Not here: Raft as a program under test (`raft_simulation`); `campaign`, `replay` and all other commands (`sim_cli`).
 
 pub mod cli;
-pub mod raft;
+#[doc(hidden)]
+pub mod stored;
 mod protocols;
 mod catalogue;
 mod mutants;

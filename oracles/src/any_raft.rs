@@ -11,7 +11,6 @@ use std::time::Duration;
 use raft_async::moments::{LEADER_COMMITTED, LEADER_ELECTED, VOTE_GRANTED};
 use sim_io::fs::{Disks, FSYNC_IN_FLIGHT};
 use sim_io::nemesis::Aim;
-use sim_io::records::{DirSynced, FsyncDone};
 use sim_io::simulation::{Parameters, Run, Simulation};
 use sim_io::story::Tape;
 use sim_ordered::OrderedMap;
@@ -19,6 +18,7 @@ use sim_runtime::invariant::{Cursor, Invariant, View};
 use sim_runtime::trace::{EventCaptured, Kind, Payload};
 use sim_runtime::verdict::{Category, Failure, Findings};
 use sim_runtime::{Handle, NodeId};
+use sim_world::records::{DirSynced, FsyncDone};
 
 use crate::checks::{Topic, assumptions};
 use crate::fact::Fact;

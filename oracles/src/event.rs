@@ -7,8 +7,8 @@ use raft_async::trace::{
     EntryAppended, EntryWritten, HardStateWritten, LogCompacted, LogSummary, LogTruncated, ReadServed,
     Recovered, SnapshotInstalled, SnapshotStored, VoteCounted, VoteReplySent, VoteRequestSent,
 };
-use sim_io::records::{DirSynced, FileResized, FsyncDone, NameChanged};
 use sim_runtime::trace::{Kind, NodeDown, NodeUp, OPEN_KINDS, Payload, Record};
+use sim_world::records::{DirSynced, FileResized, FsyncDone, NameChanged};
 
 use crate::records::{
     Acknowledged, Applied, Executed, Healed, Invoked, Quiesced, Restored, Saved, Settled, Unknown,

@@ -24,9 +24,9 @@ use std::fmt;
 use raft_async::membership::Configuration;
 use raft_async::trace::{Became, CommitAdvanced, EntryWritten, HardStateWritten, LogTruncated};
 use raft_async::types::RoleKind;
-use sim_io::records::FileResized;
 use sim_runtime::trace::Down;
 use sim_runtime::{NodeId, Owner};
+use sim_world::records::FileResized;
 
 use crate::dense::FIRST_ROOM;
 use crate::disk_state::DiskState;

@@ -4,9 +4,9 @@
 //! sync of one file beside the sync of another shows only when a power loss takes the data.
 
 use sim_io::fs::{Disks, FileId};
-use sim_io::records::{DirSynced, FileWritten, FsyncDone};
 use sim_runtime::NodeId;
 use sim_runtime::trace::{Payload, Record};
+use sim_world::records::{DirSynced, FileWritten, FsyncDone};
 
 use crate::property::Report;
 

@@ -8,7 +8,7 @@
 
 use std::time::{Duration, Instant};
 
-use raft_sim::raft::{Profile, Raft};
+use raft_simulation::{Profile, Raft};
 use sim_io::net::{Net, NetConfig, UdpSocket, addr_of};
 use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::Category;

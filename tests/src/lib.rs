@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use raft_async::Planted;
 use raft_async::mutant::Mutant;
-use raft_sim::raft::{Profile, Raft};
+use raft_simulation::{Profile, Raft};
 use sim_runner::campaign::{self, Settings, Summary};
 
 /// Runs seeds of a scenario on all cores.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use raft_sim::raft::{Profile, Raft, RaftTimeline};
+use raft_simulation::{Profile, Raft, RaftTimeline};
 use sim_runner::scenario::Scenario;
 use sim_runtime::condition::{BUCKET_NS, Override, Set};
 use sim_runtime::verdict::{Category, RunReport};

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use sim_io::nemesis::FaultKind;
-use sim_io::records::{FaultBegan, FaultEnded};
 use sim_runtime::assert_sometimes_each;
 use sim_runtime::invariant::{Cursor, Invariant, View};
 use sim_runtime::verdict::Findings;
+use sim_world::records::{FaultBegan, FaultEnded};
 
 /// Looks on.
 #[derive(Default)]

@@ -27,7 +27,7 @@
 //! Modules import each other in one direction only, and none imports from this file.
 //!
 //! Not here: phases, faults, shrinking (`sim_io::simulation`), the properties (crate `oracles`), the command line (`bin`, which
-//! exports this crate as `raft_sim::raft`, and is not optimised).
+//! is not optimised).
 
 mod flags;
 pub mod parameters;

@@ -11,12 +11,12 @@ use raft_async::trace::{
     SnapshotStored, WriteRefused,
 };
 use raft_async::types::RoleKind;
-use sim_io::records::{DirSynced, FsyncDone, NameChanged};
 use sim_io::simulation::Run;
 use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::trace::{Kind, Payload, Record};
 use sim_runtime::verdict::Findings;
 use sim_runtime::{NodeId, World};
+use sim_world::records::{DirSynced, FsyncDone, NameChanged};
 
 use super::cluster_stats::ClusterStats;
 use super::parameters::Parameters;

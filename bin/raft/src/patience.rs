@@ -18,7 +18,6 @@ use std::time::Duration;
 use raft_async::Transport;
 use raft_async::trace::inputs::{RequestAnswered, RequestRead};
 use sim_io::nemesis::{PlannedCustomFault, Target, When};
-use sim_io::records::ConnectionEnded;
 use sim_io::simulation::{Draws, Phase, Run};
 use sim_io::{CustomFault, FaultName};
 use sim_runtime::invariant::{Invariant, View};
@@ -26,6 +25,7 @@ use sim_runtime::time::sleep;
 use sim_runtime::trace::{Kind, NodeDown, Payload};
 use sim_runtime::verdict::Findings;
 use sim_runtime::{Handle, NodeId};
+use sim_world::records::ConnectionEnded;
 
 use super::parameters::{Node, Parameters, RaftTimeline};
 use super::pursuit::Pursuit;

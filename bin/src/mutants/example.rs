@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use clap::builder::PossibleValuesParser;
 use clap::{Args, value_parser};
+use raft_simulation::Profile;
 use sim_cli::internal::app::OwnCommand;
 use sim_cli::internal::out::Out;
 use sim_cli::internal::{Error, Flags, ResultFile, Status, Workers};
@@ -12,7 +13,6 @@ use sim_runner::campaign::by_seed;
 
 use crate::catalogue::{CONTROL, Entry, Measurement, Runner};
 use crate::protocols::Example;
-use crate::raft::Profile;
 
 pub(crate) fn command<E: Example>() -> OwnCommand {
     let names =

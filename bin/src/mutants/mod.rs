@@ -24,13 +24,13 @@ mod cpu;
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use raft_async::Planted;
+use raft_simulation::{Profile, Raft};
 use sim_cli::internal::app::OwnCommand;
 use sim_cli::internal::files::{Kind, Outputs, write_json};
 use sim_cli::internal::out::{Out, print_error};
 use sim_cli::internal::{Error, ResultFile, Status, Workers, say, signals};
 
 use crate::catalogue::{CONTROL, Entry, Measurement, Runner};
-use crate::raft::{Profile, Raft};
 use report::Report;
 use search::{Defect, Search};
 

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use oracles::internal::Property;
 use raft_async::Planted;
 use raft_async::mutant::{Mutant, Part};
+use raft_simulation::Parameters;
 use sim_io::simulation::{Simulation, erase_timeline};
 use sim_runner::scenario::{Scenario, run_in};
 
 use crate::catalogue::{CONTROL, Entry, Runner};
-use crate::raft::Parameters;
 
 pub(super) const NAME: &str = "raft";
 /// The part of the defects that a retry hides.

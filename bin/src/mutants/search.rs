@@ -220,13 +220,13 @@ impl Search {
 mod tests {
     use raft_async::Planted;
     use raft_async::mutant::Mutant;
+    use raft_simulation::{Profile, Raft};
     use sim_runner::scenario::Scenario;
     use sim_runtime::verdict::Findings;
     use test_support::quick_or_full;
 
     use super::*;
     use crate::mutants::raft::{entry, runners};
-    use crate::raft::{Profile, Raft};
 
     fn listed(mutants: &[Mutant]) -> impl Iterator<Item = (Entry, Planted)> {
         mutants.iter().map(|mutant| (entry(*mutant), Planted::one(*mutant)))

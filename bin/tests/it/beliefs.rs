@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use raft_async::Planted;
-use raft_sim::raft::{Profile, Raft, RaftTimeline};
+use raft_simulation::{Profile, Raft, RaftTimeline};
 use sim_io::nemesis::{Action, Fault, PlannedCustomFault, Target};
 use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::Category;

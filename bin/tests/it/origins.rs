@@ -6,7 +6,7 @@ use std::process::Output;
 
 use raft_async::Planted;
 use raft_async::mutant::Mutant;
-use raft_sim::raft::{Profile, Raft};
+use raft_simulation::{Profile, Raft};
 use sim_runner::scenario::Scenario;
 use sim_runner::shrink::{Settings, shrink};
 

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::time::Duration;
 use std::{fs, io};
 
-use raft_sim::raft::{Profile, Raft};
+use raft_simulation::{Profile, Raft};
 use serde_json::Value;
 use sim_cli::internal::files::TimelineFile;
 use sim_io::net::{UdpSocket, addr_of};

@@ -7,8 +7,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use oracles::internal::Recorder;
-use raft_sim::raft::stored::migrate;
-use raft_sim::raft::{Raft, check};
+use raft_sim::stored::migrate;
+use raft_simulation::{Raft, check};
 use serde_json::{Value, json};
 use sim_cli::internal::files::TimelineFile;
 use sim_runtime::rng::Stream;

@@ -4,7 +4,7 @@
 
 use raft_async::Planted;
 use raft_async::mutant::Mutant;
-use raft_sim::raft::{Profile, Raft, RaftTimeline};
+use raft_simulation::{Profile, Raft, RaftTimeline};
 use sim_runner::scenario::Scenario;
 use sim_runner::shrink::{Settings, shrink};
 use test_support::quick_or_full;

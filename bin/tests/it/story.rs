@@ -5,7 +5,7 @@ use std::process::{Command, Output, Stdio};
 
 use raft_async::Planted;
 use raft_async::mutant::Mutant;
-use raft_sim::raft::{Profile, Raft, RaftTimeline};
+use raft_simulation::{Profile, Raft, RaftTimeline};
 use sim_io::nemesis::faults::Kill;
 use sim_io::nemesis::{PlannedFault, Target, When};
 use sim_io::story::{Limit, Story, Style};

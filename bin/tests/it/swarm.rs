@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use raft_async::Transport;
-use raft_sim::raft::{Profile, Raft};
+use raft_simulation::{Profile, Raft};
 use sim_io::checks::OPERATIONS_OK;
 use sim_io::nemesis::faults::Drift;
 use sim_io::nemesis::{Action, Fault, FaultKind, Plan, PlanConfig};

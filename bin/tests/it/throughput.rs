@@ -3,7 +3,7 @@
 
 use raft_async::Planted;
 use raft_async::mutant::{Mutant, Part};
-use raft_sim::raft::{Profile, Raft};
+use raft_simulation::{Profile, Raft};
 use sim_runner::scenario::Scenario;
 use sim_runtime::check::State;
 

@@ -2,8 +2,8 @@
 
 use raft_async::trace::{Became, HardStateWritten, VoteReplySent, VoteRequestSent};
 use raft_async::types::RoleKind;
-use sim_io::records::NameChanged;
 use sim_runtime::trace::{NodeDown, Record};
+use sim_world::records::NameChanged;
 
 use super::Checkers;
 use crate::checks::Topic;

@@ -21,10 +21,10 @@ use raft_async::trace::{
     SnapshotStored, VoteCounted, VoteReplySent, VoteRequestSent,
 };
 use raft_async::types::{Command, Index, Key, Op, RoleKind, Sequence, SessionId, Term};
-use sim_io::records::{DirSynced, FileResized, FsyncDone, NameChanged};
 use sim_runtime::NodeId;
 use sim_runtime::trace::{Down, NodeDown, NodeUp, Payload, Record};
 use sim_runtime::verdict::Findings;
+use sim_world::records::{DirSynced, FileResized, FsyncDone, NameChanged};
 
 use crate::tests::fake_disks::{FakeDisks, image};
 

@@ -8,7 +8,6 @@ use sim_io::fs::FSYNC_IN_FLIGHT;
 use sim_io::nemesis::faults::*;
 use sim_io::nemesis::{Action, Aim, Plan, PlanConfig, PlannedFault, Target, When};
 use sim_io::net::{Net, NetConfig, UdpSocket, addr_of};
-use sim_io::records::FaultBegan;
 use sim_io::{Scenario, Simulation};
 use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::probe::{Moment, Role};
@@ -17,7 +16,7 @@ use sim_runtime::trace::{NodeDown, NodeUp};
 use sim_runtime::verdict::{Findings, RunReport};
 use sim_runtime::{Handle, NodeId, Options, World, node, probe};
 use sim_world::nemesis;
-use sim_world::records::DatagramSent;
+use sim_world::records::{DatagramSent, FaultBegan};
 
 const MS: u64 = 1_000_000;
 const PORT: u16 = 7;

@@ -5,7 +5,7 @@
 
 use std::process::ExitCode;
 
-use raft_sim::raft::{Profile, Raft};
+use raft_simulation::{Profile, Raft};
 use sim_io::fs::File;
 use sim_io::net::{Net, NetConfig, UdpSocket, addr_of};
 use sim_runner::scenario::Scenario;

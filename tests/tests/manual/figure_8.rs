@@ -5,7 +5,7 @@ use std::time::Duration;
 use raft_async::Planted;
 use raft_async::moments::{LEADER_COMMITTED, LEADER_ELECTED};
 use raft_async::mutant::Mutant;
-use raft_sim::raft::{Parameters, Profile, Raft};
+use raft_simulation::{Parameters, Profile, Raft};
 use sim_io::script::{heal, kill, partition, restart};
 use sim_io::simulation::Run;
 use sim_io::time::sleep;
@@ -50,7 +50,7 @@ async fn figure_8(run: Run<Parameters>) {
 
 fn scripted(planted: Planted) -> Simulation<Parameters> {
     let raft = Raft { planted, ..Raft::of(Profile::Reference) }.simulation();
-    let one_entry_at_a_time = |config: &mut raft_sim::raft::Config| {
+    let one_entry_at_a_time = |config: &mut raft_simulation::Config| {
         // The only entries are those with which leaders begin their terms.
         config.operations = 0;
         config.parameters.raft.max_entries_per_append = 1;

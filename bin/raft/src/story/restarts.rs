@@ -2,9 +2,9 @@
 
 use oracles::internal::{HardState, Prefix};
 use raft_async::trace as raft;
-use sim_io::records as io;
 use sim_io::story::{Description, Origin, Tape, Weight};
 use sim_runtime::trace::{Down, NodeDown, Record};
+use sim_world::records as io;
 
 use super::describer::{Describer, Lost};
 use super::history::Life;

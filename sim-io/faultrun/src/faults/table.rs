@@ -1,10 +1,10 @@
 //! Counts the kills, power losses and outages of each service, for the table of a campaign.
 
-use sim_io::records::FaultBegan;
 use sim_io::{Findings, Invariant, View};
 use sim_runtime::counter::Counter;
 use sim_runtime::rng::hash_name;
 use sim_runtime::trace::{Kind, Payload};
+use sim_world::records::FaultBegan;
 
 use super::focus::{Family, KILLS, OUTAGES, POWER_LOSSES};
 use crate::services::Services;

@@ -7,14 +7,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
-use sim_io::records::{ConnectionEnded, Ended, FaultBegan, FaultEnded};
 use sim_io::simulation::{IDLE, PROBING};
 use sim_io::time::timeout;
 use sim_io::{Findings, Invariant, NodeId, View};
 use sim_runtime::rng::hash_name;
 use sim_runtime::trace::{Kind, Payload, Record};
 use sim_runtime::{Handle, Owner};
-use sim_world::records::{ConnectionOpened, ConnectionStarted, FlightDelivered, FlightLost, FlightSent};
+use sim_world::records::{
+    ConnectionEnded, ConnectionOpened, ConnectionStarted, Ended, FaultBegan, FaultEnded, FlightDelivered,
+    FlightLost, FlightSent,
+};
 
 use super::restarts::STABLE_AFTER;
 use super::state::{Services, since};

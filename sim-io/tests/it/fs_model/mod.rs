@@ -18,11 +18,11 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use sim_io::fs::{self, Disks, File, FileId, Image};
-use sim_io::records::FsyncStarted;
 use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::rng::Stream;
 use sim_runtime::verdict::Findings;
 use sim_runtime::{Handle, JoinHandle, NodeId, Options, Owner, World, time};
+use sim_world::records::FsyncStarted;
 
 use spec::{ALL_SEEN, Seen, SpecFile, SpecNames, Tally};
 use test_support::{quick_or_full, seeds_or};

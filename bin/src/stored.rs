@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raft_async::{Planted, Transport};
+use raft_simulation::{Config, Parameters, Profile, RaftTimeline, allow_recovery, check, whole_lane};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sim_cli::internal::Unreadable;
@@ -19,8 +20,6 @@ use sim_io::simulation::{Clock, ENDLESS_OPERATIONS};
 use sim_runtime::NodeId;
 use sim_runtime::condition::Override;
 use sim_runtime::schedule::Schedule;
-
-use super::{Config, Parameters, Profile, RaftTimeline, allow_recovery, check, whole_lane};
 
 /// The longest time in a timeline.
 const LONGEST_MS: u64 = 24 * 3_600_000;

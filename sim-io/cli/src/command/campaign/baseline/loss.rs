@@ -27,7 +27,7 @@ const CHANCE: f64 = 1e-6;
 const FIRST_RUNS: u64 = 2;
 const ALL_RUNS: u64 = 20;
 
-/// So many suspects get the first runs, and so many the others.
+/// So many suspects get the first runs, and so many the others. A large baseline adds one for each further run that a loss needs.
 const MOST_SUSPECTS: usize = 40;
 const MOST_CONFIRMATIONS: usize = 12;
 
@@ -38,9 +38,21 @@ const SPREADS: f64 = 5.0;
 /// A loss of single runs is so many margins. Among a hundred settings, some are very sensitive to any change.
 const MARGINS_OF_SINGLE_RUNS: f64 = 1.5;
 
-/// A loss of single runs needs so many of them, or a tenth of all, or one that is twice as bad. Where servers work in lock-step, the
-/// order within one instant decides a batch: one more `yield_now` in a follower of the Raft costs a third in one setting of 150.
-const SINGLE_RUNS: usize = 3;
+/// A loss of single runs needs one in so many runs, or one that is twice as bad. Where servers work in lock-step, the order within
+/// one instant decides a batch: one more `yield_now` in a follower of the Raft costs up to 39 % in 7 settings of 2,500. Further runs
+/// confirm such a loss, so only its share tells it from a defect. At twice that rate, five of 125 runs have it in one comparison of 1,000.
+const RUNS_PER_SINGLE_RUN: usize = 25;
+
+/// A small baseline needs so many runs, or a tenth of all.
+const FEWEST_SINGLE_RUNS: usize = 3;
+
+/// The result of the further runs of a suspect.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+enum Confirmation {
+    None,
+    Worse,
+    TwiceAsBad,
+}
 
 /// A calm run in the baseline and now, with the same settings.
 #[derive(Copy, Clone)]
@@ -106,7 +118,7 @@ pub(super) fn find<'a>(pairs: &[Pair<'a>], settings: &Settings, runner: &Runner)
 
     // Then further runs only have to find an example.
     let most = if of_many.is_empty() { MOST_SUSPECTS } else { MOST_CONFIRMATIONS };
-    let needed = if of_many.is_empty() { SINGLE_RUNS.min(pairs.len().div_ceil(10)) } else { 1 };
+    let needed = if of_many.is_empty() { needed_runs(pairs.len()) } else { 1 };
     let confirmed = confirm(&mut suspects, most, needed, runner)?;
 
     let loss_of = |measure: Measure| {
@@ -124,7 +136,7 @@ impl<'a> Loss<'a> {
         let size = |pair: &&Pair<'_>| pair.size(measure).unwrap_or_default();
         let worst = lost().max_by(|one, other| size(one).total_cmp(&size(other))).expect("a loss has runs");
 
-        let example = confirmed.iter().find(|suspect| suspect.weight(measure) > 0);
+        let example = confirmed.iter().find(|suspect| suspect.confirmation(measure) != Confirmation::None);
         let further = example.iter().flat_map(|it| &it.further).filter_map(|run| run.figures.get(&measure));
         Self {
             measure,
@@ -161,8 +173,14 @@ fn chance_of(heads: usize, throws: usize) -> f64 {
     sum
 }
 
+/// The number of confirmed runs that are a loss, among so many calm runs.
+fn needed_runs(runs: usize) -> usize {
+    runs.div_ceil(RUNS_PER_SINGLE_RUN).max(FEWEST_SINGLE_RUNS.min(runs.div_ceil(10)))
+}
+
 fn is_loss_of_single_runs(measure: Measure, confirmed: &[Suspect<'_>], needed: usize) -> bool {
-    confirmed.iter().map(|suspect| suspect.weight(measure)).sum::<usize>() >= needed
+    let count = |wanted| confirmed.iter().filter(|suspect| suspect.confirmation(measure) == wanted).count();
+    count(Confirmation::TwiceAsBad) > 0 || count(Confirmation::Worse) >= needed
 }
 
 /// Gives the `most` suspects with the largest losses further runs, until a loss is clear. Returns those that have had all.
@@ -174,7 +192,8 @@ fn confirm<'a>(
 ) -> Option<Vec<Suspect<'a>>> {
     let worst_first = |one: &Suspect<'_>, other: &Suspect<'_>| other.margins().total_cmp(&one.margins());
     suspects.sort_by(worst_first);
-    suspects.truncate(most);
+    let more = needed.saturating_sub(FEWEST_SINGLE_RUNS);
+    suspects.truncate(most + more);
 
     let ids = suspects.iter().flat_map(|it| (1..=FIRST_RUNS).map(|number| (it.pair.seed, number)));
     let runs = runner.run(ids.collect())?;
@@ -185,7 +204,7 @@ fn confirm<'a>(
     suspects.sort_by(worst_first);
 
     let mut confirmed = Vec::new();
-    for mut suspect in suspects.drain(..).take(MOST_CONFIRMATIONS) {
+    for mut suspect in suspects.drain(..).take(MOST_CONFIRMATIONS + more) {
         let seed = suspect.pair.seed;
         suspect.add(runner.run((FIRST_RUNS + 1..=ALL_RUNS).map(|number| (seed, number)).collect())?);
         let measures = suspect.measures.clone();
@@ -238,11 +257,10 @@ impl<'a> Suspect<'a> {
         self.measures.iter().map(of_measure).fold(0.0, f64::max)
     }
 
-    /// As how many runs it counts for a loss.
-    fn weight(&self, measure: Measure) -> usize {
+    fn confirmation(&self, measure: Measure) -> Confirmation {
         let sizes = self.sizes(measure);
         if !self.measures.contains(&measure) || sizes.len() <= ALL_RUNS as usize / 2 {
-            return 0;
+            return Confirmation::None;
         }
 
         // The question is whether the baseline can be a lucky run, so only the better half counts. A defect often widens the other.
@@ -250,7 +268,13 @@ impl<'a> Suspect<'a> {
         let median = worse[0];
         let variance = better.iter().map(|size| (median - size).powi(2)).sum::<f64>() / better.len() as f64;
         let threshold = (MARGINS_OF_SINGLE_RUNS * margin(measure)).max(SPREADS * variance.sqrt());
-        if median >= LN_2.max(2.0 * threshold) { SINGLE_RUNS } else { usize::from(median >= threshold) }
+        if median >= LN_2.max(2.0 * threshold) {
+            Confirmation::TwiceAsBad
+        } else if median >= threshold {
+            Confirmation::Worse
+        } else {
+            Confirmation::None
+        }
     }
 }
 
@@ -269,20 +293,44 @@ mod tests {
         }
     }
 
+    /// Its further runs begin at `least_us`.
+    fn suspect<'a>(
+        before: &'a RunCosts,
+        now: &'a RunCosts,
+        least_us: u64,
+        step_us: u64,
+    ) -> Option<Suspect<'a>> {
+        let mut suspect = Suspect::of(Pair { seed: 1, before, now }, &[Measure::Latency].into())?;
+        suspect.add((0..ALL_RUNS).map(|number| run(least_us + number * step_us)).collect());
+        Some(suspect)
+    }
+
     #[test]
     fn a_loss_must_exceed_the_margin_and_the_spread() {
-        let weight = |before_us: u64, least_us: u64, step_us: u64| {
-            let before = run(before_us);
+        let confirmation = |least_us: u64, step_us: u64| {
+            let before = run(10_000);
             let now = run(least_us + 10 * step_us);
-            let pair = Pair { seed: 1, before: &before, now: &now };
-            let Some(mut suspect) = Suspect::of(pair, &[Measure::Latency].into()) else { return 0 };
-            suspect.add((0..ALL_RUNS).map(|number| run(least_us + number * step_us)).collect());
-            suspect.weight(Measure::Latency)
+            let suspect = suspect(&before, &now, least_us, step_us);
+            suspect.map_or(Confirmation::None, |suspect| suspect.confirmation(Measure::Latency))
         };
-        assert_eq!(weight(10_000, 11_000, 0), 0);
-        assert_eq!(weight(10_000, 12_000, 10), 1);
-        assert_eq!(weight(10_000, 21_000, 10), SINGLE_RUNS);
-        assert_eq!(weight(10_000, 11_000, 400), 0);
+        assert_eq!(confirmation(11_000, 0), Confirmation::None);
+        assert_eq!(confirmation(12_000, 10), Confirmation::Worse);
+        assert_eq!(confirmation(21_000, 10), Confirmation::TwiceAsBad);
+        assert_eq!(confirmation(11_000, 400), Confirmation::None);
+    }
+
+    #[test]
+    fn a_moderate_loss_needs_a_share_of_the_runs() {
+        let is_loss = |now_us: u64, losing: usize, runs: usize| {
+            let before = run(10_000);
+            let now = run(now_us);
+            let confirmed = Vec::from_iter((0..losing).filter_map(|_| suspect(&before, &now, now_us, 10)));
+            is_loss_of_single_runs(Measure::Latency, &confirmed, needed_runs(runs))
+        };
+        for (runs, needed) in [(8, 1), (24, 3), (125, 5), (1_000, 40)] {
+            assert!(!is_loss(15_000, needed - 1, runs) && is_loss(15_000, needed, runs), "{runs} runs");
+            assert!(is_loss(21_000, 1, runs), "{runs} runs");
+        }
     }
 
     #[test]

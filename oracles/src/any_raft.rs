@@ -67,9 +67,7 @@ impl<P: Parameters> RaftOracles for Simulation<P> {
 
     fn raft_oracles_without(self, rules: &[&str]) -> Self {
         let disabled = Names::of(&rules.iter().copied().collect());
-        // A run with a violation of fidelity is not checked for progress, so only `rules` can leave that out.
-        let protocol_rules = assumptions().filter(|(name, _)| *name != Property::Fidelity.name());
-        let raft = protocol_rules.fold(self, |raft, (name, design)| raft.rule(name, design));
+        let raft = assumptions().fold(self, |raft, (name, design)| raft.rule(name, design));
 
         raft.observe(move |run, world| {
             checks::declare(&world.handle(), disabled);

@@ -215,10 +215,7 @@ const DURABILITY: Row = Row {
     scope: "terms, votes and entries outlast a crash",
     unit: "sync",
     rules: &[
-        assuming(
-            Property::Fidelity.name(),
-            "the trace has each change of a server's term, vote and log, and the files have just that",
-        ),
+        always(Property::Fidelity.name()),
         always(Property::Durability.name()),
         assuming(writes::NOT_DURABLE, "a server reports as persisted only what it has synced"),
         assuming(Premise::VoteGrantedEarly.name(), "a voter syncs its vote before it replies"),

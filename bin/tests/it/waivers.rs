@@ -72,6 +72,7 @@ fn an_unknown_name_is_refused() {
         ("campaign", "read index to low", "did you mean `--waive 'read index too low'`?"),
         ("replay 1", "thruput", "did you mean `--waive throughput`?"),
         ("campaign", "election safety", "expected a rule that can be turned off"),
+        ("campaign", "fidelity", "expected a rule that can be turned off"),
         ("campaign --protocol paxos --strict-premises", "learnt means chosen", "'learned means chosen'"),
     ] {
         let text = run(&at, line, &[name], 2);

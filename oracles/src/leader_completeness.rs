@@ -161,7 +161,7 @@ impl LeaderCompleteness {
             };
             let has = tree.first(leader.log, index).map_or_else(
                 || format!("ends at entry {}", tree.index(leader.log)),
-                |other| format!("has an entry of term {} there", tree.term(other)),
+                |other| format!("has an entry of term {} at index {index}", tree.term(other)),
             );
             format!(
                 "{} was elected in term {leaders_term} with a log that {has}, yet {by} {action} entry {index} of term {} in term {term}",

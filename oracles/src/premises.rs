@@ -33,7 +33,7 @@ pub(crate) fn first_claim(cluster: &Cluster, at: usize, log: Prefix, report: &mu
             let now = cluster.server(at).hard.term;
             let hint = match cluster.server(at).role {
                 RoleKind::Leader => "",
-                _ => "; it does not lead, so its entry may be another one than its leader has committed",
+                _ => "; it is not the leader, so the leader may have committed a different entry",
             };
             format!("{node} commits entry {index} of term {term} in term {now}, but only {accepted} of the servers stored it during term {term}{hint}")
         });

@@ -62,11 +62,11 @@ impl StateMachineSafety {
                     return format!("at index {index}, {} and {by} applied different commands", first.by);
                 }
                 let say = |a: &Applied| match a.session {
-                    0 => format!("an entry of no client, of term {}", a.term),
-                    session => format!("{}, of term {}", operation(session, a.sequence), a.term),
+                    0 => format!("an entry of term {}", a.term),
+                    session => format!("an entry of term {} with {}", a.term, operation(session, a.sequence)),
                 };
                 let (one, other) = (say(&first.applied), say(applied));
-                format!("at index {index}, {} applied {one}, and {by} {other}", first.by)
+                format!("at index {index}, {} applied {one}, but {by} applied {other}", first.by)
             });
         } else if first.applied.reply != applied.reply {
             let shape = "the same entry has different replies";

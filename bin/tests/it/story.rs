@@ -192,7 +192,7 @@ fn a_change_of_members_is_told_with_its_voters() {
     let mut changing = timelines.filter(|timeline| {
         timeline.config.parameters.operator.as_ref().is_some_and(|operator| operator.changes_members)
     });
-    let is_change = |line: &String| line.contains(" appends ") && line.contains(" voters ");
+    let is_change = |line: &String| line.contains(" appends ") && line.contains(" (voters ");
     let change =
         changing.find_map(|timeline| simulation.tell(&timeline).1.plain_lines().into_iter().find(is_change));
     assert!(change.is_some_and(|line| line.ends_with(" to its log")));

@@ -73,10 +73,11 @@ impl Decisions {
     #[inline]
     pub(super) fn follower_commits(&self, moved: &CommitAdvanced, step: &mut Step<'_, '_>) {
         let (index, most) = (moved.index, self.servers[step.at].input.commit.unwrap_or(0));
-        if index > most.min(step.server().last_index()) {
+        let last = step.server().last_index();
+        if index > most.min(last) {
             step.breaks(
                 COMMIT,
-                format_args!("commits up to {index}; its latest message allows {most}, if its log has that"),
+                format_args!("commits up to index {index}, but the message of its leader allows at most {most}, and its log ends at {last}"),
             );
         }
     }

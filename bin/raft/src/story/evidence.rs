@@ -44,7 +44,8 @@ impl Describer {
         evidence.extend(proof.roots.iter().filter_map(|root| self.origin_of_state(*root, tape)));
         let lost = self.lost.iter().filter(|lost| lost.at < until).take(MOST_LOSSES);
         evidence.extend(lost.map(|Lost { node, entry, acknowledged, at }| {
-            let sentence = format!("n{node} acknowledged {entry} (#{acknowledged}) and lost it (#{at}).");
+            let sentence =
+                format!("n{node} acknowledged {entry} (#{acknowledged}), but restarted without it (#{at}).");
             (vec![*acknowledged, *at], sentence)
         }));
 
@@ -97,9 +98,12 @@ impl Describer {
                 Some((vec![*counted], format!("n{voter} did not vote for n{node} in term {term}, {but}.")))
             }
             Some(Granted { sent, last: own, .. }) if own > last => {
-                let [own, candidates] = [own, last].map(|(term, index)| words::entry(*index, *term));
-                let whom = format!("n{node}, whose log ended {candidates}");
-                Some((vec![*sent], format!("n{voter}, whose log ended {own}, voted for {whom} (#{sent}).")))
+                let [own, candidates] = [own, last].map(|(term, index)| match index {
+                    0 => "was empty".to_owned(),
+                    _ => format!("ended with {}", words::entry_in_full(*index, *term)),
+                });
+                let whom = format!("n{node}, whose log {candidates}");
+                Some((vec![*sent], format!("n{voter}, whose log {own}, voted for {whom} (#{sent}).")))
             }
             Some(_) => None,
         };

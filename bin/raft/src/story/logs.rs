@@ -25,7 +25,8 @@ impl Describer {
     pub(super) fn appended(&mut self, at: u64, record: &Record, entry: &raft::EntryAppended) -> Description {
         let raft::EntryAppended { index, term, digest } = *entry;
         let node = u64::from(record.node.0);
-        let text = format!("appends {} {} to its log", words::entry(index, term), self.command(digest));
+        let text =
+            format!("appends entry {} ({}) to its log", words::entry(index, term), self.command(digest));
         let replica = self.replica(node);
         let is_leader = replica.role == RoleKind::Leader;
         let first =
@@ -47,10 +48,10 @@ impl Describer {
         let node = u64::from(record.node.0);
         let removed = self.removed(node);
         let entry = |log: &Prefix| {
-            format!("{} {}", self.last_entry(*log), self.command(self.cluster.tree.command(*log)))
+            format!("{} ({})", self.last_entry(*log), self.command(self.cluster.tree.command(*log)))
         };
         let entries = listed(removed.iter().map(entry), SHOWN);
-        let text = format!("truncates its log from {} on: {entries}", truncated.from);
+        let text = format!("truncates its log at index {}, and removes {entries}", truncated.from);
         let history = self.history(node);
         history.truncate(truncated.from);
         Description::new(Weight::Cause, text).after(records(history.life.append))
@@ -74,7 +75,7 @@ impl Describer {
             0 => format!("{index} (not in its log)"),
             _ => words::entry(index, entry_term),
         };
-        let text = format!("commits up to {entry} in term {term}");
+        let text = format!("commits up to entry {entry} in term {term}");
         let told = if is_leader {
             let replies = history.acknowledgements(index);
             let servers = [node].into_iter().chain(replies.iter().map(|(follower, _)| *follower));
@@ -89,7 +90,7 @@ impl Describer {
 
     pub(super) fn applied(&mut self, record: &Record, applied: &Applied) -> Description {
         let Applied { index, term, digest, .. } = *applied;
-        let text = format!("applies {} {}", words::entry(index, term), self.command(digest));
+        let text = format!("applies entry {} ({})", words::entry(index, term), self.command(digest));
         let history = self.history(record.node.0.into());
         Description::new(Weight::Cause, text)
             .after(history.commit_of(index))

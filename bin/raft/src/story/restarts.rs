@@ -85,7 +85,8 @@ impl Describer {
         let acknowledged =
             |log: &Prefix| Some((*log, history.acknowledgement(self.cluster.tree.index(*log))?));
         if let Some((log, acknowledged)) = removed.iter().find_map(acknowledged) {
-            self.lost.push(Lost { node, entry: self.last_entry(log), acknowledged, at });
+            let entry = words::entry_in_full(self.cluster.tree.index(log), self.cluster.tree.term(log));
+            self.lost.push(Lost { node, entry, acknowledged, at });
         }
         let mut before = Vec::new();
         before.extend((hard != found).then(|| words::hard_state(hard)));

@@ -195,7 +195,7 @@ impl Describer {
         } else if !sent.has_snapshot && !answered.has_refusals {
             (&[from], format!("{from} has sent it only what it has"))
         } else {
-            (&[from, to], "both have exchanged messages in vain".to_owned())
+            (&[from, to], "they have exchanged messages without progress".to_owned())
         };
 
         let lacks = missing.map_or("the commit index".to_owned(), |index| format!("entry {index}"));

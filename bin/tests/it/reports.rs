@@ -227,8 +227,8 @@ fn the_first_screen_of_shrink_names_the_code_once_and_by_relative_paths() {
 }
 
 /// The summary within the first 40 lines of `shrink`, as one line. The search that follows it takes seconds, and is not awaited.
-fn first_screen(mutant: &str, seed: &str) -> String {
-    let mut shrink = command(&["shrink", seed, "--mutant", mutant, "--time", "1ms"]);
+fn first_screen(mutant: &str, seed: &str, options: &[&str]) -> String {
+    let mut shrink = command(&[&["shrink", seed, "--mutant", mutant, "--time", "1ms"], options].concat());
     let mut child = shrink.current_dir(folder(mutant)).stdout(Stdio::piped()).spawn().unwrap();
     let lines = BufReader::new(child.stdout.take().unwrap()).lines().map(Result::unwrap);
     let screen = Vec::from_iter(lines.take(40).take_while(|line| !line.contains("reproduce:")));
@@ -240,7 +240,7 @@ fn first_screen(mutant: &str, seed: &str) -> String {
 
 #[test]
 fn the_first_screen_of_a_slowdown_names_the_holder_of_a_lock() {
-    let screen = first_screen("connect_under_lock", "100");
+    let screen = first_screen("connect_under_lock", "100", &[]);
     assert_has(
         &screen,
         &["operations a second in a calm period", "waits for a Mutex, in `write_after_lock`"],
@@ -293,6 +293,21 @@ fn the_code_begins_with_the_record_that_the_cause_cites() {
     let record = cause.split(['(', ')']).nth(1).unwrap();
     assert_has(line_after(&story, "The code behind the failure:"), &[&format!("({record})")]);
     assert_has(&story, &[&format!("Before that, {server} has run:")]);
+}
+
+#[test]
+fn a_disk_that_does_not_open_begins_with_the_lost_write_and_offers_no_waiver() {
+    let story = lenient_story("2", "single_slot");
+    assert_has(&flat(&story), &["Cause: An error names a file", "synced the write to /raft/hard-state"]);
+    assert_has(line_after(&story, "The code behind the failure:"), &["/raft/hard-state"]);
+    assert_has(&story, &["at raft-async/src/disk/storage.rs:"]);
+    assert!(!story.contains("--waive"), "{story}");
+}
+
+#[test]
+fn the_first_screen_names_its_property_once() {
+    let screen = first_screen("local_read", "1", &["--lenient-premises"]).to_lowercase();
+    assert_eq!(screen.matches("linearizability").count(), 1, "{screen}");
 }
 
 #[test]

@@ -43,6 +43,8 @@ pub(super) struct Log<S: Spec> {
     unknown: OrderedMap<NodeId, u32>,
     /// By operation that has no event: its client, and the latest record when it was answered, which is usually the arrival of that answer.
     answered: OrderedMap<u32, (NodeId, u64)>,
+    /// The operations whose answers contradict each other, once the check has found them.
+    contradicting: RefCell<Vec<OpId>>,
     /// The number of operations that have returned an output.
     succeeded: u64,
 }
@@ -53,6 +55,7 @@ impl<S: Spec> Default for Log<S> {
             history: History::new(),
             unknown: OrderedMap::new(),
             answered: OrderedMap::new(),
+            contradicting: RefCell::default(),
             succeeded: 0,
         }
     }
@@ -99,6 +102,12 @@ impl<S: Spec> Log<S> {
                 let former_shape = without_numbers(&violation.explanation);
                 let details =
                     Details::new(violation.explanation.clone()).formerly(category, PROPERTY, &former_shape);
+
+                // A write can be part of the violation although its answer comes later.
+                let answered = |OpId(id): &OpId| self.answered.get(id).map(|(_, record)| *record);
+                let early =
+                    violation.operations.iter().filter(|id| answered(id) <= answered(&violation.last));
+                self.contradicting.replace(early.copied().collect());
 
                 let records = violation.operations.iter().filter_map(record);
                 found.because(records).failure_with(category, PROPERTY, NO_ORDER, details);
@@ -264,7 +273,7 @@ impl<S: Spec + Default + 'static> Linearizable<S> {
         let log = operations.0.clone();
         let read = move || {
             let log = log.borrow();
-            TimedOperation::of_history(&log.history, &log.answered)
+            TimedOperation::of_history(&log.history, &log.answered, &log.contradicting.borrow())
         };
         run.shared::<KeptOperations>().0.borrow_mut().push(Box::new(read));
         Self { operations, spec: S::default() }

@@ -304,6 +304,21 @@ impl Core {
         as_repeat(|| shrink::blame(self, timeline, &kinds, name))
     }
 
+    /// The code that has made the records of a story's cause and violation.
+    fn code_of_records(
+        &self,
+        timeline: &CoreTimeline,
+        report: &RunReport,
+        tape: &Tape,
+        subject: Subject,
+        story: &Story,
+    ) -> Code {
+        let run = |context: &RunContext| run_in(self, timeline, context);
+        let find = |records: &[u64], before| callers_at(&run, report, records, before);
+        let suspects = Suspects::of(&report.findings, story, tape, subject.last_server, &find);
+        Code::new(&suspects, &story.entries)
+    }
+
     /// Adds the code of a stall or a slowdown to a story, and the futures that were dropped in the middle of I/O. Returns the tasks that
     /// wait in a run that is stuck, stalls or has met a timeout.
     fn tell_waits(
@@ -435,6 +450,19 @@ fn stall_of(timeline: &CoreTimeline, report: &RunReport, story: &Story) -> Optio
     Some(Stall { nodes: cited.chain((1..=timeline.config.processes).map(NodeId)).collect(), since_ns })
 }
 
+/// The lost change with which a story begins. The program's own cause, a broken rule and the waits of a stall say more.
+///
+/// A process has no code to show, so its observations follow the failure anyway.
+fn lost_change(story: &Story, report: &RunReport, code: &Code) -> Option<Cause> {
+    let found = &report.findings;
+    let is_stall = code.blocked.is_some() || !code.lost_work.is_empty();
+    let is_explained = story.cause.is_some() || found.origin().is_some() || is_stall;
+
+    let cause = story.diagnosis.lost_change().filter(|_| !is_explained)?;
+    let node = story.entries[*cause.records.first()?].node;
+    (!found.hosts.programs.contains(&node)).then(|| cause.clone())
+}
+
 /// A run with its story, before it is compared with others.
 struct Told {
     timeline: CoreTimeline,
@@ -457,12 +485,7 @@ impl Told {
             return;
         }
 
-        let timeline = &*timeline;
-        let report = &*report;
-        let run = |context: &RunContext| run_in(core, timeline, context);
-        let find = |records: &[u64], before| callers_at(&run, report, records, before);
-        let suspects = Suspects::of(&report.findings, story, tape, subject.last_server, &find);
-        story.diagnosis.code = Code::new(&suspects, &story.entries);
+        story.diagnosis.code = core.code_of_records(timeline, report, tape, *subject, story);
         *waits = core.tell_waits(timeline, report, tape, story);
     }
 
@@ -474,7 +497,7 @@ impl Told {
     ) -> (CoreTimeline, RunReport, Story) {
         self.find_code(core);
         let Self { timeline, report, tape, subject, mut story, removable, waits, .. } = self;
-        let code = std::mem::take(&mut story.diagnosis.code);
+        let mut code = std::mem::take(&mut story.diagnosis.code);
         if let Some(failure) = report.findings.first() {
             let case = Case::new(&story.entries, &story.proof, &tape, failure, subject);
             let failing = (!case.is_opaque()).then_some((&story.entries, &story.proof));
@@ -503,6 +526,13 @@ impl Told {
             story.diagnosis.tell_decisions(blame);
             story.proof.needs = needs;
 
+            // Only the reruns show which loss matters, so the code that was found before them gives way.
+            if let Some(cause) = lost_change(&story, &report, &code) {
+                story.cause = Some(cause);
+                let dropped = std::mem::take(&mut code.dropped);
+                code = core.code_of_records(&timeline, &report, &tape, subject, &story);
+                code.dropped = dropped;
+            }
             story.diagnosis.tell_code(code);
             if let Some(view) = waits {
                 story.proof.show_waits(&view, &report.findings, &story.entries);

@@ -34,7 +34,7 @@ pub struct Story {
     /// Why the run is a failure; empty for one that passes.
     pub proof: Proof,
     program: Box<dyn Program + Send>,
-    /// What the program says about its failure.
+    /// What the program says about its failure, or else the lost change that has led to it.
     pub(crate) cause: Option<Cause>,
     pub(super) restated: Restated,
     pub(crate) diagnosis: Diagnosis,
@@ -71,8 +71,11 @@ impl Story {
         let sentences = |failure: Option<&Failure>| {
             failure.map(|it| evidence::sentences(it, &self.entries)).unwrap_or_default()
         };
-        self.restated =
-            Restated { first: sentences(found.origin().or(found.first())), harm: sentences(found.first()) };
+        self.restated = Restated {
+            heading: found.first().map(evidence::heading).unwrap_or_default(),
+            first: sentences(found.origin().or(found.first())),
+            harm: sentences(found.first()),
+        };
     }
 
     /// The program's sentence, and that about a blocked wait. Without both, a rule that was broken earlier is the likeliest cause.
@@ -166,7 +169,7 @@ impl Story {
 
     /// For a summary, after the evidence of the first broken rule: the cause and the code.
     pub fn summary_lines(&self) -> Vec<String> {
-        Opening::of(self).summary(WIDTH_OF_SUMMARY)
+        Opening::of(self).summary(&self.restated, WIDTH_OF_SUMMARY)
     }
 
     /// Whether those lines begin with better words for that evidence, such as the lines at which the tasks of a hang wait.

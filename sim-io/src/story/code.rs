@@ -8,6 +8,7 @@
 //! Invariant: after the first, a stack is shown only if it names code that no other does.
 //! Not here: the choice of the records (`suspects.rs`), the code of a stall (`hang` in crate `sim-runner`).
 
+use sim_ordered::{CompactSort, OrderedSet};
 use sim_runner::callers::{Caller, Shown};
 use sim_runtime::NodeId;
 
@@ -83,10 +84,24 @@ impl Role {
 #[derive(Clone, Debug)]
 pub(crate) struct Stack {
     pub(super) records: Vec<u64>,
+    /// Those among them that are blamed.
+    blamed: Vec<u64>,
     pub(super) callers: Vec<Caller>,
     role: Role,
     /// The words for its frames. Only programs get a stack that has none.
     frames: Vec<String>,
+}
+
+impl Stack {
+    /// A blamed record of each node, the earliest first. If two nodes contradict each other in the same code, either of them
+    /// can be the wrong one.
+    fn blamed_of_each_node(&self, entries: &TimelineEntries) -> Vec<u64> {
+        let mut nodes = OrderedSet::new();
+        let mut records = self.blamed.clone();
+        records.retain(|record| nodes.insert(entries[*record].node));
+        records.compact_sort();
+        records
+    }
 }
 
 /// The code behind a failure, the most telling first.
@@ -179,9 +194,11 @@ impl Code {
 
     fn add(&mut self, role: Role, record: u64, callers: &[Caller], shown: &mut Shown) {
         let is_evidence = matches!(role, Role::Blamed | Role::Noticing);
+        let blamed = Vec::from_iter((role == Role::Blamed).then_some(record));
         if let Some(same) = self.stacks.iter_mut().find(|stack| stack.callers == callers) {
             if is_evidence && !same.records.contains(&record) {
                 same.records.push(record);
+                same.blamed.extend(blamed);
             }
             return;
         }
@@ -192,7 +209,13 @@ impl Code {
         let is_shown = of_role.count() < role.most() && shown.is_news(own);
         if is_shown || is_evidence {
             let frames = if is_shown { shown.frames(own) } else { Vec::new() };
-            self.stacks.push(Stack { records: vec![record], callers: callers.to_vec(), role, frames });
+            self.stacks.push(Stack {
+                records: vec![record],
+                blamed,
+                callers: callers.to_vec(),
+                role,
+                frames,
+            });
         }
     }
 
@@ -215,7 +238,12 @@ impl Code {
         let stacks = self.stacks.iter().filter(is_shown);
         let (blamed, hints): (Vec<_>, Vec<_>) = stacks.partition(|stack| stack.role == Role::Blamed);
 
-        blamed.iter().for_each(|stack| section.push(cited(stack.records[0], entries), &stack.frames));
+        for stack in blamed {
+            let records = stack.blamed_of_each_node(entries);
+            let (last, earlier) = records.split_last().expect("a blamed stack has a blamed record");
+            earlier.iter().for_each(|record| section.push(cited(*record, entries), &[]));
+            section.push(cited(*last, entries), &stack.frames);
+        }
         self.dropped.iter().for_each(|sentence| section.push(sentence.clone(), &[]));
         for Stack { records, role, frames, .. } in hints {
             let record = records[0];

@@ -79,6 +79,8 @@ pub struct TimelineEntries {
     pub(super) connections: Connections,
     /// What the sendings of a known binary protocol say.
     pub(super) decoded: OrderedMap<u64, Decoded>,
+    /// The receipts of the answers that no order explains, for operations that have no records.
+    pub(super) contradicting_answers: Vec<u64>,
 }
 
 impl Index<u64> for TimelineEntries {
@@ -138,6 +140,7 @@ impl TimelineEntries {
             files: files.history,
             connections,
             decoded: OrderedMap::new(),
+            contradicting_answers: Vec::new(),
         }
     }
 

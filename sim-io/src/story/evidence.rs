@@ -21,6 +21,11 @@ const LONGEST_PARAGRAPH: usize = 300;
 const MOST_QUOTED: usize = 8;
 const LONGEST_QUOTED: usize = 290;
 
+/// The words with which the first sentence about a failure begins.
+pub(super) fn heading(failure: &Failure) -> String {
+    format!("{}: ", failure.property.to_uppercase())
+}
+
 /// The property and the evidence of a failure, as one sentence or as lines.
 pub(super) fn sentences(failure: &Failure, entries: &TimelineEntries) -> Vec<String> {
     let details = failure.details();
@@ -38,11 +43,11 @@ pub(super) fn sentences(failure: &Failure, entries: &TimelineEntries) -> Vec<Str
     lines.retain(|line| !line.trim().is_empty());
     let is_paragraph = text.len() <= LONGEST_PARAGRAPH || lines.len() <= 1;
     let first = in_one_line(if is_paragraph { &text } else { lines.remove(0) });
-    let property = failure.property.to_uppercase();
+    let heading = heading(failure);
     if is_paragraph {
-        return vec![format!("{property}: {}.", first.trim_end_matches('.'))];
+        return vec![format!("{heading}{}.", first.trim_end_matches('.'))];
     }
-    let mut sentences = vec![format!("{property}: {first}")];
+    let mut sentences = vec![format!("{heading}{first}")];
     if !is_simulators {
         sentences.extend(lines.iter().map(|line| format!("  {}", line.trim_end())));
         return sentences;

@@ -259,7 +259,7 @@ impl<'a> Files<'a> {
         if let Some(io::FsyncStarted { file, done_ns }) = record.get() {
             self.file(node, file).syncing.push(ordinal);
             let text =
-                cited!("begins an fsync of {}, due at {}", self.path(node, file), Cited::moment(done_ns));
+                cited!("begins an fsync of {} (due at {})", self.path(node, file), Cited::moment(done_ns));
             let span =
                 Span::Begins(Track::Fsync.numbered(format_args!("of file {file}")), "fsync".to_owned());
             return Some(Description { span, ..self.citing(ordinal, Weight::Cause, text) });

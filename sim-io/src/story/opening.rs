@@ -15,6 +15,8 @@ use super::proof::LEADS_TO;
 /// The sentences of a proof that only say again what the report of the run says.
 #[derive(Default)]
 pub(crate) struct Restated {
+    /// The name of the verdict's property, as a sentence begins with it.
+    pub(crate) heading: String,
     /// Of the rule that was broken first, or else of the verdict.
     pub(crate) first: Vec<String>,
     /// Of the verdict, if that rule has led to it.
@@ -78,9 +80,10 @@ impl Opening {
         vec![first, code, further_evidence(&self.evidence, style), observations]
     }
 
-    /// The lines that a summary puts directly after the broken rule.
-    pub(super) fn summary(&self, width: usize) -> Vec<String> {
-        let rule = self.rule.iter().filter(|_| self.has_own_words).cloned();
+    /// The lines that a summary puts directly after the name of the broken rule.
+    pub(super) fn summary(&self, restated: &Restated, width: usize) -> Vec<String> {
+        let rule = self.rule.iter().filter(|_| self.has_own_words);
+        let rule = rule.map(|it| it.strip_prefix(&restated.heading).unwrap_or(it).to_owned());
         let cause = self.cause.iter().map(|cause| format!("cause: {cause}"));
         let mut lines = Vec::from_iter(rule.chain(cause).flat_map(|it| wrap_between_words(&it, width)));
         lines.extend(self.code.lines(width, &wrap_between_words));

@@ -9,7 +9,7 @@
 
 use std::fmt::Debug;
 
-use linearizability::{History, Outcome};
+use linearizability::{History, OpId, Outcome};
 use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 use sim_runtime::event::{Event, Value};
@@ -75,12 +75,14 @@ pub(crate) struct Answer {
     /// The latest record of the run at that time.
     pub latest_record: u64,
     pub output: String,
+    /// Whether it is among the answers that no order explains.
+    pub is_contradicting: bool,
 }
 
 /// Names each operation that has no records at the last message that its client has received during it.
 pub(crate) fn note_operations(entries: &mut TimelineEntries, operations: &[TimedOperation]) {
     for TimedOperation { name, from_ns, answer, .. } in operations {
-        let Some(Answer { client, latest_record, output }) = answer else { continue };
+        let Some(Answer { client, latest_record, output, is_contradicting }) = answer else { continue };
         let earlier = (0..entries.len().min(latest_record + 1)).rev();
         let is_receipt = |at: &u64| {
             entries[*at].node == *client && matches!(entries[*at].passage, Passage::Received { .. })
@@ -91,6 +93,7 @@ pub(crate) fn note_operations(entries: &mut TimelineEntries, operations: &[Timed
 
         let [name, output] = [name, output].map(|text| without_middle(text, LONGEST_VALUE));
         entries.description_mut(receipt).add_note(&format!("{name} returns {output}"));
+        entries.contradicting_answers.extend(is_contradicting.then_some(receipt));
     }
 }
 
@@ -130,11 +133,13 @@ impl TimedOperation {
     pub(crate) fn of_history<I: Debug, O: Debug>(
         history: &History<String, I, O>,
         answered: &OrderedMap<u32, (NodeId, u64)>,
+        contradicting: &[OpId],
     ) -> Vec<Self> {
         let answer = |number: u32, outcome: &Outcome<O>| {
             let Outcome::Ok(output) = outcome else { return None };
             let &(client, latest_record) = answered.get(&number)?;
-            Some(Answer { client, latest_record, output: format!("{output:?}") })
+            let is_contradicting = contradicting.iter().any(|id| id.0 == number);
+            Some(Answer { client, latest_record, output: format!("{output:?}"), is_contradicting })
         };
         let timed = (0..).zip(history.operations()).map(|(number, operation)| Self {
             name: format!("{}: {:?}", operation.key, operation.input),

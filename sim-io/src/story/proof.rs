@@ -121,7 +121,7 @@ impl Proof {
         let former = evidence::sentences(failure, entries);
 
         if details.stuck.is_some() && self.sentences.starts_with(&former) {
-            let text = format!("{}: {}", failure.property.to_uppercase(), view.applied_to(details.clone()));
+            let text = format!("{}{}", evidence::heading(failure), view.applied_to(details.clone()));
             self.sentences.splice(..former.len(), text.lines().map(str::to_owned));
         } else {
             let is_at_end = failure.category == Category::Stuck || details.has::<Stall>();
@@ -210,6 +210,16 @@ fn last_deed(
     Some(rated.filter(|(severity, _)| *severity >= Severity::Error).max().map_or(last, |(_, first)| first.0))
 }
 
+/// The records that the check has named.
+///
+/// For an operation without records, it knows only the latest record of the whole run. That is of another node if several messages
+/// arrive at once, so the receipt of the answer takes its place.
+pub(super) fn named_records<'a>(failure: &'a Failure, entries: &'a TimelineEntries) -> &'a [u64] {
+    let answers = &entries.contradicting_answers;
+    let has_answers = failure.category == Category::Linearizability && !answers.is_empty();
+    if has_answers { answers } else { &failure.compared().records }
+}
+
 /// The events that an invariant compared: those that it named; or else the one that it saw last, and on each other node the
 /// latest of those that it asks for. Where its evidence names nodes, only theirs; where it has their values, the events with
 /// these.
@@ -217,7 +227,11 @@ fn compared(failure: &Failure, entries: &TimelineEntries, tape: &Tape) -> Vec<u6
     let details = failure.details();
     let by = failure.compared();
     if !by.records.is_empty() {
-        return by.records.iter().copied().filter(|record| *record < entries.len()).collect();
+        return named_records(failure, entries)
+            .iter()
+            .copied()
+            .filter(|record| *record < entries.len())
+            .collect();
     }
     if !matches!(failure.category, Category::Invariant | Category::Linearizability) {
         return Vec::new();

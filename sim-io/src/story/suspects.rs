@@ -20,7 +20,7 @@ use super::code::Role;
 use super::description::{Origin, Span};
 use super::entries::{Passage, TimelineEntries};
 use super::labels::Track;
-use super::proof::Proof;
+use super::proof::{Proof, named_records};
 use super::tape::Tape;
 use crate::parts::Overlap;
 
@@ -63,7 +63,7 @@ impl Suspects {
         last_server: NodeId,
         find: FindCallers<'_>,
     ) -> Self {
-        let Story { proof, entries, .. } = story;
+        let entries = &story.entries;
         let Some(first) = found.first() else { return Self::default() };
         let is_server = |node: &NodeId| *node != NodeId::HOST && *node <= last_server;
 
@@ -71,13 +71,13 @@ impl Suspects {
             Vec::from_iter(records.into_iter().filter_map(|it| deciding_record(it, entries)))
         };
         let mut blamed = deciding(story.cause.iter().flat_map(|cause| cause.records.clone()).collect());
-        let mut of_rule = deciding(of_first_rule(found, first, tape));
+        let mut of_rule = deciding(of_first_rule(found, first, entries, tape));
         // A breach that fails no run, on another node than the stated cause, is a different violation.
         if let Some(&own) = blamed.first().filter(|_| found.origin().is_none()) {
             of_rule.retain(|record| entries[*record].node == entries[own].node);
         }
         blamed.extend(of_rule);
-        let mut noticing = deciding(of_violation(found, first, proof, tape));
+        let mut noticing = deciding(of_violation(found, first, story, tape));
         let callers = find(&[&blamed[..], &noticing].concat(), None);
         for records in [&mut blamed, &mut noticing] {
             records.retain(|record| callers.by_record.contains_key(record));
@@ -166,9 +166,9 @@ fn is_violation(failure: &Failure) -> bool {
 }
 
 /// The records of the rule that was broken before the failure.
-fn of_first_rule(found: &Findings, first: &Failure, tape: &Tape) -> Vec<u64> {
+fn of_first_rule(found: &Findings, first: &Failure, entries: &TimelineEntries, tape: &Tape) -> Vec<u64> {
     if let Some(origin) = found.origin() {
-        return of_failure(origin, tape);
+        return of_failure(origin, entries, tape);
     }
     // A rule whose breach fails no run is still the likeliest cause of the harm after it.
     let earlier =
@@ -177,7 +177,8 @@ fn of_first_rule(found: &Findings, first: &Failure, tape: &Tape) -> Vec<u64> {
     Vec::from_iter(breaches.filter(|record| **record < first.record).min().copied())
 }
 
-fn of_violation(found: &Findings, first: &Failure, proof: &Proof, tape: &Tape) -> Vec<u64> {
+fn of_violation(found: &Findings, first: &Failure, story: &Story, tape: &Tape) -> Vec<u64> {
+    let Story { proof, entries, .. } = story;
     // The last events before a failure to recover say nothing about it.
     let is_stall = is_about_recovery(first) && first.compared().records.is_empty();
     if is_stall || !is_violation(first) && found.origin().is_none() {
@@ -189,12 +190,12 @@ fn of_violation(found: &Findings, first: &Failure, proof: &Proof, tape: &Tape) -
             || first.category == Category::Linearizability
             || tape.event(*root).is_some()
     };
-    [of_failure(first, tape), latest_first(proof.roots.iter().copied().filter(is_evidence).collect())]
-        .concat()
+    let roots = latest_first(proof.roots.iter().copied().filter(is_evidence).collect());
+    [of_failure(first, entries, tape), roots].concat()
 }
 
-fn of_failure(failure: &Failure, tape: &Tape) -> Vec<u64> {
-    let mut records = failure.compared().records.clone();
+fn of_failure(failure: &Failure, entries: &TimelineEntries, tape: &Tape) -> Vec<u64> {
+    let mut records = named_records(failure, entries).to_vec();
     if records.is_empty() && failure.category == Category::Invariant {
         records = last_step(failure, tape);
     }

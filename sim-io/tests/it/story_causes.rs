@@ -71,7 +71,7 @@ fn a_half_open_connection_is_not_blamed_on_the_disk() {
     assert_says(
         &story,
         &[
-            "The connection of n2 to n1:7 is half-open: n1 lost its end with the power at 110.000 ms",
+            "The connection of n2 to n1:7 is half-open: n1 lost its end in a power loss at 110.000 ms",
             "It has sent nothing since",
             "with a kill instead of the power loss (a kill closes connections), the run passes",
             "n1 up again",

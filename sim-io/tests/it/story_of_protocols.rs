@@ -51,6 +51,40 @@ fn an_answer_names_its_operation_and_short_datagrams_keep_their_format() {
 }
 
 #[test]
+fn the_code_is_that_of_both_answers_although_other_messages_arrive_with_them() {
+    async fn replica() -> std::io::Result<()> {
+        let socket = UdpSocket::bind("0.0.0.0:80").await?;
+        loop {
+            let (bytes, from) = socket.recv().await?;
+            if bytes != b"gossip" {
+                socket.send_to(&bytes, from).await?;
+                socket.send_to(b"gossip", "n3:80").await?;
+            }
+        }
+    }
+    // n1 shows a write that is under way, and n2 then lacks it.
+    let client = |me: Node| async move {
+        let socket = UdpSocket::bind("0.0.0.0:0").await?;
+        let operations = me.shared::<Operations<Kv>>();
+        let _write = operations.begin("x", Input::Put(Value::Register(5)));
+        for (server, value) in [("n1:80", Some(Value::Register(5))), ("n2:80", None)] {
+            sleep(Duration::from_millis(10)).await;
+            let read = operations.begin("x", Input::Get);
+            socket.send_to(b"read", server).await?;
+            socket.recv().await?;
+            read.returned(Output::Value(value));
+        }
+        std::io::Result::Ok(())
+    };
+    let store = Simulation::new("store").processes(3, |_| replica()).workloads(1, client);
+
+    let story = story(&store.network(NetConfig::reliable()).linearizable::<Kv>());
+    let (opening, _) = story.split_once("o─> message").expect(&story);
+    assert!(opening.contains("The code behind the failure: n1→n4 read"), "{story}");
+    assert!(opening.contains("n2→n4 read") && !opening.contains("gossip"), "{story}");
+}
+
+#[test]
 fn the_second_arrival_of_a_datagram_is_a_duplicate() {
     let mut network = NetConfig::reliable();
     network.duplicate_per_million = 1_000_000;

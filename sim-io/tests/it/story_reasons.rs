@@ -169,6 +169,23 @@ fn a_lost_write_is_named_with_its_acknowledgement() {
 }
 
 #[test]
+fn a_loss_is_the_cause_only_if_a_rerun_has_shown_that_the_failure_needs_it() {
+    let mut faults = vec![fault(1, 50, PowerOff { target: server() })];
+    let story = told(&with_faults(faults.clone()));
+    assert_says(
+        &story,
+        &["Cause: n2 got its answer", "and a power loss erased that change", "failure: n1 creates /value"],
+    );
+    assert_eq!(story.matches("got its answer").count(), 1, "{story}");
+
+    // These are too many to repeat the run without each.
+    let step = |id| fault(id, 20, WallStep { target: Target::Nodes(vec![NodeId(2)]), ahead_ms: 1 });
+    faults.extend((2..100).map(step));
+    let story = told(&with_faults(faults));
+    assert_says(&story, &["Observations: n2 got its answer"]);
+}
+
+#[test]
 fn faults_that_change_nothing_are_told_as_such_and_late_ones_not_at_all() {
     let story = told(&with_faults(vec![
         fault(1, 50, PowerOff { target: server() }),

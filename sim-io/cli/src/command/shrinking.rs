@@ -66,6 +66,15 @@ impl Beginning {
     }
 }
 
+/// A property that has the name of its verdict is not repeated.
+fn print_headline(seed: u64, Failure { category, property, .. }: &Failure, out: &mut Out) {
+    if *property == category.to_string() {
+        say!(out, "seed {seed}: {category}");
+    } else {
+        say!(out, "seed {seed}: {category}: {}", escaped(property));
+    }
+}
+
 /// The result of shrinking one failure.
 pub(super) struct Explained {
     pub(super) shrunk: ShrunkTimeline,
@@ -346,7 +355,7 @@ fn save_shortened(
 
     let failure = report.findings.first().expect("the shrunk run has failed").clone();
     let also = further_failures(&report.findings);
-    say!(out, "seed {}: {}: {}", start.seed, failure.category, escaped(&failure.property));
+    print_headline(start.seed, &failure, out);
     if !story.summary_has_evidence() {
         say!(out, "  {}", escaped_lines(&failure.evidence));
     }
@@ -402,7 +411,7 @@ fn summarise(
         holds: [holds_before, holds],
         causes,
     } = result;
-    say!(out, "seed {}: {}: {}", start.seed, shrunk.failure.category, escaped(&shrunk.failure.property));
+    print_headline(start.seed, &shrunk.failure, out);
     for cause in causes {
         say!(out, "  cause: the test {}", escaped(&cause.words));
     }

@@ -150,7 +150,7 @@ fn left_open(
     diagnosis.choose(gone, TELLING);
     let (holder, peer) = (case.who(opened), case.who(gone));
     let which = if side == CLIENT { format!("to {}", connection.address) } else { format!("from {peer}") };
-    let how = if how == Ended::PowerLost { "lost its end with the power" } else { "gave up its end" };
+    let how = if how == Ended::PowerLost { "lost its end in a power loss" } else { "gave up its end" };
     let since = match connection.sent[side].last().is_some_and(|sent| *sent > gone) {
         true => "No reset has reached it",
         false => "It has sent nothing since, so it gets no reset",

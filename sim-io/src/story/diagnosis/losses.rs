@@ -5,6 +5,8 @@
 //! | a change that was made for an acknowledged request of the violation | the write of `add 7` to the log |
 //! | a file that the failure or an alarming line names | "cannot read snapshot.0" |
 //! | the others, changes of names first | |
+//!
+//! The first of them is the cause of the failure if a rerun or the failure itself confirms that.
 
 use std::cmp::Reverse;
 
@@ -15,9 +17,11 @@ use sim_runtime::words::counted;
 use super::requests::Request;
 use super::{Case, Diagnosis, NEEDED, Reruns, TELLING};
 use crate::records::{CrashedFile, CrashedNames};
+use crate::story::cause::Cause;
 use crate::story::cited::{Cited, Mention, cited};
 use crate::story::description::{Origin, Weight, without_middle};
 use crate::story::entries::Passage;
+use crate::story::evidence::named_nodes;
 use crate::story::files::{ChangeKind, FileChange, Loss};
 use crate::story::frames;
 use crate::story::output::{Severity, line_of, severity_of};
@@ -35,6 +39,16 @@ struct Rated<'a> {
     has_value: bool,
     /// The place in `loss.paths` of a file that is named later.
     named: Option<usize>,
+    /// The failure is about its node, too.
+    is_named_with_node: bool,
+}
+
+/// A sentence about a loss.
+struct Finding<'a> {
+    of: &'a Rated<'a>,
+    sentence: Cited,
+    /// The lost change, and the step that has relied on it.
+    records: Vec<u64>,
 }
 
 pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) {
@@ -50,7 +64,8 @@ pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) 
         .collect();
     let is_of_names = |at: u64| case.record(at).get::<CrashedNames>().is_some();
     rated.compact_sort_by_key(|one| {
-        Reverse((one.has_value, one.request.is_some(), one.named.is_some(), is_of_names(one.at), one.at))
+        let naming = (one.named.is_some(), one.is_named_with_node);
+        Reverse((one.has_value, one.request.is_some(), naming, is_of_names(one.at), one.at))
     });
     if !case.subject.has_own_words {
         diagnosis.hidden.extend(all().map(|(at, _)| *at));
@@ -66,27 +81,11 @@ pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) 
     for (place, one) in shown.iter().enumerate() {
         choose(case, one.at, if place < 2 { NEEDED } else { TELLING }, diagnosis);
     }
-    match shown.first() {
-        Some(Rated { at, request: Some((root, change)), .. }) => {
-            let alike = rated.iter().filter(|other| other.request.is_some_and(|(other, _)| other == *root));
-            let nodes: OrderedSet<String> =
-                alike.map(|other| case.who(other.at)).filter(|name| *name != case.who(*at)).collect();
-            diagnosis.observe(acknowledged(case, *at, *root, change, &nodes));
+    if let Some(Finding { of, sentence, records }) = first_finding(case, &rated) {
+        if is_cause(case, reruns, of) {
+            diagnosis.lost_change = Some(Cause::new(&sentence.full).produced_at(records));
         }
-        Some(Rated { at, loss, named: Some(place), .. }) => {
-            let change = loss.changes.get(*place).map_or_else(
-                || format!("data of {}", loss.paths[*place]).into(),
-                |change| told(case, change),
-            );
-            diagnosis.observe(cited!(
-                "An error names a file that the power loss changed{}: {} had not synced the {}.",
-                Cited::record(*at),
-                case.who(*at),
-                change
-            ));
-        }
-        _ if case.is_opaque() => {}
-        _ => diagnosis.observe_all(shown.iter().find_map(|one| acted_upon(case, one))),
+        diagnosis.observe(sentence);
     }
     if let Some((removal, sentence)) =
         shown.iter().filter(|one| is_of_names(one.at)).find_map(|one| outlived_by(case, one))
@@ -106,6 +105,40 @@ pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) 
             first.join(", ")
         ));
     }
+}
+
+/// The sentence about the first of the `rated` losses that has one.
+fn first_finding<'a>(case: &Case<'_>, rated: &'a [Rated<'a>]) -> Option<Finding<'a>> {
+    let first = rated.first()?;
+    match first {
+        Rated { at, request: Some((root, change)), .. } => {
+            let alike = rated.iter().filter(|other| other.request.is_some_and(|(other, _)| other == *root));
+            let nodes: OrderedSet<String> =
+                alike.map(|other| case.who(other.at)).filter(|name| *name != case.who(*at)).collect();
+            let sentence = acknowledged(case, *at, *root, change, &nodes);
+            Some(Finding { of: first, sentence, records: vec![change.0] })
+        }
+        Rated { at, loss, named: Some(place), .. } => {
+            let change = loss.changes.get(*place);
+            let sentence = cited!(
+                "An error names a file that a power loss changed{}: {} had not synced the {}.",
+                Cited::record(*at),
+                case.who(*at),
+                change.map_or_else(|| format!("data of {}", loss.paths[*place]).into(), |it| told(case, it))
+            );
+            Some(Finding { of: first, sentence, records: Vec::from_iter(change.map(|(record, _)| *record)) })
+        }
+        _ if case.is_opaque() => None,
+        _ => rated.iter().take(MOST_SHOWN).find_map(|one| acted_upon(case, one)),
+    }
+}
+
+/// A replicated program survives most losses, so the failure must name this one, or be gone without it.
+///
+/// A program that writes its own story knows better which of its unsynced changes it has promised to keep.
+fn is_cause(case: &Case<'_>, reruns: &Reruns, one: &Rated<'_>) -> bool {
+    let is_needed = reruns.needs(case.entries, one.at);
+    one.is_named_with_node || is_needed && (one.named.is_some() || !case.subject.has_own_words)
 }
 
 /// Shows a loss, and the power loss that caused it.
@@ -139,7 +172,10 @@ fn rate<'a>(case: &Case<'_>, at: u64, loss: &'a Loss, alarming: &[(u64, &str)]) 
     let is_named =
         |path: &String| names(&case.failure.evidence, path) || later().any(|(_, line)| names(line, path));
     let request = valued.or_else(|| acknowledged().find_map(meanwhile));
-    Rated { at, loss, request, has_value: valued.is_some(), named: loss.paths.iter().position(is_named) }
+    let named = loss.paths.iter().position(is_named);
+    let is_named_with_node =
+        named.is_some() && named_nodes(case.details, case.entries).contains(&case.entries[at].node);
+    Rated { at, loss, request, has_value: valued.is_some(), named, is_named_with_node }
 }
 
 /// Whether a text has the path, or its file name if that is no plain word or number.
@@ -185,9 +221,14 @@ fn acknowledged(
     others: &OrderedSet<String>,
 ) -> Cited {
     let others: Vec<&str> = others.iter().map(String::as_str).collect();
-    let too = if others.is_empty() { String::new() } else { format!(" So did {}.", others.join(", ")) };
+    let is_write = case.entries.files.changes[&change.0].kind == ChangeKind::Write;
+    let kind = if is_write { "write" } else { "change" };
+    let too = match others.is_empty() {
+        true => String::new(),
+        false => format!(" The same happened on {}.", others.join(", ")),
+    };
     cited!(
-        "{} got its answer for {}, but {} had not synced the {}, and lost it with the power{}.{too}",
+        "{} got its answer for {}, but {} had not synced the {}, and a power loss erased that {kind}{}.{too}",
         case.who(root),
         case.quoted(root),
         case.who(loss),
@@ -197,7 +238,8 @@ fn acknowledged(
 }
 
 /// The latest lost change after which the node sent a message or reported an event: that is how it may have acknowledged it.
-fn acted_upon(case: &Case<'_>, Rated { at, loss, .. }: &Rated<'_>) -> Option<Cited> {
+fn acted_upon<'a>(case: &Case<'_>, one: &'a Rated<'a>) -> Option<Finding<'a>> {
+    let Rated { at, loss, .. } = one;
     let is_action = |later: &u64| {
         let entry = &case.entries[*later];
         let is_own = entry.description.weight > Weight::Detail && entry.description.origin == Origin::Program;
@@ -206,13 +248,14 @@ fn acted_upon(case: &Case<'_>, Rated { at, loss, .. }: &Rated<'_>) -> Option<Cit
     let last_action = (loss.changes.first()?.0..*at).rfind(is_action)?;
     let change = loss.changes.iter().rfind(|(change, _)| *change < last_action)?;
     let action = (change.0..*at).find(is_action)?;
-    let sentence = without_middle(&case.entries.sentence(action), 80);
-    Some(cited!(
-        "{} had not synced the {} when it went on: {sentence}{}.",
+    let step = without_middle(&case.entries.sentence(action), 80);
+    let sentence = cited!(
+        "{} had not synced the {} when it went on: {step}{}.",
         case.who(*at),
         told(case, change),
         Cited::record(action)
-    ))
+    );
+    Some(Finding { of: one, sentence, records: vec![change.0, action] })
 }
 
 /// A removal of data that was made after a lost rename, and that the power loss did not undo.

@@ -55,6 +55,7 @@ use sim_runtime::verdict::{Category, Failure, Findings};
 use sim_runtime::words::without_numbers;
 
 use super::causal_slice::{FEW_FAULTS, steps_back};
+use super::cause::Cause;
 use super::cited::{Cited, cited};
 use super::code::Code;
 use super::connections::{CLIENT, SERVER};
@@ -86,6 +87,8 @@ pub(crate) struct Diagnosis {
     first_rule: Option<usize>,
     /// The place among those of the first rule that was broken without failing the run.
     first_breach: Option<usize>,
+    /// The observation about a lost change that has led to the failure.
+    lost_change: Option<Cause>,
     /// Entries to show, each with the number of steps from the violation at which it counts.
     pub(super) chosen: OrderedMap<u64, u32>,
     /// Entries to leave out, unless they are chosen or prove the violation.
@@ -148,24 +151,34 @@ pub(crate) struct Reruns {
     usual_lines: Option<OrderedSet<String>>,
     /// Stops that lost no data in a run that failed all the same, by node and time.
     lossless_stops: OrderedSet<(NodeId, u64)>,
+    /// Those that lost none in a run without the failure.
+    harmless_stops: OrderedSet<(NodeId, u64)>,
 }
 
 impl Reruns {
     pub(crate) fn add(&mut self, entries: &TimelineEntries, fails_alike: bool) {
         if !fails_alike {
-            return self.usual_lines.get_or_insert_default().extend(output::patterns(entries, entries.len()));
+            self.usual_lines.get_or_insert_default().extend(output::patterns(entries, entries.len()));
         }
+
         let place = |at: u64| (entries[at].node, entries[at].time_ns);
         let lossy: OrderedSet<_> = entries.files.losses.keys().copied().map(place).collect();
         let stops = entries.iter().filter(
             |(_, entry)| matches!(&entry.description.span, Span::Ends(track) if Track::Life.has(track)),
         );
-        self.lossless_stops.extend(stops.map(|(at, _)| place(at)).filter(|stop| !lossy.contains(stop)));
+        let known = if fails_alike { &mut self.lossless_stops } else { &mut self.harmless_stops };
+        known.extend(stops.map(|(at, _)| place(at)).filter(|stop| !lossy.contains(stop)));
     }
 
     /// Whether the failure may need the loss of data that an entry tells.
     fn may_need(&self, entries: &TimelineEntries, loss: u64) -> bool {
         !self.lossless_stops.contains(&(entries[loss].node, entries[loss].time_ns))
+    }
+
+    /// Whether the failure is gone if the same stop keeps that data.
+    fn needs(&self, entries: &TimelineEntries, loss: u64) -> bool {
+        self.may_need(entries, loss)
+            && self.harmless_stops.contains(&(entries[loss].node, entries[loss].time_ns))
     }
 }
 
@@ -507,6 +520,11 @@ impl Diagnosis {
     /// The observation about the first rule that was broken without failing the run.
     pub(super) fn first_breach(&self) -> Option<&String> {
         Some(&self.causes[self.first_breach?].full)
+    }
+
+    /// The lost change that has led to the failure, unless a rule was broken before. That is the earlier sign of a defect.
+    pub(crate) fn lost_change(&self) -> Option<&Cause> {
+        self.lost_change.as_ref().filter(|_| self.first_breach.is_none())
     }
 
     fn choose(&mut self, entry: u64, steps: u32) {

@@ -25,9 +25,9 @@ use crate::native::ownership::{Counts, may_own};
 use crate::native::start::Main;
 
 /// In bytes: for the `Arc`s within a value, which each start of a process looks for.
-const BUDGET_OF_VALUE: usize = 512 << 10;
+const BUDGET_OF_VALUE: usize = 768 << 10;
 /// The same for those in the main function, which is searched only if a value is too large.
-const BUDGET_OF_MAIN: usize = 4 << 20;
+const BUDGET_OF_MAIN: usize = 6 << 20;
 /// Both budgets grow by these factors, until one of the searches is complete.
 const EFFORTS: [usize; 3] = [1, 8, 64];
 

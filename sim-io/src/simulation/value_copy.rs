@@ -6,11 +6,13 @@
 //!
 //! The type of the value is unknown, and glibc's allocator gives the length of an allocation. But unused memory, such as the spare
 //! capacity of a `Vec`, has old addresses, which lead to all data of the simulator. So the search follows only
-//! the forms of `Vec`, `String`, `HashMap`, `Rc` and `Arc`, which it can recognise. [`possible_counts`] follows every address, so its
-//! caller has to confirm what it finds.
+//! the forms of `Vec`, `String`, `HashMap`, `Rc` and `Arc`, which it can recognise. [`possible_counts`] follows every address, also one into
+//! the middle of an allocation (`interior`), so its caller has to confirm what it finds.
 //!
 //! Invariant: the kernel reads all memory, so no address can crash this process.
 #![allow(unsafe_code, reason = "the memory may be freed meanwhile")]
+
+mod interior;
 
 use std::hint::black_box;
 use std::ops::Range;
@@ -70,20 +72,29 @@ impl Memory {
 
     /// The usable length of the allocation at `address`. glibc keeps that with three flags in the word before it.
     fn allocation_len(self, address: usize) -> Option<usize> {
-        const FLAGS: usize = 0b111;
         const IS_MAPPED: usize = 0b010;
         const IS_PREVIOUS_USED: usize = 0b001;
 
         let header = self.word(address.checked_sub(WORD)?)?;
-        let len = header & !FLAGS;
-        if !(2 * ALIGNMENT..1 << 32).contains(&len) || !len.is_multiple_of(ALIGNMENT) {
-            return None;
-        }
+        let len = len_in(header)?;
         if header & IS_MAPPED != 0 {
             return (address + len - 2 * WORD).is_multiple_of(4_096).then_some(len - 2 * WORD);
         }
         (self.word(address + len - WORD)? & IS_PREVIOUS_USED != 0).then_some(len - WORD)
     }
+}
+
+/// The length of an allocation with its `header`, if that word can be one.
+fn len_in(header: usize) -> Option<usize> {
+    const FLAGS: usize = 0b111;
+
+    Some(header & !FLAGS)
+        .filter(|len| (2 * ALIGNMENT..1 << 32).contains(len) && len.is_multiple_of(ALIGNMENT))
+}
+
+/// Whether these may be the counts of an `Rc` or an `Arc`. The strong references together count as one weak one.
+fn are_counts(strong: usize, weak: usize) -> bool {
+    (1..1 << 16).contains(&strong) && (1..MOST_WEAK_REFERENCES).contains(&weak)
 }
 
 /// Whether Rust's allocations are glibc's. Otherwise a copy has only the counts of `Rc`s and `Arc`s besides the value itself.
@@ -141,10 +152,9 @@ impl Block {
         self.form == Form::Counted
     }
 
-    /// Whether it may begin with the counts of an `Rc` or an `Arc`. The strong references together count as one weak one.
+    /// Whether it may begin with the counts of an `Rc` or an `Arc`.
     fn has_counts(&self) -> bool {
-        let is_count = |index, limit| (1..limit).contains(&word_at(&self.bytes, index));
-        is_count(0, 1 << 16) && is_count(1, MOST_WEAK_REFERENCES)
+        are_counts(word_at(&self.bytes, 0), word_at(&self.bytes, 1))
     }
 
     /// Whether the allocator may have added the word at `offset`.
@@ -267,8 +277,7 @@ impl<'a> Finder<'a> {
         let mut found = Vec::new();
         for index in 0..owner.bytes.len() / WORD {
             let address = word(index);
-            let may_be_address =
-                (1 << 16..1 << 48).contains(&(address as u64)) && address.is_multiple_of(WORD);
+            let may_be_address = (1 << 16..1 << 48).contains(&(address as u64));
             if !may_be_address || self.seen.contains(&address) {
                 continue;
             }
@@ -276,13 +285,16 @@ impl<'a> Finder<'a> {
             let around = [before.map_or(0, word), word(index + 1)];
             if self.most_followed_bytes.is_some() {
                 self.seen.insert(address);
-                found.extend(self.block_at(address, around));
+                found.extend(self.blocks_around(address, around));
                 continue;
             }
 
             let is_used =
                 owner.is_used(index * WORD) && !is_variant(before) && !is_variant(index.checked_sub(2));
-            let Some(block) = is_used.then(|| self.block_at(address, around)).flatten() else { continue };
+            if !is_used || !address.is_multiple_of(WORD) {
+                continue;
+            }
+            let Some(block) = self.block_at(address, around) else { continue };
 
             let is_certain = match block.form {
                 Form::Items { .. } | Form::Table { .. } => true,

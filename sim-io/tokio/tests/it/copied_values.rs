@@ -93,6 +93,54 @@ fn an_arc_in_a_box_is_a_part_of_the_value() {
     assert_refused(&simulation, &["has only a copy of", "Box<"]);
 }
 
+/// Owns an `Arc` by an address `offset` bytes into its data. `ArcSwap` does so with the offset zero.
+struct RawArc<T> {
+    address: *const T,
+    offset: usize,
+}
+
+impl<T> Drop for RawArc<T> {
+    #[expect(unsafe_code, reason = "libraries own an `Arc` in this way")]
+    fn drop(&mut self) {
+        // SAFETY: this is the result of `into_raw`.
+        drop(unsafe { Arc::from_raw(self.address.wrapping_byte_sub(self.offset)) });
+    }
+}
+
+/// The shared value owns the result of `make` as a [`RawArc`], and a node process holds the other result.
+#[track_caller]
+fn assert_raw_arc_is_found<T: 'static, U: 'static>(offset: usize, make: fn() -> (Arc<T>, Arc<U>)) {
+    let simulation = Simulation::new("raw").workloads(1, move |me: Node| {
+        let (owned, held) = make();
+        let address = Arc::into_raw(owned).wrapping_byte_add(offset);
+        me.shared::<OnceCell<RawArc<T>>>().get_or_init(|| RawArc { address, offset });
+        process(move || drop(held))
+    });
+    assert_refused(&simulation, &["has only a copy of", "RawArc<"]);
+}
+
+#[sim_tokio::test]
+fn an_arc_that_is_owned_by_an_address_within_it_is_a_part_of_the_value() {
+    #[repr(align(128))]
+    struct Padded(#[expect(dead_code, reason = "only its place matters")] u8);
+
+    fn twice<T>(value: T) -> (Arc<T>, Arc<T>) {
+        let value = Arc::new(value);
+        (value.clone(), value)
+    }
+
+    assert_raw_arc_is_found(0, || twice(AtomicU32::new(0)));
+    assert_raw_arc_is_found(0, || twice(Padded(0)));
+    // A flag in the lowest bit.
+    assert_raw_arc_is_found(1, || twice(0_u64));
+    // A late field, after numbers that look like the headers of allocations.
+    assert_raw_arc_is_found(8_000, || twice([0x1_0001_u64; 1_024]));
+    assert_raw_arc_is_found(0, || {
+        let (inner, held) = twice(AtomicU32::new(0));
+        (Arc::new(inner), held)
+    });
+}
+
 #[sim_tokio::test]
 fn an_arc_in_a_tree_of_any_size_is_a_part_of_the_value() {
     type Tree = Arc<Mutex<BTreeMap<u32, Arc<AtomicU32>>>>;

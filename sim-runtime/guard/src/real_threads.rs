@@ -10,8 +10,12 @@
 
 #[cfg(all(interposed, target_os = "linux"))]
 mod idle;
+#[cfg(all(interposed, target_os = "linux"))]
+mod stacks;
 
+use std::backtrace::Backtrace;
 use std::cell::Cell;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
@@ -119,6 +123,20 @@ impl RealThread {
         self.read("comm").trim_end().to_owned()
     }
 
+    /// The stack of the call that has started it, unless that was within a run or on the main thread.
+    pub fn start(self) -> Option<Arc<Backtrace>> {
+        system::start_of(self)
+    }
+
+    /// Whether it lives, and has only the seccomp filters of the main thread.
+    pub fn lacks_own_filter(self) -> bool {
+        let filters = |status: &str| {
+            status.lines().find(|line| line.starts_with("Seccomp_filters:")).map(str::to_owned)
+        };
+        let of_main = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+        filters(&self.read("status")) == filters(&of_main) && self.lives()
+    }
+
     /// One of its files in `/proc`. It is empty if that cannot be read.
     fn read(self, file: &str) -> String {
         // The id of a clock has the complement of the thread's id above its three bits of flags.
@@ -220,6 +238,7 @@ mod system {
     use libc::{pthread_attr_t, pthread_t};
 
     pub(super) use super::idle::awaits_other_thread;
+    pub(super) use super::stacks::of as start_of;
     use super::*;
     use crate::watch::{has_process_clock, if_watched};
 
@@ -268,8 +287,14 @@ mod system {
             (state == libc::PTHREAD_CREATE_JOINABLE).then(|| real_thread(*thread)).flatten()
         };
 
-        if let Some(started) = started {
-            if_watched(|| &WITHIN_RUNS).unwrap_or(&OUTSIDE_RUNS).add(starter, started);
+        let Some(started) = started else { return };
+        if if_watched(|| WITHIN_RUNS.add(starter, started)).is_some() {
+            return;
+        }
+        OUTSIDE_RUNS.add(starter, started);
+        // Only a test is told where its thread has started, and libtest runs none on the main thread.
+        if std::thread::current().name() != Some("main") {
+            stacks::note(started);
         }
     }
 
@@ -328,9 +353,13 @@ mod system {
 
 #[cfg(not(all(interposed, target_os = "linux")))]
 mod system {
-    use super::RealThread;
+    use super::{Arc, Backtrace, RealThread};
 
     pub(super) fn calling_thread() -> Option<RealThread> {
+        None
+    }
+
+    pub(super) fn start_of(_: RealThread) -> Option<Arc<Backtrace>> {
         None
     }
 

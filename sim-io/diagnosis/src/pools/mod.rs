@@ -149,6 +149,11 @@ impl StartedThreads {
         this.contact.clone()
     }
 
+    /// Describes a thread that the test has started without the seccomp filter of runs, if one lives.
+    pub fn unconfined_thread(world: &Handle) -> Option<String> {
+        world.device::<Self>().pools.get()?.real_threads.unconfined_thread()
+    }
+
     /// The caller is about to start a thread.
     pub fn note_start(world: &Handle, site: Site) {
         let this = world.device::<Self>();

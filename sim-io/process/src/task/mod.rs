@@ -41,7 +41,7 @@ use std::time::Duration;
 
 use sim_runtime::Handle;
 use sim_runtime::external::{end_run_undecided, needs_process};
-use sim_runtime::verdict::UNFIT_MACHINE;
+use sim_runtime::verdict::{NEEDS_PROCESS, UNFIT_MACHINE};
 
 pub use self::node::{FIRST_DESCRIPTOR, SIGNAL_PIPE};
 use self::node::{TaskNode, TaskNodes};
@@ -85,6 +85,10 @@ pub async fn run(
     refuse_in_task("starts another task node");
     if let Some(obstacle) = crate::native::confinement::runs::obstacle() {
         end_run_undecided(UNFIT_MACHINE, obstacle);
+        return pending().await;
+    }
+    if let Some(obstacle) = crate::native::confinement::runs::obstacle_of_test() {
+        end_run_undecided(NEEDS_PROCESS, obstacle);
         return pending().await;
     }
     LazyLock::force(&watcher::REPLACED);

@@ -170,6 +170,15 @@ fn without_the_attribute_the_nodes_are_confined_and_the_test_is_free() {
 }
 
 #[test]
+fn without_the_attribute_no_task_node_starts_beside_a_thread_of_the_test() {
+    let start = line_of("starts the remover").replace('\n', ". That thread is not confined");
+    let outcome = run("fixture_of_a_plain_test", true);
+    assert_has(&outcome.assert_no_effect().text, &[&start, "`#[sim_tokio::test]`"]);
+
+    run("harmless_threads_of_a_plain_test", true).assert_no_effect();
+}
+
+#[test]
 fn the_closure_of_a_node_is_denied_with_its_line_and_the_remedy() {
     let parts = [
         "`unlink",

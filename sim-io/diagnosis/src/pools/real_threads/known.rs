@@ -38,6 +38,11 @@ impl Known {
         look().or_else(look)
     }
 
+    /// One that has not inherited the seccomp filter of runs.
+    pub(super) fn unconfined(&self) -> Option<RealThread> {
+        self.update(&[]).iter().copied().find(|thread| thread.lacks_own_filter())
+    }
+
     fn update(&self, new: &[RealThread]) -> MutexGuard<'_, Vec<RealThread>> {
         let mut all = lock(&self.0);
         add(&mut all, new.iter().copied());

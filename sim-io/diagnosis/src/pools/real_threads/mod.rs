@@ -21,8 +21,8 @@ use std::time::Duration;
 use sim_io::simulation::Core;
 use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runner::isolation::awaiting_other_runs;
-use sim_runtime::ambient::real_threads::{EndOfWait, await_rest, pause, with_hold};
-use sim_runtime::external::START_THREADS_INSIDE;
+use sim_runtime::ambient::real_threads::{EndOfWait, RealThread, await_rest, pause, with_hold};
+use sim_runtime::external::{START_THREADS_INSIDE, without_watchdog};
 use sim_runtime::frames::Frames;
 use sim_runtime::verdict::{Failure, RunReport};
 
@@ -36,6 +36,9 @@ const LONGEST_PACE: Duration = Duration::from_secs(3);
 
 /// A new thread gets this time to reach its first wait. Work that it finds there before needs no wake.
 const TIME_TO_BEGIN: Duration = Duration::from_millis(10);
+
+/// A pool that the test has dropped may not have joined its threads. They get so many times [`TIME_TO_BEGIN`] to end.
+const PAUSES_TO_END: u32 = 100;
 
 /// Runs can differ for other reasons, such as the order of addresses. Then so many rarely agree.
 const HELD_PROBES: usize = 3;
@@ -147,6 +150,10 @@ pub(super) struct RealThreads {
     /// At first, those that the test had started when it gave the simulation its nodes.
     known: Arc<Known>,
     has_thread_of_test: OnceLock<bool>,
+    /// libtest runs no test on the main thread.
+    is_of_main: bool,
+    /// A thread without the filter that has had its time to end.
+    lasting: OnceLock<RealThread>,
     probes: Mutex<Probes>,
     dependence: OnceLock<String>,
 }
@@ -179,6 +186,8 @@ impl Default for RealThreads {
         Self {
             known: Arc::new(Known::started_by_caller()),
             has_thread_of_test: OnceLock::new(),
+            is_of_main: std::thread::current().name() == Some("main"),
+            lasting: OnceLock::new(),
             probes: Mutex::default(),
             dependence: OnceLock::new(),
         }
@@ -198,6 +207,28 @@ impl RealThreads {
                 self.known.observe(&[])
             }
         })
+    }
+
+    /// Describes a thread of a test that lives, and lacks the seccomp filter of runs.
+    pub(super) fn unconfined_thread(&self) -> Option<String> {
+        if self.is_of_main {
+            return None;
+        }
+
+        let mut thread = self.known.unconfined()?;
+        for _ in 0..PAUSES_TO_END {
+            if self.lasting.get().is_some_and(|lasting| lasting.lives()) {
+                break;
+            }
+            pause(TIME_TO_BEGIN);
+            thread = self.known.unconfined()?;
+        }
+        self.lasting.get_or_init(|| thread);
+
+        let line =
+            thread.start().and_then(|start| without_watchdog(|| Frames::line_of_caller(&start.to_string())));
+        let place = line.map(|line| format!(" at {line}")).unwrap_or_default();
+        Some(format!("the real thread `{}`{place}", thread.name().escape_debug()))
     }
 
     /// Why real threads make this run undecided, if they do. `probe` repeats it.

@@ -5,14 +5,19 @@
 //! ```
 //!
 //! A filter belongs to a thread and its descendants. A new one for each run would take longer than a short seed.
+//! The other threads of a test have none, and would do the work of a node on the real machine. So no task node starts beside one.
 
-use std::sync::{OnceLock, mpsc};
-use std::{process, thread};
+use std::sync::{LazyLock, OnceLock, mpsc};
+use std::{env, process, thread};
 
+use sim_diagnosis::pools::StartedThreads;
 use sim_guard::real_threads::{Parent, unlisted};
 use sim_guard::unwatched;
 use sim_runner::{nested, variables};
+use sim_runtime::Handle;
+use sim_runtime::cargo::folder_of_tests;
 use sim_runtime::export::is_exporting;
+use sim_runtime::marks::HELP_IN_EVIDENCE;
 
 use super::{INSTALLED, access, install, supervisor};
 use crate::native::fiber::is_fiber;
@@ -95,7 +100,21 @@ pub(super) fn are_confined_alone() -> bool {
 pub(crate) fn obstacle() -> Option<String> {
     let lack = QUEUE.get()?.as_ref()?.as_ref().err()?;
     Some(format!(
-        "this machine cannot keep the run from changing real files: {lack}{}to do without that protection, set `SIM_UNCONFINED=1`",
-        sim_runtime::marks::HELP_IN_EVIDENCE
+        "this machine cannot keep the run from changing real files: {lack}{HELP_IN_EVIDENCE}to do without that protection, set `SIM_UNCONFINED=1`"
+    ))
+}
+
+/// Why no task node may start, if a test without the attribute has a thread to which that node could give work.
+pub(crate) fn obstacle_of_test() -> Option<String> {
+    static HAS_TESTS: LazyLock<bool> =
+        LazyLock::new(|| env::current_exe().is_ok_and(|executable| folder_of_tests(&executable).is_some()));
+
+    if !are_confined_alone() || !unwatched(|| *HAS_TESTS) {
+        return None;
+    }
+    let thread = unwatched(|| StartedThreads::unconfined_thread(&Handle::current()))?;
+    Some(format!(
+        "the test has started {thread}. That thread is not confined, so it could change real files for a task node\
+         {HELP_IN_EVIDENCE}give the test `#[sim_tokio::test]`, which confines all its threads, or end the thread before the run"
     ))
 }

@@ -295,6 +295,47 @@ fn thread_of_a_closure_in_a_plain_test() {
     Simulation::new("thread").workloads(1, node).run_seed(1);
 }
 
+/// A thread that calls `remove_keep` for each message.
+fn start_remover() -> (mpsc::Sender<()>, thread::JoinHandle<()>) {
+    let (jobs, received) = mpsc::channel();
+    let work = move || received.into_iter().for_each(|()| remove_keep());
+    (jobs, thread::spawn(work)) // starts the remover
+}
+
+#[test]
+#[ignore = "its caller runs it"]
+fn fixture_of_a_plain_test() {
+    let (jobs, remover) = thread::spawn(start_remover).join().unwrap();
+    let simulation = Simulation::new("fixture").workloads(1, move |_| {
+        let jobs = jobs.clone();
+        on_tokio_task(async move { jobs.send(()).unwrap() })
+    });
+    let reports = [1, 2].map(|seed| simulation.run_seed(seed));
+    drop(simulation);
+    remover.join().unwrap();
+
+    for report in reports {
+        assert_eq!(report.findings.category(), sim_tokio::Category::Undecided);
+        println!("{}", report.findings.failures[0].evidence);
+    }
+}
+
+#[test]
+#[ignore = "its caller runs it"]
+fn harmless_threads_of_a_plain_test() {
+    let fixture = start_remover();
+    let with_process = Simulation::new("process").workloads(1, |_| on_tokio(async {}));
+    assert_eq!(with_process.run_seed(1).findings.first(), None);
+
+    // Its thread ends without a join. That of the closure is confined.
+    drop(fixture);
+    let with_tasks = Simulation::new("tasks").workloads(2, |me: Node| {
+        me.shared::<RefCell<Vec<_>>>().borrow_mut().push(start_remover());
+        on_tokio_task(async {})
+    });
+    assert_eq!(with_tasks.run_seed(1).findings.first(), None);
+}
+
 #[test]
 #[ignore = "its caller runs it"]
 fn own_code_of_a_plain_test() {

@@ -224,16 +224,11 @@ pub fn possible_counts(memory: Memory, range: Range<usize>, search: Search<'_>) 
 
     let has_large_block = blocks.iter().any(|block| block.bytes.len() == most_bytes);
     let is_at_limit = !knows_allocator() && blocks.len() > 1;
-    PossibleCounts {
-        addresses: blocks
-            .iter()
-            .skip(1)
-            .filter(|block| block.has_counts())
-            .map(|block| block.address)
-            .collect(),
-        is_partial: finder.search.budget == 0 || has_large_block || is_at_limit,
-        is_at_limit,
-    }
+    let is_partial = finder.search.budget == 0 || has_large_block || is_at_limit;
+
+    let mut addresses = finder.search_enclosing(search.budget);
+    addresses.extend(blocks.iter().skip(1).filter(|block| block.has_counts()).map(|block| block.address));
+    PossibleCounts { addresses, is_partial, is_at_limit }
 }
 
 struct Finder<'a> {
@@ -243,21 +238,27 @@ struct Finder<'a> {
     seen: OrderedSet<usize>,
     /// Of one block. With it, the search also follows the addresses that may be old, as those in a `Box` or a `BTreeMap` have no form.
     most_followed_bytes: Option<usize>,
+    /// The counts of which only a later address has been seen.
+    enclosing: Vec<usize>,
 }
 
 impl<'a> Finder<'a> {
     fn new(memory: Memory, search: Search<'a>) -> Self {
         let seen = OrderedSet::from_iter(search.foreign.iter().map(|it| it.wrapping_sub(COUNTS_BYTES)));
-        Self { memory, search, seen, most_followed_bytes: None }
+        Self { memory, search, seen, most_followed_bytes: None, enclosing: Vec::new() }
     }
 
     /// The nearest come first.
     fn blocks_of(&mut self, range: Range<usize>) -> Vec<Block> {
         let address = range.start;
         let value = |bytes| Block { address, bytes, form: Form::Value };
-        let mut blocks = Vec::from_iter(self.memory.read(range).map(value));
+        let blocks = Vec::from_iter(self.memory.read(range).map(value));
 
         self.seen.insert(address.wrapping_sub(COUNTS_BYTES));
+        self.with_allocations(blocks)
+    }
+
+    fn with_allocations(&mut self, mut blocks: Vec<Block>) -> Vec<Block> {
         let mut next = 0;
         while next < blocks.len() && self.search.budget > 0 {
             let found = self.allocations_of(&blocks[next]);
@@ -285,7 +286,7 @@ impl<'a> Finder<'a> {
             let around = [before.map_or(0, word), word(index + 1)];
             if self.most_followed_bytes.is_some() {
                 self.seen.insert(address);
-                found.extend(self.blocks_around(address, around));
+                found.extend(self.follow(address, around));
                 continue;
             }
 

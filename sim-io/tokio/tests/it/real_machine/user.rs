@@ -324,8 +324,8 @@ fn fixture_of_a_plain_test() {
 #[ignore = "its caller runs it"]
 fn harmless_threads_of_a_plain_test() {
     let fixture = start_remover();
-    let with_process = Simulation::new("process").workloads(1, |_| on_tokio(async {}));
-    assert_eq!(with_process.run_seed(1).findings.first(), None);
+    let without_task_node = Simulation::new("plain").workloads(1, |_| async {});
+    assert_eq!(without_task_node.run_seed(1).findings.first(), None);
 
     // Its thread ends without a join. That of the closure is confined.
     drop(fixture);

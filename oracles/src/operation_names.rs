@@ -117,8 +117,8 @@ impl Spec for NamedKv<'_> {
         Kv.first_value()
     }
 
-    fn phrase(&self, input: &Input, output: Option<&Output>) -> Phrase {
-        Kv::phrase_with_names(input, output, value)
+    fn phrase(&self, input: &Input, output: Option<&Output>, name: &dyn Fn(u64) -> String) -> Phrase {
+        Kv.phrase(input, output, name)
     }
 
     fn operation_name(&self, id: OpId, _: &Phrase) -> String {

@@ -11,14 +11,15 @@
 //! The fields are what the executor knows. An upper layer attaches its own facts as a [`Part`].
 
 use std::any::Any;
-use std::borrow::Cow;
 use std::fmt;
+use std::ops::Range;
 use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use crate::NodeId;
+use crate::marks::HELP_IN_EVIDENCE;
 use crate::stacks;
 use crate::verdict::{Category, NOTE};
 
@@ -69,6 +70,18 @@ pub enum Passage {
     Text(String),
     /// Displayed on a new line, after `note:`.
     Note(String),
+    /// Displayed on a new line, after `help:`.
+    Help(String),
+}
+
+impl fmt::Display for Passage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Text(text) => f.write_str(text),
+            Self::Note(note) => write!(f, "{NOTE}{note}"),
+            Self::Help(help) => write!(f, "{HELP_IN_EVIDENCE}{help}"),
+        }
+    }
 }
 
 /// A panic of simulated code.
@@ -76,7 +89,7 @@ pub enum Passage {
 pub struct Panic {
     /// As in `src/lib.rs:3:5`.
     pub place: String,
-    /// Its payload.
+    /// Its payload, with our notes and help for it.
     pub message: String,
     /// The place of the last panic that the program survived before this one.
     pub earlier_place: Option<String>,
@@ -87,8 +100,8 @@ pub struct Panic {
 pub struct Stuck {
     /// The reason for which an invariant has called the run stuck. The sentence adds the waiting tasks to it.
     pub reason: Option<String>,
-    /// The sentence without the main task, which always waits.
-    pub abridged: String,
+    /// The clauses of the sentence: that reason, and the waiting tasks without the main task, which always waits.
+    pub abridged: Vec<String>,
 }
 
 /// Work that has not advanced. `sim-world` reports it and `sim-runner` explains it, and neither crate knows the other.
@@ -130,10 +143,7 @@ impl Details {
     /// Adds the whole text of `other` to the sequel. Its notes and stacks stay notes.
     #[must_use]
     pub fn quoting(mut self, other: &Self) -> Self {
-        let passages = other.pieces().map(|Piece { is_note, text }| {
-            if is_note { Passage::Note(text.into_owned()) } else { Passage::Text(text.into_owned()) }
-        });
-        self.sequel.extend(passages);
+        self.sequel.extend(other.passages());
         self.former_words.extend_from_slice(&other.former_words);
         self
     }
@@ -195,13 +205,15 @@ impl Details {
     #[must_use]
     pub fn map_texts(mut self, change: impl Fn(&str) -> String) -> Self {
         let mut texts = vec![&mut self.sentence];
-        texts.extend(self.sequel.iter_mut().map(|(Passage::Text(text) | Passage::Note(text))| text));
+        for Passage::Text(text) | Passage::Note(text) | Passage::Help(text) in &mut self.sequel {
+            texts.push(text);
+        }
         for list in [&mut self.notes, &mut self.advice, &mut self.postscripts, &mut self.stacks] {
             texts.extend(list);
         }
         texts.extend(self.panic.as_mut().map(|panic| &mut panic.message));
         if let Some(Stuck { reason, abridged }) = &mut self.stuck {
-            texts.extend(reason.iter_mut().chain([abridged]));
+            texts.extend(reason.iter_mut().chain(abridged));
         }
 
         for text in texts {
@@ -210,59 +222,47 @@ impl Details {
         self
     }
 
-    /// For the explanation of a stuck run: the abridged sentence with its sequel.
+    /// For the explanation of a stuck run: a line for each clause of the abridged sentence, and the sequel.
     pub fn abridged(&self) -> Option<String> {
-        let sentence = self.stuck.as_ref()?.abridged.clone();
+        let sentence = self.stuck.as_ref()?.abridged.join("\n");
         Some(Self { sequel: self.sequel.clone(), ..Self::new(sentence) }.to_string())
     }
 
     /// The offsets in the displayed text at which a note or a stack begins, in order. [`NOTE`] stands at each.
     pub fn note_starts(&self) -> Vec<usize> {
-        let mut starts = Vec::new();
-        let mut offset = 0;
-        for Piece { is_note, text } in self.pieces() {
-            if is_note {
-                starts.push(offset);
-                offset += NOTE.len();
-            }
-            offset += text.len();
-        }
-        starts
+        let notes = self.ranges().filter(|(passage, _)| matches!(passage, Passage::Note(_)));
+        notes.map(|(_, range)| range.start).collect()
+    }
+
+    /// The ranges of the displayed text that are notes, stacks or help, in order.
+    pub fn remarks(&self) -> Vec<Range<usize>> {
+        let remarks = self.ranges().filter(|(passage, _)| !matches!(passage, Passage::Text(_)));
+        remarks.map(|(_, range)| range).collect()
+    }
+
+    /// Each passage with its place in the displayed text.
+    fn ranges(&self) -> impl Iterator<Item = (Passage, Range<usize>)> {
+        self.passages().scan(0, |end, passage| {
+            let start = *end;
+            *end += passage.to_string().len();
+            Some((passage, start..*end))
+        })
     }
 
     /// The whole text, in order.
-    fn pieces(&self) -> impl Iterator<Item = Piece<'_>> {
-        let sequel = self.sequel.iter().map(|passage| match passage {
-            Passage::Text(text) => Piece::text(text),
-            Passage::Note(note) => Piece::note(note),
-        });
-        let notes = self.notes.iter().chain(&self.advice).map(Piece::note);
+    fn passages(&self) -> impl Iterator<Item = Passage> {
+        let sentence = [Passage::Text(self.sentence.clone())].into_iter();
+        let notes = self.notes.iter().chain(&self.advice).cloned().map(Passage::Note);
         let postscripts =
-            self.postscripts.iter().map(|text| Piece::text(format!("\n  {}", text.replace('\n', "\n  "))));
-        let stacks = self.stacks.iter().map(|stack| Piece::note(stacks::in_words(stack)));
+            self.postscripts.iter().map(|text| Passage::Text(format!("\n  {}", text.replace('\n', "\n  "))));
+        let stacks = self.stacks.iter().map(|stack| Passage::Note(stacks::in_words(stack)));
 
-        [Piece::text(&self.sentence)].into_iter().chain(sequel).chain(notes).chain(postscripts).chain(stacks)
+        sentence.chain(self.sequel.iter().cloned()).chain(notes).chain(postscripts).chain(stacks)
     }
 }
 
 fn downcast<T: Part>(part: &Arc<dyn Part>) -> Option<&T> {
     (&**part as &dyn Any).downcast_ref()
-}
-
-/// A [`Passage`] that may borrow its text.
-struct Piece<'a> {
-    is_note: bool,
-    text: Cow<'a, str>,
-}
-
-impl<'a> Piece<'a> {
-    fn text(text: impl Into<Cow<'a, str>>) -> Self {
-        Self { is_note: false, text: text.into() }
-    }
-
-    fn note(text: impl Into<Cow<'a, str>>) -> Self {
-        Self { is_note: true, text: text.into() }
-    }
 }
 
 impl From<String> for Details {
@@ -273,13 +273,7 @@ impl From<String> for Details {
 
 impl fmt::Display for Details {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for Piece { is_note, text } in self.pieces() {
-            if is_note {
-                f.write_str(NOTE)?;
-            }
-            f.write_str(&text)?;
-        }
-        Ok(())
+        self.passages().try_for_each(|passage| passage.fmt(f))
     }
 }
 
@@ -304,6 +298,16 @@ mod tests {
         );
         let first_lines = quotation.note_starts().into_iter().map(|start| text[start..].lines().nth(1));
         assert_eq!(Vec::from_iter(first_lines.flatten()), ["  note: a fact", "  note: stack of db"]);
+    }
+
+    #[test]
+    fn no_text_is_a_remark_because_it_looks_like_one() {
+        let mut details = Details::new(format!("it printed:{HELP_IN_EVIDENCE}its own"));
+        details.sequel = vec![Passage::Help("ours".to_owned()), Passage::Note("a fact".to_owned())];
+
+        let text = details.to_string();
+        let remarks = details.remarks().into_iter().map(|range| &text[range]);
+        assert_eq!(Vec::from_iter(remarks), ["\n  help: ours", "\n  note: a fact"]);
     }
 
     #[test]

@@ -17,6 +17,7 @@ use std::task::Waker;
 use serde::{Deserialize, Serialize};
 
 use crate::condition::{Condition, ConditionKey, Sample};
+use crate::details::Passage;
 use crate::handle::Handle;
 use crate::node::{NodeId, Owner};
 use crate::timer::{TimerAction, TimerKey};
@@ -92,9 +93,9 @@ pub trait Device: Any + Sized {
         let _ = into;
     }
 
-    /// Appends lines about its pending work, for the report of a stuck run.
-    fn describe(&self, into: &mut String) {
-        let _ = into;
+    /// Lines and notes about its pending work, for the report of a stuck run. Each passage begins on a new line.
+    fn describe(&self) -> Vec<Passage> {
+        Vec::new()
     }
 
     /// Lets go of everything that could hold a task or a handle; the world ends.
@@ -202,7 +203,7 @@ pub(crate) trait AnyDevice: Any {
     fn node_down(&self, world: &Handle, node: NodeId, how: Down, fault: u64);
     fn node_frozen(&self, world: &Handle, node: NodeId, frozen: bool);
     fn coverage(&self, into: &mut Coverage);
-    fn describe(&self, into: &mut String);
+    fn describe(&self) -> Vec<Passage>;
     fn clear(&self);
 }
 
@@ -222,8 +223,8 @@ impl<D: Device> AnyDevice for D {
     fn coverage(&self, into: &mut Coverage) {
         Device::coverage(self, into);
     }
-    fn describe(&self, into: &mut String) {
-        Device::describe(self, into);
+    fn describe(&self) -> Vec<Passage> {
+        Device::describe(self)
     }
     fn clear(&self) {
         Device::clear(self);

@@ -30,6 +30,9 @@ pub enum Exported {
         place: String,
         /// Its message.
         message: String,
+        /// What the simulation has denied that process. The receiver adds them.
+        #[serde(skip)]
+        notes: Vec<String>,
     },
     /// A function that needs a world is about to panic, since a node process has none.
     LackOfWorld,
@@ -63,7 +66,7 @@ impl Handle {
         match exported {
             Exported::Event(event) => self.import_event(event),
             Exported::Hit(hit) => self.import_hit(&hit),
-            Exported::Panic { place, message } => self.import_panic(&place, &message),
+            Exported::Panic { place, message, notes } => self.import_panic(&place, &message, notes),
             Exported::LackOfWorld => self.core.has_lacked_world.set(true),
         }
     }

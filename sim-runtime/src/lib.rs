@@ -103,7 +103,7 @@
 // | `secrets` | texts that the results of a run must not show |
 // | `shell` | the words of printed commands |
 // | `process_exit` | report when the process exits during a run |
-// | `marks` | the marks between the parts of a text that must be one string |
+// | `marks` | the marks that begin advice in a text |
 //
 // Where each step of a run happens:
 //

@@ -1,8 +1,8 @@
-//! Notes and exits that reach a failure as text.
+//! Notes and exits that reach a failure through the user's code.
 //!
-//! Most notes are fields of [`Details`] from the start. But the error of a process passes through the user's code, which may return it
-//! as any type or panic with it, and a device describes itself in a string. So the run keeps what it has handed out, and takes it out of
-//! the text of each failure once, for the report.
+//! Notes are fields of [`Details`] from the start, with one exception. The user's code may return the error of a process as any type, or
+//! panic with it, and only its text is left then. So the run keeps what it has handed out, and takes it out of the text of each failure
+//! once, for the report.
 //!
 //! Invariant: no text is a note because it looks like one. Programs print `note:` too.
 
@@ -61,13 +61,13 @@ impl Embedded {
         let sequel = [Passage::Text(rest)].into_iter().chain(details.sequel);
         details.sequel = Vec::from_iter(sequel.flat_map(|passage| match passage {
             Passage::Text(text) => self.passages(&text),
-            note @ Passage::Note(_) => vec![note],
+            remark => vec![remark],
         }));
         details
     }
 }
 
-/// Displays `note` for the end of a text that may become evidence in the current run.
+/// Displays `note` for the end of an error that the user's code may turn into evidence in the current run.
 pub fn embed(note: &str) -> String {
     if let Some(world) = Handle::try_current() {
         world.core.embedded.borrow_mut().notes.insert(note.to_owned());

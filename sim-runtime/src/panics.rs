@@ -7,13 +7,12 @@ use std::sync::Once;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::context;
-use crate::details::{Details, Panic};
+use crate::details::{Details, Panic, Passage};
 use crate::export::{Exported, export};
 use crate::external::{THREAD_OF_NODE, needs_process};
 use crate::frames::with_slashes;
 use crate::guest;
 use crate::handle::Handle;
-use crate::marks::{HELP_IN_EVIDENCE, PANICKED_AT};
 use crate::node::{NodeId, Owner};
 use crate::process_exit::{self, CurrentCode};
 use crate::rng::hash_bytes;
@@ -23,6 +22,9 @@ use crate::verdict::{Category, PANIC};
 use crate::wait_reasons::MAIN;
 use crate::words::{counted, panic_message, without_numbers};
 use crate::world::Core;
+
+/// Stands before the place of a panic, as in the output of any Rust program.
+const PANICKED_AT: &str = "panicked at ";
 
 /// A part of tokio's message when its timers, sockets or tasks are used in a task of ours.
 const NO_TOKIO_RUNTIME: &str = "must be called from the context of a Tokio";
@@ -58,7 +60,7 @@ pub(crate) fn capture_panics() {
                 before(info);
                 export(|| {
                     let (place, message) = (place_of(info), panic_message(info.payload()).to_owned());
-                    Exported::Panic { place, message }
+                    Exported::Panic { place, message, notes: Vec::new() }
                 });
             }
         }));
@@ -101,7 +103,7 @@ fn note_in_guest(world: &Handle, hooks: &guest::GuestHooks, place: &str, message
     {
         needs_process(&format!("takes a lock that a killed node may have poisoned, at {place}"));
     } else {
-        world.import_panic(place, message);
+        world.import_panic(place, message, Vec::new());
         world.note_thread_of_panic(thread_of_guest(), message);
     }
 }
@@ -180,6 +182,10 @@ fn subject_of_panic(core: &Core) -> String {
     if remarks.is_empty() { node.to_string() } else { format!("{node} ({})", remarks.join(", ")) }
 }
 
+fn followed_by<'a>(text: &str, passages: impl IntoIterator<Item = &'a Passage>) -> String {
+    passages.into_iter().fold(text.to_owned(), |text, passage| format!("{text}{passage}"))
+}
+
 /// A panic that has become a failure of the run.
 pub(crate) struct ReportedPanic {
     /// Its message, with its task and its place.
@@ -194,17 +200,16 @@ impl Handle {
     pub(crate) fn note_panic(&self, message: &str) -> ReportedPanic {
         let captured = CAPTURED.with(|captured| std::mem::take(&mut *captured.borrow_mut())).pop();
         let place = captured.map_or_else(|| "an unknown place".to_owned(), |panic| panic.place);
-        if message.contains(NO_TOKIO_RUNTIME) {
-            return self.report_panic(&place, &format!("{message}{HELP_IN_EVIDENCE}{USE_ON_TOKIO}"), None);
-        }
-        self.report_panic(&place, message, None)
+        let help = message.contains(NO_TOKIO_RUNTIME).then(|| Passage::Help(USE_ON_TOKIO.to_owned()));
+        self.report_panic(&place, message, Vec::from_iter(help), None)
     }
 
     /// A panic in another process. A program that survives panics decides for itself.
-    pub(crate) fn import_panic(&self, place: &str, message: &str) {
+    pub(crate) fn import_panic(&self, place: &str, message: &str, notes: Vec<String>) {
         let message = without_task_ids(message);
+        let notes = Vec::from_iter(notes.into_iter().map(Passage::Note));
         if self.core.options.panic_ends_run {
-            self.report_panic(place, &message, None);
+            self.report_panic(place, &message, notes, None);
             return;
         }
 
@@ -212,6 +217,7 @@ impl Handle {
         if survived.len() == SURVIVED_PANICS {
             survived.remove(0);
         }
+        let message = followed_by(&message, &notes);
         survived.push(Panic { place: place.to_owned(), message, earlier_place: None });
     }
 
@@ -232,21 +238,32 @@ impl Handle {
         let place = fatal.as_ref().map_or("an unknown place", |panic| &panic.place);
 
         // A main future often fails only because a task has.
-        self.report_panic(place, &message, survived.last());
+        self.report_panic(place, &message, Vec::new(), survived.last());
         self.core.end();
     }
 
-    /// `earlier` is the last panic that the program has survived.
-    fn report_panic(&self, place: &str, message: &str, earlier: Option<&Panic>) -> ReportedPanic {
+    /// `sequel` has our notes and help for it. `earlier` is the last panic that the program has survived.
+    fn report_panic(
+        &self,
+        place: &str,
+        message: &str,
+        sequel: Vec<Passage>,
+        earlier: Option<&Panic>,
+    ) -> ReportedPanic {
         let core = &self.core;
-        // Digests have this form of the sentence, so its words cannot change.
+        // Digests have this form of the sentence with its help, so its words cannot change.
         let recorded_opening = format!("{}: {PANICKED_AT}", CurrentCode(core));
         let recorded = format!("{recorded_opening}{place}: {message}");
-        let without_notes = core.embedded.borrow().before_first_note(&recorded);
+        let with_help = followed_by(&recorded, sequel.iter().filter(|it| matches!(it, Passage::Help(_))));
+        let without_notes = core.embedded.borrow().before_first_note(&with_help);
         self.emit(TaskPanicked { digest: hash_bytes(0, without_notes.as_bytes()) });
 
+        // Kinds and users' patterns have the message with its sequel.
+        let whole_message = followed_by(message, &sequel);
+        let shape = format!("{place}: {}", without_numbers(&whole_message));
         let note = earlier.map(|it| format!("the panic before it was at {}: {}", it.place, it.message));
         let mut details = Details::new(recorded).notes(note);
+        details.sequel = sequel;
         // The program may put this text into an event or a further panic, and so into the digest.
         let reported = ReportedPanic { text: details.to_string(), record: core.trace.borrow().len() };
 
@@ -255,11 +272,10 @@ impl Handle {
         details = details.formerly_worded(opening, recorded_opening);
         details.panic = Some(Panic {
             place: place.to_owned(),
-            message: message.to_owned(),
+            message: whole_message,
             earlier_place: earlier.map(|it| it.place.clone()),
         });
 
-        let shape = format!("{place}: {}", without_numbers(message));
         self.fail_with(Category::Crash, PANIC, &shape, details);
         if core.options.panic_ends_run {
             core.end();

@@ -21,7 +21,6 @@ use sim_ordered::{CompactSort, OrderedMap};
 
 use crate::context;
 use crate::external::THREAD_OF_NODE;
-use crate::marks::{self, BETWEEN_CLAUSES};
 use crate::node::{NodeId, Owner};
 use crate::task::{TaskEntry, take_woken_outside};
 use crate::waits;
@@ -153,7 +152,7 @@ pub(crate) fn write_task(out: &mut dyn Write, task: Option<&TaskEntry>) -> fmt::
         write!(out, "({key})")?;
     }
     let Owner { node, incarnation } = info.owner;
-    write!(out, "{}{incarnation})", marks::of_node(node))?;
+    write!(out, " of {node} (incarnation {incarnation})")?;
     if *name == THREAD_OF_NODE { Ok(()) } else { write!(out, ", spawned at {place}") }
 }
 
@@ -162,9 +161,9 @@ pub(crate) const MAIN: &str = "main";
 
 /// The tasks with their reasons to wait, oldest first.
 pub(crate) struct WaitingList {
-    pub(crate) all: String,
+    pub(crate) all: Vec<String>,
     /// Without the main task of the run, which always waits.
-    pub(crate) abridged: String,
+    pub(crate) abridged: Vec<String>,
 }
 
 /// Only for a run that is over: it wakes futures.
@@ -189,7 +188,7 @@ pub(crate) fn waiting_list(core: &Core) -> WaitingList {
     let more = (tasks.len() > SHOWN).then(|| format!("and {} more tasks", tasks.len() - SHOWN));
     all.extend(more.clone());
     abridged.extend(more);
-    WaitingList { all: all.join(BETWEEN_CLAUSES), abridged: abridged.join(BETWEEN_CLAUSES) }
+    WaitingList { all, abridged }
 }
 
 /// The latest nested wait of each task that has not ended. A future that is done or dropped wakes nobody.

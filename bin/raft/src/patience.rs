@@ -25,7 +25,6 @@ use sim_runtime::time::sleep;
 use sim_runtime::trace::{Kind, NodeDown, Payload};
 use sim_runtime::verdict::Findings;
 use sim_runtime::{Handle, NodeId};
-use sim_world::records::ConnectionEnded;
 
 use super::parameters::{Node, Parameters, RaftTimeline};
 use super::pursuit::Pursuit;

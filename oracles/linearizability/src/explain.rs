@@ -12,7 +12,8 @@
 use crate::case::{Atom, CaseOp, atoms};
 use crate::history::{History, Moment, OpId, Operation, Outcome};
 use crate::ranks;
-use crate::spec::Spec;
+use crate::read::Names;
+use crate::spec::{Phrase, Spec};
 use crate::verdict::Violation;
 
 /// Maximum number of sentences.
@@ -23,17 +24,34 @@ const NAMES: usize = 12;
 
 /// What a caller knows beyond the history, and wants an explanation to say.
 #[derive(Clone, Copy)]
-#[non_exhaustive]
 pub struct Wording<'a> {
     /// The id under which the reader knows an operation.
     pub shown_id: &'a dyn Fn(OpId) -> OpId,
     /// Whether the value that the last operation has seen was written to another key.
     pub is_written_elsewhere: bool,
+    /// The values of the file from which the history was read.
+    names: Option<&'a Names>,
+}
+
+impl<'a> Wording<'a> {
+    /// For the history of a file, whose values are called as in that file.
+    pub fn with_names(names: &'a Names) -> Self {
+        Self { names: Some(names), ..Self::default() }
+    }
+
+    fn value_name(self, spec: &impl Spec, value: u64) -> String {
+        let of_file = self.names.and_then(|names| names.value(value));
+        of_file.map_or_else(|| spec.value_name(value), str::to_owned)
+    }
+
+    fn phrase<S: Spec>(self, spec: &S, input: &S::Input, output: Option<&S::Output>) -> Phrase {
+        spec.phrase(input, output, &|value| self.value_name(spec, value))
+    }
 }
 
 impl Default for Wording<'_> {
     fn default() -> Self {
-        Self { shown_id: &|id| id, is_written_elsewhere: false }
+        Self { shown_id: &|id| id, is_written_elsewhere: false, names: None }
     }
 }
 
@@ -97,8 +115,9 @@ pub fn conditions<K: PartialEq, S: Spec>(
     history: &History<K, S::Input, S::Output>,
     order: &[OpId],
     most: usize,
+    wording: Wording<'_>,
 ) -> Conditions {
-    let explainer = Explainer { spec, history, wording: Wording::default(), all: order };
+    let explainer = Explainer { spec, history, wording, all: order };
     let is_unknown = |id: &OpId| !matches!(explainer.operation(*id).outcome, Outcome::Ok(_));
     let unknown: Vec<usize> = (0..order.len()).filter(|at| is_unknown(&order[*at])).collect();
     let told = &unknown[..unknown.len().min(most)];
@@ -112,7 +131,7 @@ pub fn conditions<K: PartialEq, S: Spec>(
     let sentence = |at: &usize| {
         let id = order[*at];
         let operation = explainer.operation(id);
-        let phrase = spec.phrase(&operation.input, None);
+        let phrase = explainer.phrase(&operation.input, None);
         let (from, until) =
             if is_forced { (operation.invoked, explainer.shown_at(id)) } else { explainer.room(order, *at) };
         let when = match until {
@@ -126,12 +145,17 @@ pub fn conditions<K: PartialEq, S: Spec>(
 }
 
 /// A short description of an operation: `get#66 saw 7`.
-pub(crate) fn label<K, S: Spec>(spec: &S, id: OpId, operation: &Operation<K, S::Input, S::Output>) -> String {
+pub(crate) fn label<K, S: Spec>(
+    spec: &S,
+    id: OpId,
+    operation: &Operation<K, S::Input, S::Output>,
+    wording: Wording<'_>,
+) -> String {
     let output = match &operation.outcome {
         Outcome::Ok(output) => Some(output),
         Outcome::Failed | Outcome::Unknown => None,
     };
-    let phrase = spec.phrase(&operation.input, output);
+    let phrase = wording.phrase(spec, &operation.input, output);
     let introduction = spec.introduction(id, &phrase);
     let saw = phrase.saw.map_or_else(String::new, |saw| format!(" saw {saw}"));
     format!("{introduction}{saw}")
@@ -150,8 +174,16 @@ impl<K, S: Spec> Explainer<'_, K, S> {
         &self.history.operations()[id.0 as usize]
     }
 
+    pub fn phrase(&self, input: &S::Input, output: Option<&S::Output>) -> Phrase {
+        self.wording.phrase(self.spec, input, output)
+    }
+
+    pub fn value_name(&self, value: u64) -> String {
+        self.wording.value_name(self.spec, value)
+    }
+
     pub fn name(&self, id: OpId) -> String {
-        let phrase = self.spec.phrase(&self.operation(id).input, None);
+        let phrase = self.phrase(&self.operation(id).input, None);
         self.spec.operation_name((self.wording.shown_id)(id), &phrase)
     }
 
@@ -163,7 +195,7 @@ impl<K, S: Spec> Explainer<'_, K, S> {
             Outcome::Ok(output) => Some(output),
             Outcome::Failed | Outcome::Unknown => None,
         };
-        let phrase = self.spec.phrase(&operation.input, output);
+        let phrase = self.phrase(&operation.input, output);
         let introduction = self.spec.introduction((self.wording.shown_id)(id), &phrase);
         let done_before = told.iter().filter(|other| self.precedes(**other, id));
         let after = done_before.max_by_key(|other| self.operation(**other).returned.map(|at| at.event));

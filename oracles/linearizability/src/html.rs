@@ -16,7 +16,7 @@ use std::fmt::Write;
 use sim_ordered::CompactSort;
 
 use crate::check::{Options, order_before};
-use crate::explain::{at_time, label};
+use crate::explain::{Wording, at_time, explain, label};
 use crate::history::{History, OpId, Outcome};
 use crate::read::Names;
 use crate::spec::Spec;
@@ -47,7 +47,9 @@ pub fn page<S: Spec>(
         let (word, text) = match verdict {
             Verdict::Linearizable(_) => ("linearizable", String::new()),
             Verdict::Undecided(_) => ("undecided", "The budget was used up.".to_owned()),
-            Verdict::Violation(violation) => ("not linearizable", names.restore(&violation.explanation)),
+            Verdict::Violation(violation) => {
+                ("not linearizable", explain(spec, history, violation, Wording::with_names(names)))
+            }
         };
         let data = lanes(spec, history, key, verdict, names, processes);
         write!(
@@ -112,7 +114,7 @@ fn lanes<S: Spec>(
                 "lane": processes.get(op.process as usize).cloned().unwrap_or_else(|| op.process.to_string()),
                 "from": op.invoked.event,
                 "to": to.map(|to| to.event),
-                "label": names.restore(&label(spec, id, op)),
+                "label": label(spec, id, op, Wording::with_names(names)),
                 "when": format!("begun {}{until}{outcome}", at_time(op.invoked)),
                 "mark": mark,
                 "point": points.iter().find(|(at, _)| *at == id).map(|(_, point)| point),

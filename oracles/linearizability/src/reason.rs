@@ -23,7 +23,7 @@ impl<K: PartialEq, S: Spec> Explainer<'_, K, S> {
                 format!("{x} was done before {y} began, and yet saw what {y} wrote.")
             }
             (Reason::OrderViolated | Reason::Overwritten, Some((x, y))) => {
-                let missing = self.missing_element(x, y).map(|element| self.spec.value_name(element));
+                let missing = self.missing_element(x, y).map(|element| self.value_name(element));
                 let (x, after) = (self.name(x), self.name(y));
                 if let Some(element) = missing {
                     format!("{x} was done before {after} began, and yet {after} did not see its {element}.")
@@ -42,8 +42,7 @@ impl<K: PartialEq, S: Spec> Explainer<'_, K, S> {
             (Reason::NeverWritten, _) => self.never_written(parties),
             (Reason::ReplacedTwice, _) => {
                 let found = parties.iter().find_map(|id| self.values_seen(*id).first().copied());
-                let found =
-                    found.map_or_else(|| "the same value".to_owned(), |value| self.spec.value_name(value));
+                let found = found.map_or_else(|| "the same value".to_owned(), |value| self.value_name(value));
                 format!(
                     "Both found {found} and replaced it, but it was there only once: one of them should have failed."
                 )
@@ -68,7 +67,7 @@ impl<K: PartialEq, S: Spec> Explainer<'_, K, S> {
         let mut values: Vec<u64> = parties.iter().flat_map(|id| self.touched(*id)).collect();
         values.compact_sort();
         values.dedup();
-        let names = |values: Vec<u64>| Vec::from_iter(values.into_iter().map(|it| self.spec.value_name(it)));
+        let names = |values: Vec<u64>| Vec::from_iter(values.into_iter().map(|it| self.value_name(it)));
         let values = names(values);
         let seen = names(self.values_seen(last));
         match (&values[..], &seen[..]) {
@@ -110,7 +109,7 @@ impl<K: PartialEq, S: Spec> Explainer<'_, K, S> {
             return "Nobody had begun to write what was seen.".to_owned();
         };
         let (Atom::Value(value) | Atom::Element(value)) = atom;
-        let value = self.spec.value_name(*value);
+        let value = self.value_name(*value);
         match writers(atom).min_by_key(|id| (self.has_failed(*id), *id)) {
             None if self.wording.is_written_elsewhere => format!("No operation writes {value} to this key."),
             None => format!("No operation writes {value}."),
@@ -146,7 +145,7 @@ impl<K: PartialEq, S: Spec> Explainer<'_, K, S> {
     fn saw(&self, id: OpId) -> bool {
         let operation = self.operation(id);
         let Outcome::Ok(output) = &operation.outcome else { return false };
-        self.spec.phrase(&operation.input, Some(output)).saw.is_some()
+        self.phrase(&operation.input, Some(output)).saw.is_some()
     }
 
     fn has_failed(&self, id: OpId) -> bool {

@@ -59,8 +59,13 @@ pub trait Spec {
         Whole::Absent
     }
 
-    /// The description of the call for explanations.
-    fn phrase(&self, input: &Self::Input, output: Option<&Self::Output>) -> Phrase;
+    /// The description of the call for explanations, with the `name` of each value.
+    fn phrase(
+        &self,
+        input: &Self::Input,
+        output: Option<&Self::Output>,
+        name: &dyn Fn(u64) -> String,
+    ) -> Phrase;
 
     /// The name of an operation in explanations: `put#7`.
     fn operation_name(&self, id: OpId, phrase: &Phrase) -> String {

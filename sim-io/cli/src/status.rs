@@ -118,7 +118,7 @@ impl Error {
     /// The error of a program under test, in the form that [`Program::try_new`](crate::Program::try_new) documents.
     /// The errors of faultrun's cluster files, images and debugger have that form too.
     pub fn of_program(message: impl AsRef<str>) -> Self {
-        // Users' programs return their errors as strings.
+        // Users' programs return their errors as strings. The split is only layout: all parts are shown, each on its line and in its colour.
         let mut parts = message.as_ref().split(marks::HELP);
         let diagnostic = Diagnostic::with_details(parts.next().unwrap_or_default());
         Self::Other(Diagnostic { help: parts.map(str::to_owned).collect(), ..diagnostic })
@@ -156,11 +156,6 @@ impl Diagnostic {
         Self { cause: lines.next().unwrap_or_default(), details: lines.collect(), help: Vec::new() }
     }
 
-    /// The cause and the details.
-    pub(crate) fn without_help(&self) -> String {
-        self.details.iter().fold(self.cause.clone(), |text, line| text + DETAIL + line)
-    }
-
     /// Prints it to standard error, and returns the exit status.
     pub(crate) fn report(&self) -> ExitCode {
         print_error(&format!("error: {}", escaped(&self.cause)));
@@ -172,7 +167,8 @@ impl Diagnostic {
 
 impl fmt::Display for Diagnostic {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.without_help())?;
+        f.write_str(&self.cause)?;
+        self.details.iter().try_for_each(|line| write!(f, "{DETAIL}{line}"))?;
         self.help.iter().try_for_each(|help| write!(f, "{}{help}", marks::HELP))
     }
 }

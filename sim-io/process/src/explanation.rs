@@ -95,7 +95,7 @@ impl Explanation {
     /// The lines after the summary, each after a line break.
     pub fn details(&self) -> String {
         let printed = self.printed.as_ref().map(|lines| format!("\n{lines}")).unwrap_or_default();
-        self.all_notes().fold(printed, |text, note| text + &embed(&note))
+        self.all_notes().fold(printed, |text, note| text + NOTE + &note)
     }
 
     fn quoted_output(&self) -> Option<String> {
@@ -110,6 +110,7 @@ impl Explanation {
 impl fmt::Display for Explanation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}{}", self.summary, self.quoted_output().unwrap_or_default())?;
+        // Users' code passes this text on as any error or as a panic, so the run has to recognise the notes in it.
         self.all_notes().try_for_each(|note| f.write_str(&embed(&note)))
     }
 }

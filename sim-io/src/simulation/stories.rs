@@ -301,7 +301,7 @@ impl Core {
             DecisionKind::TokioOrder,
         ];
         kinds.retain(|kind| is_repeatable && is_affordable(kind) && is_suspect(kind));
-        as_repeat(|| shrink::blame(self, timeline, &kinds, name))
+        as_repeat(|| shrink::blame(self, timeline, &kinds, name, None))
     }
 
     /// The code that has made the records of a story's cause and violation.

@@ -247,11 +247,6 @@ fn shortened(text: &str) -> Cow<'_, str> {
 /// Stands in place of the middle of a long text.
 const GAP: &str = " .. ";
 
-/// Whether [`without_middle`] may have shortened a part of `text`.
-pub(super) fn has_gap(text: &str) -> bool {
-    text.contains(GAP)
-}
-
 /// At most `longest` characters of a text: its beginning and its end.
 pub fn without_middle(text: &str, longest: usize) -> String {
     let count = text.chars().count();

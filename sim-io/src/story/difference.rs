@@ -190,10 +190,8 @@ impl<'a> Comparison<'a> {
     }
 
     fn but_not(&self, instead: u64, missing: u64) -> String {
-        let sentence = self.other.sentence(instead);
         let (text, other) = (&self.entries[missing].description.text, &self.other[instead].description.text);
-        let begin = sentence.strip_suffix(other.as_str()).unwrap_or_default();
-        format!("{begin}{} ({})", contrasted(other, text), Mention(missing))
+        format!("{} {} ({})", self.other.subject(instead), contrasted(other, text), Mention(missing))
     }
 
     fn never(&self, missing: u64) -> String {
@@ -224,7 +222,7 @@ impl<'a> Comparison<'a> {
 }
 
 /// Whether two entries of one track may be the same step: messages that are counted under one name, or texts that begin
-/// with the same two words, those with values left out.
+/// with the same two words, those with values left out. Programs describe their entries in free text, so nothing else is known of them.
 fn is_of_kind(one: &Description, other: &Description) -> bool {
     fn verb(description: &Description) -> impl Iterator<Item = &str> {
         let is_name = |word: &&str| !word.contains(|c: char| c == '=' || c.is_ascii_digit());

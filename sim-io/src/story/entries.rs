@@ -199,12 +199,18 @@ impl TimelineEntries {
 
     /// An entry in one line, with who does it.
     pub fn sentence(&self, ordinal: u64) -> String {
-        let TimelineEntry { node, description, passage, .. } = &self[ordinal];
-        let (name, text) = (self.name(*node), &description.text);
-        match passage {
-            Passage::None => format!("{name} {text}"),
-            Passage::Sent { to, .. } => format!("{name}→{} {text}", self.name(*to)),
-            Passage::Received { from, .. } => format!("{}→{name} {text}, received", self.name(*from)),
+        let TimelineEntry { description, passage, .. } = &self[ordinal];
+        let ending = if matches!(passage, Passage::Received { .. }) { ", received" } else { "" };
+        format!("{} {}{ending}", self.subject(ordinal), description.text)
+    }
+
+    /// The node of an entry, or the sender and the receiver of its message.
+    pub(super) fn subject(&self, ordinal: u64) -> String {
+        let name = self.name(self[ordinal].node);
+        match &self[ordinal].passage {
+            Passage::None => name,
+            Passage::Sent { to, .. } => format!("{name}→{}", self.name(*to)),
+            Passage::Received { from, .. } => format!("{}→{name}", self.name(*from)),
         }
     }
 }

@@ -8,7 +8,6 @@ use sim_ordered::CompactSort;
 use sim_runtime::NodeId;
 use sim_runtime::details::Details;
 use sim_runtime::event::{Event, Value};
-use sim_runtime::marks;
 use sim_runtime::verdict::{Category, Failure};
 
 use super::description::without_middle;
@@ -32,37 +31,40 @@ pub(super) fn sentences(failure: &Failure, entries: &TimelineEntries) -> Vec<Str
     let evidence = failure.without_stacks().evidence;
     let in_one_line = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let is_simulators = failure.category == Category::Crash || failure.category.is_about_progress();
-    let text = if is_simulators { with_names(&evidence, entries) } else { evidence };
-    let mut lines: Vec<&str> = text.lines().collect();
-    let abridged = details.abridged().map(|abridged| with_names(&abridged, entries));
-    if failure.category == Category::Stuck && text.len() > LONGEST_PARAGRAPH {
-        // The first line is long: each of its clauses gets a line.
-        let mut all = abridged.as_ref().unwrap_or(&text).lines();
-        lines = marks::clauses(all.next().unwrap_or_default()).chain(all).collect();
+    let text = if is_simulators { with_names(&evidence, entries) } else { evidence.clone() };
+    let is_long_list = failure.category == Category::Stuck && text.len() > LONGEST_PARAGRAPH;
+    let abridged = details.abridged().filter(|_| is_long_list).map(|abridged| with_names(&abridged, entries));
+
+    let frames = if failure.category == Category::Crash { frames(&evidence, details) } else { Vec::new() };
+    let numbered = abridged.as_ref().unwrap_or(&text).lines().enumerate();
+    let (mut numbers, mut lines): (Vec<usize>, Vec<&str>) =
+        numbered.filter(|(_, line)| !line.trim().is_empty()).unzip();
+    // Only layout: a long first line is wrapped between its clauses, and all of them are shown.
+    let mut clauses = Vec::from_iter(lines.first().copied());
+    if is_long_list {
+        clauses = clauses.into_iter().flat_map(|line| line.split("; ")).collect();
     }
-    lines.retain(|line| !line.trim().is_empty());
-    let is_paragraph = text.len() <= LONGEST_PARAGRAPH || lines.len() <= 1;
-    let first = in_one_line(if is_paragraph { &text } else { lines.remove(0) });
+
+    let is_paragraph = text.len() <= LONGEST_PARAGRAPH || lines.len() <= 1 && clauses.len() <= 1;
+    let first = in_one_line(if is_paragraph { &text } else { clauses[0] });
     let heading = heading(failure);
     if is_paragraph {
         return vec![format!("{heading}{}.", first.trim_end_matches('.'))];
     }
     let mut sentences = vec![format!("{heading}{first}")];
+    sentences.extend(
+        clauses[1..]
+            .iter()
+            .map(|clause| format!("  {}", without_middle(&in_one_line(clause), LONGEST_QUOTED))),
+    );
+    numbers.remove(0);
+    lines.remove(0);
     if !is_simulators {
         sentences.extend(lines.iter().map(|line| format!("  {}", line.trim_end())));
         return sentences;
     }
 
-    let first_line = |start: usize| failure.evidence[start..].lines().find(|line| !line.is_empty());
-    let notes = Vec::from_iter(details.note_starts().into_iter().filter_map(first_line));
-    // The frames of a stack are indented further than other quoted lines.
-    let is_frame = |line: &str| {
-        let is_ours = notes.contains(&line) || marks::is_help(line);
-        !is_ours && line.strip_prefix("    ").unwrap_or(line).starts_with(['\t', ' '])
-    };
-    let mut places: Vec<usize> = (0..lines.len())
-        .filter(|place| failure.category != Category::Crash || !is_frame(lines[*place]))
-        .collect();
+    let mut places = Vec::from_iter((0..lines.len()).filter(|place| !frames.contains(&numbers[*place])));
     places.compact_sort_by_key(|place| {
         std::cmp::Reverse(output::severity(lines[*place].trim_start()) >= Severity::Error)
     });
@@ -80,6 +82,21 @@ pub(super) fn sentences(failure: &Failure, entries: &TimelineEntries) -> Vec<Str
             .then(|| format!("  ({} more lines are in the report)", lines.len() - places.len())),
     );
     sentences
+}
+
+/// The numbers of the lines of `evidence` that are frames of a stack. Programs indent these further than their other lines.
+fn frames(evidence: &str, details: &Details) -> Vec<usize> {
+    let remarks = details.remarks();
+    let mut frames = Vec::new();
+    let mut offset = 0;
+    for (number, line) in evidence.split_inclusive('\n').enumerate() {
+        // In a remark, only the lines with this indentation are the program's.
+        let is_in_remark = remarks.iter().any(|remark| remark.contains(&offset));
+        let printed = line.strip_prefix("    ").or((!is_in_remark).then_some(line));
+        frames.extend(printed.is_some_and(|line| line.starts_with(['\t', ' '])).then_some(number));
+        offset += line.len();
+    }
+    frames
 }
 
 /// Replaces the id of a node at the start of `evidence` by the program's name for it. Users' own evidence can begin so too.

@@ -20,9 +20,10 @@ use sim_runtime::trace::{Down, NodeDown, NodePaused, NodeUp, Record, TaskPanicke
 use sim_runtime::verdict::{Failure, Findings};
 use sim_runtime::words::escaped;
 
-use super::description::{Origin, Weight, has_gap};
+use super::description::{Origin, Weight};
 use super::entries::{Passage, TimelineEntries};
 use super::labels::Track;
+use super::operations::has_long_value;
 use super::tape::Tape;
 use crate::records::{FaultBegan, FaultEnded};
 
@@ -222,7 +223,7 @@ fn words(
     let entry = &entries[ordinal];
     let told = &entry.description;
     let kind = if told.span.is_on(Track::Operation) {
-        let in_full = tape.event(ordinal).filter(|_| has_gap(&told.text)).map(operation_in_full);
+        let in_full = tape.event(ordinal).filter(|event| has_long_value(event)).map(operation_in_full);
         return Some((LineKind::Operation, in_full.unwrap_or_else(|| told.text.clone())));
     } else if let Some(event) = tape.event(ordinal) {
         return Some(event_in_words(event));

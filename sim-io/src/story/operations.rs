@@ -259,8 +259,19 @@ fn joined<const N: usize>(parts: [&str; N]) -> String {
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
-/// JSON without quotes around words, and an object of one field as "Name value". Nothing for null.
+/// Whether the event of an operation has a value that its description shortens.
+pub(super) fn has_long_value(event: &Event) -> bool {
+    let values = ["input", "outcome", "value"].into_iter().filter_map(|name| event.text(name).ok());
+    let error = event.text("error").ok().map(str::to_owned);
+    values.map(compact_in_full).chain(error).any(|text| text.chars().count() > LONGEST_VALUE)
+}
+
 fn compact(json: &str) -> String {
+    without_middle(&compact_in_full(json), LONGEST_VALUE)
+}
+
+/// JSON without quotes around words, and an object of one field as "Name value". Nothing for null.
+fn compact_in_full(json: &str) -> String {
     use serde_json::Value as Json;
     fn write(value: &Json) -> String {
         let is_word = |text: &str| {
@@ -278,12 +289,11 @@ fn compact(json: &str) -> String {
             other => other.to_string(),
         }
     }
-    let text = match serde_json::from_str(json) {
+    match serde_json::from_str(json) {
         Ok(Json::Null) => String::new(),
         Ok(value) => write(&value),
         Err(_) => json.to_owned(),
-    };
-    without_middle(&text, LONGEST_VALUE)
+    }
 }
 
 #[cfg(test)]

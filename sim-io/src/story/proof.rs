@@ -120,6 +120,7 @@ impl Proof {
         let details = failure.details();
         let former = evidence::sentences(failure, entries);
 
+        // A program can write a proof of its own, or edit the usual one, and returns only sentences.
         if details.stuck.is_some() && self.sentences.starts_with(&former) {
             let text = format!("{}{}", evidence::heading(failure), view.applied_to(details.clone()));
             self.sentences.splice(..former.len(), text.lines().map(str::to_owned));

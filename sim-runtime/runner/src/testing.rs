@@ -141,7 +141,7 @@ impl Scenario for Main {
 
     fn explain(&self, timeline: &Timeline<(), ()>) -> (RunReport, Vec<String>) {
         let kinds = [DecisionKind::Cancellation, DecisionKind::Order];
-        (self.replay(timeline), shrink::blame(self, timeline, &kinds, &|node| node.to_string()))
+        (self.replay(timeline), shrink::blame(self, timeline, &kinds, &|node| node.to_string(), None))
     }
 
     fn has_cheap_decisions(&self) -> bool {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use sim_ordered::OrderedMap;
 
 use super::Decision;
-use super::tokio_order::{TokioOrderLog, label_of_task};
+use super::tokio_order::{Naming, TokioOrderLog};
 use crate::cancel::Stack;
 use crate::freedom::{Freedom, POLL_FRAME, Subject};
 use crate::node::NodeId;
@@ -43,21 +43,21 @@ impl FreedomLog {
         &self,
         decision: Decision,
         queues: &TokioOrderLog,
-        name: &dyn Fn(NodeId) -> String,
+        naming: Naming<'_>,
     ) -> Vec<String> {
         let taken = self.taken.iter().find(|taken| taken.decision.key == decision.key);
         let (Some(taken), Some((freedom, amount))) = (taken, Freedom::of(decision)) else {
             return Vec::new();
         };
 
-        let node = name(taken.node);
+        let node = (naming.node)(taken.node);
         let who = match taken.subject {
-            Subject::Task(step) => label_of_task(step.task, step.code, &node),
+            Subject::Task(step) => naming.task(step.task, step.code, taken.node, None),
             Subject::OfTest(salt, step) => {
-                label_of_task(step.task, step.code, &queues.test_of(salt).unwrap_or(node))
+                naming.task(step.task, step.code, taken.node, queues.test_of(salt))
             }
             Subject::Marked(step, _) => {
-                format!("a marked future in {}", label_of_task(step.task, step.code, &node))
+                format!("a marked future in {}", naming.task(step.task, step.code, taken.node, None))
             }
             Subject::Job(number) => format!("blocking job {number} of {node}"),
             Subject::Process => node,

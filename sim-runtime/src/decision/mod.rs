@@ -196,18 +196,21 @@ impl Decisions {
     }
 
     /// A sentence about `decision`, and perhaps indented details. Scripted faults and switches have none, since explanations tell them.
+    /// The tasks of `implied_test` are named without that test.
     pub fn describe(
         &self,
         kind: DecisionKind,
         decision: Decision,
         name: &dyn Fn(NodeId) -> String,
+        implied_test: Option<&str>,
     ) -> Vec<String> {
+        let naming = tokio_order::Naming { node: name, implied_test };
         match kind {
             DecisionKind::ScriptedFault | DecisionKind::SwitchPlace | DecisionKind::Switch => Vec::new(),
             DecisionKind::Cancellation => self.cancellations.describe(decision, name),
-            DecisionKind::Freedom => self.freedoms.describe(decision, &self.tokio_order, name),
+            DecisionKind::Freedom => self.freedoms.describe(decision, &self.tokio_order, naming),
             DecisionKind::Order => Vec::from_iter(self.order.describe(decision, name)),
-            DecisionKind::TokioOrder => Vec::from_iter(self.tokio_order.describe(decision, name)),
+            DecisionKind::TokioOrder => Vec::from_iter(self.tokio_order.describe(decision, naming)),
         }
     }
 }

@@ -23,10 +23,10 @@ impl TokioOrderLog {
         self.0.push(QueueLog { node, test, order: OrderLog::default(), codes: OrderedMap::new() });
     }
 
-    /// The quoted name of the test whose queue has this `salt`.
-    pub(super) fn test_of(&self, salt: u64) -> Option<String> {
+    /// The name of the test whose queue has this `salt`.
+    pub(super) fn test_of(&self, salt: u64) -> Option<&str> {
         let (_, name) = self.0.iter().filter_map(|queue| queue.test.as_ref()).find(|(it, _)| *it == salt)?;
-        Some(format!("`{name}`"))
+        Some(name)
     }
 
     pub(crate) fn note_ready(&mut self, queue: usize, key: u64, step: Step, now_ns: u64) {
@@ -46,13 +46,12 @@ impl TokioOrderLog {
         self.0.iter().flat_map(|queue| queue.order.earlier_overtakers(decision)).collect()
     }
 
-    pub(super) fn describe(&self, decision: Decision, name: &dyn Fn(NodeId) -> String) -> Option<String> {
+    pub(super) fn describe(&self, decision: Decision, naming: Naming<'_>) -> Option<String> {
         self.0.iter().find_map(|queue| {
             let label = |task| {
                 let task = task as u64;
                 let test = queue.test.as_ref().and_then(|(salt, _)| self.test_of(*salt));
-                let owner = test.unwrap_or_else(|| name(queue.node));
-                label_of_task(task, queue.codes.get(&task).copied().unwrap_or(0), &owner)
+                naming.task(task, queue.codes.get(&task).copied().unwrap_or(0), queue.node, test)
             };
             let overtaking = queue.order.overtaking(decision, &label)?;
             Some(format!("{overtaking}, which tokio usually runs first."))
@@ -60,13 +59,28 @@ impl TokioOrderLog {
     }
 }
 
-/// "tokio task 2 of n1 (async block at src/pool.rs:12)". See [`Step`] for the arguments.
-pub(super) fn label_of_task(task: u64, code: u64, node: &str) -> String {
-    if task == 0 {
-        return format!("the main future of {node}");
-    }
+/// How sentences name the owners of tasks.
+#[derive(Copy, Clone)]
+pub(super) struct Naming<'a> {
+    pub(super) node: &'a dyn Fn(NodeId) -> String,
+    /// This test goes without saying.
+    pub(super) implied_test: Option<&'a str>,
+}
 
-    let future = NAME_OF_CODE.get().and_then(|name| name(code));
-    let future = future.map(|future| format!(" ({future})")).unwrap_or_default();
-    format!("tokio task {task} of {node}{future}")
+impl Naming<'_> {
+    /// "tokio task 2 of n1 (async block at src/pool.rs:12)". See [`Step`] for `task` and `code`.
+    pub(super) fn task(self, task: u64, code: u64, node: NodeId, test: Option<&str>) -> String {
+        let of_owner = match test {
+            None => format!(" of {}", (self.node)(node)),
+            Some(_) if test == self.implied_test => String::new(),
+            Some(test) => format!(" of `{test}`"),
+        };
+        if task == 0 {
+            return format!("the main future{of_owner}");
+        }
+
+        let future = NAME_OF_CODE.get().and_then(|name| name(code));
+        let future = future.map(|future| format!(" ({future})")).unwrap_or_default();
+        format!("tokio task {task}{of_owner}{future}")
+    }
 }

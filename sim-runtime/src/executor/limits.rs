@@ -6,16 +6,17 @@
 //! Not here: hanging polls (`monitor.rs`), and the limit of work (`work.rs`).
 
 use super::state::ExecutorState;
-use crate::details::{Details, Stuck};
+use crate::details::{Details, Passage, Stuck};
 use crate::handle::Handle;
 use crate::invariant::AtLimit;
-use crate::marks::BETWEEN_CLAUSES;
 use crate::node::NodeId;
 use crate::task::TaskEntry;
 use crate::verdict::Category;
 use crate::wait_reasons::{MAIN, WaitingList, waiting_list};
 use crate::words::without_numbers;
 use crate::world::{Core, World};
+
+const BETWEEN_CLAUSES: &str = "; ";
 
 #[doc(hidden)]
 impl Handle {
@@ -74,13 +75,16 @@ impl World {
         let reason = (!why.is_empty()).then(|| why.to_owned());
         let why = if why.is_empty() { String::new() } else { format!("{why}{BETWEEN_CLAUSES}") };
 
-        let mut details = Details::new(format!("{why}{all}"));
-        details.stuck = Some(Stuck { reason, abridged: format!("{why}{abridged}") });
+        let mut details = Details::new(why + &all.join(BETWEEN_CLAUSES));
+        let abridged = reason.iter().cloned().chain(abridged).collect();
+        details.stuck = Some(Stuck { reason, abridged });
         for device in self.handle.devices() {
-            let mut held = String::new();
-            device.describe(&mut held);
-            if !held.is_empty() {
-                details = details.followed_by(format!("\n{held}"));
+            for passage in device.describe() {
+                match passage {
+                    Passage::Text(lines) if lines.is_empty() => {}
+                    Passage::Text(lines) => details.sequel.push(Passage::Text(format!("\n{lines}"))),
+                    remark => details.sequel.push(remark),
+                }
             }
         }
         self.handle.fail_with(Category::Stuck, property, &kind_of_stuck(core), details);
@@ -90,7 +94,7 @@ impl World {
     #[cold]
     pub(super) fn end_as_livelock(&self) {
         let core = &self.handle.core;
-        let evidence = format!("tasks at the time: {}", waiting_list(core).all);
+        let evidence = format!("tasks at the time: {}", waiting_list(core).all.join(BETWEEN_CLAUSES));
         let shape = kind_of_livelock(core, self.instants);
         self.handle.fail(Category::Livelock, "too many steps while time hardly moves", &shape, evidence);
         core.end();

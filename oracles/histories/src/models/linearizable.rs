@@ -59,7 +59,7 @@ pub fn check(
     let reads_register = matches!(model, Model::Register | Model::CasRegister) && last.is_read();
     let foreign_write = reads_register.then(|| write_to_other_key(last, operations)).flatten();
 
-    let mut wording = Wording::default();
+    let mut wording = Wording::with_names(&file.names);
     wording.shown_id = &shown_id;
     wording.is_written_elsewhere = foreign_write.is_some();
     let mut sentences = explained(&file, &violation, wording);
@@ -80,7 +80,7 @@ pub fn check(
 }
 
 fn explained(file: &File, violation: &Violation<String>, wording: Wording<'_>) -> String {
-    let text = match &file.history {
+    match &file.history {
         Recorded::Register { history, first } => {
             explain(&CasRegister { initial: *first }, history, violation, wording)
         }
@@ -88,8 +88,7 @@ fn explained(file: &File, violation: &Violation<String>, wording: Wording<'_>) -
         Recorded::Set(history) => explain(&Set, history, violation, wording),
         Recorded::Queue(history) => explain(&Queue, history, violation, wording),
         Recorded::Mutex(history) => explain(&Mutex, history, violation, wording),
-    };
-    file.names.restore(&text)
+    }
 }
 
 /// The operation that wrote the result of a register's `read` to another key, if none wrote it to the key of the read.

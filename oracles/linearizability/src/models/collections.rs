@@ -61,7 +61,7 @@ impl Spec for Set {
         Table::new(self, calls)
     }
 
-    fn phrase(&self, input: &SetInput, output: Option<&bool>) -> Phrase {
+    fn phrase(&self, input: &SetInput, output: Option<&bool>, name: &dyn Fn(u64) -> String) -> Phrase {
         let (verb, element) = match input {
             SetInput::Add(element) => ("add", element),
             SetInput::Remove(element) => ("remove", element),
@@ -69,7 +69,7 @@ impl Spec for Set {
         };
         let was_in = output.map(|answer| *answer != matches!(input, SetInput::Add(_)));
         let saw = was_in.map(|was_in| if was_in { "it" } else { "it missing" }.to_owned());
-        Phrase { verb, argument: element.to_string(), saw }
+        Phrase { verb, argument: name(*element), saw }
     }
 }
 
@@ -140,13 +140,18 @@ impl Spec for Queue {
         Table::new(self, calls)
     }
 
-    fn phrase(&self, input: &QueueInput, output: Option<&QueueOutput>) -> Phrase {
+    fn phrase(
+        &self,
+        input: &QueueInput,
+        output: Option<&QueueOutput>,
+        name: &dyn Fn(u64) -> String,
+    ) -> Phrase {
         let (verb, argument) = match input {
-            QueueInput::Enqueue(element) => ("enqueue", element.to_string()),
+            QueueInput::Enqueue(element) => ("enqueue", name(*element)),
             QueueInput::Dequeue => ("dequeue", String::new()),
         };
         let saw = match output {
-            Some(QueueOutput::Dequeued(Some(element))) => Some(element.to_string()),
+            Some(QueueOutput::Dequeued(Some(element))) => Some(name(*element)),
             Some(QueueOutput::Dequeued(None)) => Some("an empty queue".to_owned()),
             Some(QueueOutput::Enqueued) | None => None,
         };

@@ -128,14 +128,7 @@ impl Spec for Kv {
         }
     }
 
-    fn phrase(&self, input: &Input, output: Option<&Output>) -> Phrase {
-        Self::phrase_with_names(input, output, |value| value.to_string())
-    }
-}
-
-impl Kv {
-    /// Like [`Spec::phrase`], with a `name` for each value.
-    pub fn phrase_with_names(input: &Input, output: Option<&Output>, name: fn(u64) -> String) -> Phrase {
+    fn phrase(&self, input: &Input, output: Option<&Output>, name: &dyn Fn(u64) -> String) -> Phrase {
         let shown = |value: Option<&Value>| shown(value, name);
         let (verb, argument) = match input {
             Input::Get => ("get", String::new()),
@@ -206,7 +199,7 @@ fn store<'a>(sees: Touch<'a>, value: &'a Value) -> Footprint<'a> {
 }
 
 /// A value in words; of a long list, the ends.
-fn shown(value: Option<&Value>, name: fn(u64) -> String) -> String {
+fn shown(value: Option<&Value>, name: &dyn Fn(u64) -> String) -> String {
     const ENDS: usize = 3;
     let joined = |part: &[u64]| part.iter().copied().map(name).collect::<Vec<_>>().join(", ");
     match value {

@@ -46,7 +46,7 @@ impl Spec for Mutex {
         Table::new(self, calls)
     }
 
-    fn phrase(&self, input: &Input, output: Option<&bool>) -> Phrase {
+    fn phrase(&self, input: &Input, output: Option<&bool>, _: &dyn Fn(u64) -> String) -> Phrase {
         let verb = if *input == Input::Acquire { "acquire" } else { "release" };
         let was_held = output.map(|answer| *answer == (*input == Input::Release));
         let saw = was_held.map(|held| if held { "it held" } else { "it free" }.to_owned());

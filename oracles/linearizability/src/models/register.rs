@@ -91,14 +91,14 @@ fn shape_of(input: Input, output: Option<&Output>) -> Shape<'static> {
     }
 }
 
-fn phrase_of(input: Input, output: Option<&Output>) -> Phrase {
+fn phrase_of(input: Input, output: Option<&Output>, name: &dyn Fn(u64) -> String) -> Phrase {
     let (verb, argument) = match input {
         Input::Read => ("read", String::new()),
-        Input::Write(value) => ("write", value.to_string()),
-        Input::CompareAndSwap(expected, new) => ("cas", format!("{expected} to {new}")),
+        Input::Write(value) => ("write", name(value)),
+        Input::CompareAndSwap(expected, new) => ("cas", format!("{} to {}", name(expected), name(new))),
     };
     let saw = match output {
-        Some(Output::Value(value)) => Some(value.to_string()),
+        Some(Output::Value(value)) => Some(name(*value)),
         Some(Output::Swapped(false)) => Some("something else".to_owned()),
         _ => None,
     };
@@ -146,8 +146,8 @@ impl Spec for Register {
         Whole::Number(self.initial)
     }
 
-    fn phrase(&self, input: &Input, output: Option<&Output>) -> Phrase {
-        phrase_of(*input, output)
+    fn phrase(&self, input: &Input, output: Option<&Output>, name: &dyn Fn(u64) -> String) -> Phrase {
+        phrase_of(*input, output, name)
     }
 }
 
@@ -182,7 +182,7 @@ impl Spec for CasRegister {
         Whole::Number(self.initial)
     }
 
-    fn phrase(&self, input: &Input, output: Option<&Output>) -> Phrase {
-        phrase_of(*input, output)
+    fn phrase(&self, input: &Input, output: Option<&Output>, name: &dyn Fn(u64) -> String) -> Phrase {
+        phrase_of(*input, output, name)
     }
 }

@@ -42,23 +42,10 @@ impl Names {
         number
     }
 
-    /// A text in which numbers stand for values, with the values.
-    pub fn restore(&self, text: &str) -> String {
-        if self.values.is_empty() {
-            return text.to_owned();
-        }
-        let mut restored = String::with_capacity(text.len());
-        let mut rest = text;
-        while let Some(at) = rest.find(|c: char| c.is_ascii_digit()) {
-            let (before, from) = rest.split_at(at);
-            let digits = from.len() - from.trim_start_matches(|c: char| c.is_ascii_digit()).len();
-            let name = from[..digits].parse::<u64>().ok().and_then(|number| number.checked_sub(NAMED));
-            let name = name.and_then(|at| self.values.get(at as usize));
-            restored.push_str(before);
-            restored.push_str(name.map_or(&from[..digits], String::as_str));
-            rest = &from[digits..];
-        }
-        restored + rest
+    /// The value for which `number` stands, unless that is the number itself.
+    pub(crate) fn value(&self, number: u64) -> Option<&str> {
+        let place = usize::try_from(number.checked_sub(NAMED)?).ok()?;
+        self.values.get(place).map(String::as_str)
     }
 }
 

@@ -87,7 +87,8 @@ fn json_lines_are_read_as_documented() {
     let Recorded::Kv(history) = &file.history else { panic!("{file:?}") };
     let verdicts = check_keys(&Kv, history, &Options::default());
     let violation = verdicts[0].1.violation().expect("the put is lost");
-    let told = file.names.restore(&violation.explanation);
+    let told =
+        linearizability::explain(&Kv, history, violation, linearizability::Wording::with_names(&file.names));
     assert!(told.contains("put#0(\"blue\"), begun at 1 ms, was done at 2 ms."), "{told}");
     assert_eq!(file.processes, ["0", "p"]);
 }

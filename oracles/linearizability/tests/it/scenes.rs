@@ -353,7 +353,9 @@ fn ending_an_operation_twice_is_a_defect_of_the_recorder() {
 #[test]
 fn what_an_order_relies_on_is_said_and_whether_another_might_do_without() {
     let conditions = |scene: &Scene| {
-        linearizability::conditions(&Kv, &scene.history, &scene.is_legal(), 9).sentences.join("; ")
+        linearizability::conditions(&Kv, &scene.history, &scene.is_legal(), 9, Default::default())
+            .sentences
+            .join("; ")
     };
     let mut forced = Scene::default();
     forced.lost(10, Input::Put(register(5)));
@@ -371,6 +373,6 @@ fn what_an_order_relies_on_is_said_and_whether_another_might_do_without() {
     let found = "in the order found, unknown put#0(5) took effect between 12 ms and 30 ms";
     assert_eq!(conditions(&free), found);
 
-    let none = linearizability::conditions(&Kv, &free.history, &free.is_legal(), 0);
+    let none = linearizability::conditions(&Kv, &free.history, &free.is_legal(), 0, Default::default());
     assert_eq!((none.sentences.len(), none.more), (0, 1));
 }

@@ -5,7 +5,7 @@
 use histories::Malformed;
 use linearizability::html::page;
 use linearizability::read::{File, Names, Recorded};
-use linearizability::{History, Spec, Verdict};
+use linearizability::{History, Spec, Verdict, Wording, explain};
 use sim_io::checks::histories::{Event, Kind, Level, Model, Options};
 use sim_io::checks::linearizability::models::{CasRegister, Kv, Mutex, Queue, Set};
 use sim_runtime::words::counted;
@@ -148,6 +148,7 @@ impl Judgement {
         keys: Vec<(String, Option<Verdict<String>>)>,
         args: &CheckHistoryArgs,
     ) -> Vec<(String, Verdict<String>)> {
+        let wording = Wording::with_names(names);
         let (mut conditions, mut more) = (Vec::new(), 0);
         for (key, verdict) in &keys {
             let prefix = if key.is_empty() { String::new() } else { format!("key {}: ", escaped(key)) };
@@ -160,17 +161,16 @@ impl Judgement {
                             history,
                             &witness.order,
                             CONDITIONS - conditions.len(),
+                            wording,
                         );
-                        conditions.extend(
-                            found.sentences.iter().map(|text| format!("{prefix}{}", names.restore(text))),
-                        );
+                        conditions.extend(found.sentences.iter().map(|text| format!("{prefix}{text}")));
                         more += found.more;
                     }
                     "linearizable"
                 }
                 Some(Verdict::Violation(violation)) => {
                     (self.status, self.anomalies) = (Status::Failed, vec!["not-linearizable".to_owned()]);
-                    self.explanations.push(prefix + &names.restore(&violation.explanation));
+                    self.explanations.push(prefix + &explain(spec, history, violation, wording));
                     "not linearizable"
                 }
                 Some(Verdict::Undecided(_)) => {

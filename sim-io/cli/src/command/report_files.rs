@@ -49,7 +49,7 @@ pub(crate) fn expect(commands: &clap::Command, args: &[OsString]) {
 /// Puts the error that ends the command into the reports that it has not written.
 pub(crate) fn note_error(error: &Diagnostic) {
     if let Some(files) = take_expected() {
-        files.mark(&format!("no result: {}", error.without_help()), Destination::has_earlier_output);
+        files.mark(&format!("no result: {error}"), Destination::has_earlier_output);
     }
 }
 

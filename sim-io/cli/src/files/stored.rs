@@ -60,6 +60,26 @@ pub(crate) fn logs_of(reproduce: &str) -> Option<String> {
     Some(command_line(&["logs"], &[]) + run)
 }
 
+/// `evidence` without the tasks that drive and judge a stuck run, if its first line has more than `longest` characters.
+pub(crate) fn without_tasks_of_host(evidence: &str, longest: usize) -> String {
+    let (line, rest) = evidence.split_at(evidence.find('\n').unwrap_or(evidence.len()));
+    if line.chars().count() <= longest {
+        return evidence.to_owned();
+    }
+    let others = line.split("; ").filter(|clause| !clause.contains(" of host (incarnation "));
+    Vec::from_iter(others).join("; ") + rest
+}
+
+/// The stored evidence after the stored `title`, if its first clause is that title.
+pub(crate) fn without_title<'a>(evidence: &'a str, title: &str) -> &'a str {
+    evidence.strip_prefix(&format!("{title}; ")).unwrap_or(evidence)
+}
+
+/// The stored lines of a run's further failures that its `evidence` does not quote, as that of nondeterminism does.
+pub(crate) fn not_quoted(further: &[String], evidence: &str) -> Vec<String> {
+    further.iter().filter(|other| !evidence.contains(*other)).cloned().collect()
+}
+
 /// The offsets of the notes in stored evidence.
 ///
 /// In the released format, each [`NOTE`] begins one. The offsets are stored only where that is wrong, as for a program that prints

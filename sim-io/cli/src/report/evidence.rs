@@ -1,9 +1,9 @@
 //! The evidence of a failure in lines that a person can read.
 //!
 //! Invariant: only printed text changes. `known` patterns and `--json` have the evidence as the run gave it.
-//! It is read as text, since results that are merged from files have nothing else.
+//! Breaking lines is only layout. Not here: what a report leaves out of stored evidence (`files/stored.rs`).
 
-use sim_runtime::marks;
+use crate::files::stored;
 
 /// A longer sentence is broken into lines. Shorter ones stay whole, so that they can be searched for.
 const LONGEST_SENTENCE: usize = 320;
@@ -12,11 +12,11 @@ const WIDTH: usize = 200;
 /// The executor lists up to forty tasks, the oldest first.
 const MOST_LINES: usize = 8;
 
-/// Like [`folded`]. After a broken rule, the harm has a first line of its own, which begins at `harm_start`.
+/// Like [`folded`], for the evidence in a result. After a broken rule, the harm has a first line of its own, which begins at `harm_start`.
 pub(crate) fn folded_with_harm(evidence: &str, harm_start: Option<usize>) -> String {
     let parts = harm_start.and_then(|start| evidence.split_at_checked(start));
     let (first, harm) = parts.unwrap_or((evidence, ""));
-    folded(first) + &folded(harm)
+    [first, harm].map(|part| folded(&stored::without_tasks_of_host(part, LONGEST_SENTENCE))).concat()
 }
 
 /// `evidence`, with its first line broken between clauses if it is long. The other lines are quotations, or have commands.
@@ -27,10 +27,8 @@ pub(crate) fn folded(evidence: &str) -> String {
         return format!("{sentence}{rest}");
     }
 
-    let sentence = marks::without_tasks_of_host(sentence);
-
     let mut lines = Vec::new();
-    let mut left = sentence.as_str();
+    let mut left = sentence;
     while let Some((full, _)) = left.char_indices().nth(WIDTH) {
         let fitting = &left[..full];
         let after_clause = fitting.rfind("; ").max(fitting.rfind(". ")).map(|at| at + 1);

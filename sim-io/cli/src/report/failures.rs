@@ -52,16 +52,13 @@ fn print_failure(kind: &KindOfFailure<'_>, out: &mut Out) {
 
     let (sentence, notes) = run.sentence_and_notes();
     let sentence = folded_with_harm(sentence, run.harm_start);
-    // The title is not printed twice. Both are the program's words, and stored as text.
-    let sentence = sentence.strip_prefix(&format!("{}; ", kind.title)).unwrap_or(&sentence);
+    // The title is not printed twice.
+    let sentence = stored::without_title(&sentence, &kind.title);
     if !sentence.is_empty() {
         say!(out, "  {}", escaped_lines(sentence));
     }
     print_notes(&notes, out);
-    // The evidence of nondeterminism quotes the failure of the first run.
-    let further: Vec<String> =
-        run.also.iter().filter(|other| !run.evidence.contains(*other)).cloned().collect();
-    print_further(&further, out);
+    print_further(&stored::not_quoted(run.also, &run.evidence), out);
     run.outline_lines().iter().for_each(|line| say!(out, "  {}", escaped(line)));
     kind.other_outcomes
         .iter()

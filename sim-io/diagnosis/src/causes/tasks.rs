@@ -341,10 +341,8 @@ impl TestRun {
     /// The decisions about tasks that the failure needs, as sentences.
     pub fn decisions(&self) -> Vec<String> {
         let kinds = [DecisionKind::Freedom, DecisionKind::TokioOrder];
-        let sentences = as_repeat(|| blame(&self.core, &self.timeline, &kinds, &|_| "the test".to_owned()));
-
         // Its report has named the test already.
-        let of_test = format!(" of `{}`", self.failure().shape);
-        sentences.iter().map(|sentence| sentence.replace(&of_test, "")).collect()
+        let test = Some(self.failure().shape.as_str());
+        as_repeat(|| blame(&self.core, &self.timeline, &kinds, &|_| "the test".to_owned(), test))
     }
 }

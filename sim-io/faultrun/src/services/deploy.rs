@@ -165,7 +165,7 @@ pub(crate) fn mark_failures(services: &Services, found: &mut Findings) {
             return details.notes([format!("the {deploy} {progress}")]);
         }
         // Explanations leave out most notes.
-        let abridged = details.stuck.iter_mut().map(|stuck| &mut stuck.abridged);
+        let abridged = details.stuck.iter_mut().filter_map(|stuck| stuck.abridged.first_mut());
         for text in abridged.chain([&mut details.sentence]) {
             text.insert_str(0, &format!("the {deploy} fails even without a fault: "));
         }

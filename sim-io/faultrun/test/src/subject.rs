@@ -288,6 +288,7 @@ pub(crate) struct KeptFlags {
 pub(crate) fn keep(matches: &ArgMatches, failure: &Failure) -> Result<Kept, String> {
     let given = TestFlags::from_arg_matches(matches).expect("they were parsed");
     let (words, mut recording) = given.recorded()?;
+    // The shape is the name of the test, and rustdoc forms its names so.
     recording.is_about_doc_test = failure.shape.contains(" (line ");
     recording.suite = command::searched_suite().map(|suite| suite.for_timeline_of(&failure.shape));
     recording.file_times = FileTimes::seen(recording.checkout(), &recording.folder);

@@ -4,7 +4,7 @@
 
 use sim_io::story::output::{Severity, severity};
 use sim_ordered::OrderedSet;
-use sim_runtime::notes::embed;
+use sim_runtime::details::Passage;
 use sim_runtime::secrets;
 use sim_runtime::{Handle, NodeId};
 
@@ -89,17 +89,17 @@ fn note_cause_with_tokens(ended: &Ended, summary: &str, output: &Output) {
 }
 
 /// Notes on what the simulation has denied the current node, for a failure with this `text`.
-pub(crate) fn notes(machine: &Machine, text: &str) -> String {
+pub(crate) fn notes(machine: &Machine, text: &str) -> Vec<String> {
     denied(Handle::current().owner().node, machine, text)
 }
 
-fn denied(node: NodeId, machine: &Machine, text: &str) -> String {
+fn denied(node: NodeId, machine: &Machine, text: &str) -> Vec<String> {
     let hidden = hidden_files(machine, text).map(|files| files.to_string());
-    refused_calls(node).iter().chain(&hidden).map(|note| embed(note)).collect()
+    refused_calls(node).into_iter().chain(hidden).collect()
 }
 
 /// For a run that is stuck: the calls in which the threads of a node wait, and what the node was denied.
-pub(super) fn state(node: NodeId, machine: &Machine) -> Option<String> {
+pub(super) fn state(node: NodeId, machine: &Machine) -> Vec<Passage> {
     let wait = |thread: &Thread| {
         let name = String::from_utf8_lossy(&thread.name.borrow()).into_owned();
         format!(
@@ -110,8 +110,12 @@ pub(super) fn state(node: NodeId, machine: &Machine) -> Option<String> {
     let waits: OrderedSet<_> = machine.threads.borrow().values().map(|thread| wait(thread)).collect();
     let more = if waits.len() > SHOWN_THREADS { ", ..." } else { "" };
     let waits: Vec<_> = waits.into_iter().take(SHOWN_THREADS).collect();
-    let notes = denied(node, machine, "");
-    (!waits.is_empty()).then(|| format!("threads of {node}: {}{more}{notes}", waits.join(", ")))
+    if waits.is_empty() {
+        return Vec::new();
+    }
+
+    let threads = Passage::Text(format!("threads of {node}: {}{more}", waits.join(", ")));
+    [threads].into_iter().chain(denied(node, machine, "").into_iter().map(Passage::Note)).collect()
 }
 
 fn quoted(title: &str, lines: &[&str]) -> Option<String> {

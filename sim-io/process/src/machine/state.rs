@@ -6,6 +6,7 @@ use std::rc::{Rc, Weak};
 
 use sim_io::net::Tcp;
 use sim_ordered::{CompactSort, OrderedMap};
+use sim_runtime::details::Passage;
 use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::trace::Down;
 use sim_runtime::{Handle, NodeId};
@@ -226,11 +227,8 @@ impl Device for Machines {
         drop(machine);
     }
 
-    fn describe(&self, into: &mut String) {
-        let machines = self.0.borrow();
-        let lines: Vec<_> =
-            machines.iter().filter_map(|(node, machine)| diagnosis::state(*node, machine)).collect();
-        *into += &lines.join("\n");
+    fn describe(&self) -> Vec<Passage> {
+        self.0.borrow().iter().flat_map(|(node, machine)| diagnosis::state(*node, machine)).collect()
     }
 
     fn clear(&self) {

@@ -74,7 +74,7 @@ fn frame(Caller { function, file, line, .. }: Caller) -> StackFrame {
 fn import(ctx: &Context, mut exported: Exported, len: usize) {
     match &mut exported {
         Exported::Event(_) if !ctx.process.launch.output.borrow_mut().admit(len) => return,
-        Exported::Panic { message, .. } => *message += &diagnosis::notes(&ctx.machine, message),
+        Exported::Panic { message, notes, .. } => *notes = diagnosis::notes(&ctx.machine, message),
         Exported::Event(_) | Exported::Hit(_) | Exported::LackOfWorld => {}
     }
 

@@ -55,7 +55,7 @@ pub(super) fn warn_of_lacking_files(test: &Test, files: &[PathBuf]) {
     }
 }
 
-/// Whether a failure speaks of a missing file, which the real machine has.
+/// Whether a failure speaks of a missing file, which the real machine has. The error has passed through the user's panic, and is only text.
 pub(super) fn is_due_to_lacking_file(failure: &Failure, files: &[PathBuf]) -> bool {
     let has = |words: &str| failure.evidence.contains(words);
     files.iter().any(|file| has("NotFound") || has("No such file") || has(&file.to_string_lossy()))

@@ -19,6 +19,7 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::task::{Poll, Waker};
 
+use sim_runtime::details::Passage;
 use sim_runtime::device::{Coverage, Device, DeviceApi, DeviceId};
 use sim_runtime::rng::{Stream, hash_bytes};
 use sim_runtime::trace::Down;
@@ -581,7 +582,7 @@ impl Device for Net {
     }
 
     /// A line a socket, as `netstat` has it: protocol, own address, what can be read, owner.
-    fn describe(&self, into: &mut String) {
+    fn describe(&self) -> Vec<Passage> {
         const SHOWN: usize = 40;
         let Datagrams { sockets, endpoints, .. } = &self.network.borrow().datagrams;
         let row = |socket: &Socket| {
@@ -599,7 +600,7 @@ impl Device for Net {
         if more > 0 {
             lines.push(format!("and {more} more sockets"));
         }
-        into.push_str(&lines.join("\n"));
+        vec![Passage::Text(lines.join("\n"))]
     }
 
     fn clear(&self) {

@@ -53,7 +53,6 @@ use std::time::Instant;
 use sim_ordered::OrderedSet;
 use sim_runtime::NodeId;
 use sim_runtime::details::{Details, Part, Passage};
-use sim_runtime::marks::PANICKED_AT;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, ENDLESS_COMMAND, ENDLESS_TEST, FAILED_TEST, Failure, RunReport};
 use sim_runtime::waits::{Bounds, Examination, Plan, TaskLog, Until, WaitLog};
@@ -390,7 +389,7 @@ impl Examiner<'_> {
     }
 }
 
-/// Whether its evidence has the error of tokio's `timeout`.
+/// Whether its evidence has the error of tokio's `timeout`. That has passed through the program's panic or error, so only its text is left.
 pub fn names_timeout(failure: &Failure) -> bool {
     ELAPSED.iter().any(|words| failure.evidence.contains(words))
 }
@@ -410,6 +409,18 @@ fn polls_after_wakes(task: &TaskLog) -> Vec<u64> {
     Vec::from_iter(polls).into_iter().rev().collect()
 }
 
+/// Whether the program has panicked in the line `place`.
+fn has_panicked_at(failure: &Failure, place: &Place) -> bool {
+    let line = format!("{}:", place.text);
+    let panic = failure.details().panic.as_ref();
+    // A panic that the run has not caught is known only from the words of Rust's own hook: in the output of a test or a process, or
+    // in the message with which the program has passed it on.
+    let of_program = panic.map_or(&failure.evidence, |panic| &panic.message);
+
+    panic.is_some_and(|panic| panic.place.starts_with(&line))
+        || of_program.contains(&format!("panicked at {line}"))
+}
+
 /// `None` unless a timer has just ended a wait of `main` for something else.
 fn expired_limit(main: &Task, now_ns: u64, failure: &Failure, names_timeout: bool) -> Option<Limit> {
     let is_woken = |wait: &&Located| wait.wait.end.is_some_and(|end| end.is_wake);
@@ -418,9 +429,7 @@ fn expired_limit(main: &Task, now_ns: u64, failure: &Failure, names_timeout: boo
         return None;
     }
 
-    // `Details::panic` would not do: the evidence of a failed test or a process quotes its output.
-    let has_panicked_at = |place: &Place| failure.evidence.contains(&format!("{PANICKED_AT}{}:", place.text));
-    let is_failure = names_timeout || timer.site.places.iter().any(has_panicked_at);
+    let is_failure = names_timeout || timer.site.places.iter().any(|place| has_panicked_at(failure, place));
 
     // A task that was polled within the second half of the wait is busy, or slow. A paused clock jumps only while all tasks are idle.
     let is_paused = now_ns - main.log.polled_ns < TICK_OF_TOKIO_NS;

@@ -225,12 +225,13 @@ impl<S: Scenario> Search<'_, S> {
 }
 
 /// Finds the decisions of these `kinds` without which `timeline` does not fail as it does, and returns them as sentences
-/// with indented details. `name` names nodes.
+/// with indented details. `name` names nodes. The tasks of `implied_test` are named without that test.
 pub fn blame<S: Scenario>(
     scenario: &S,
     timeline: &Run<S>,
     kinds: &[DecisionKind],
     name: &dyn Fn(NodeId) -> String,
+    implied_test: Option<&str>,
 ) -> Vec<String> {
     let (settings, runs) = (Settings::default(), AtomicU64::new(0));
     let runner = Runner::new(scenario, &settings, &runs);
@@ -273,7 +274,7 @@ pub fn blame<S: Scenario>(
         let decisions = log.until(kind, failed_ns);
         let (earlier, latest) = decisions.split_at(decisions.len().saturating_sub(MOST_BLAMED));
 
-        lines.extend(latest.iter().flat_map(|decision| log.describe(kind, *decision, name)));
+        lines.extend(latest.iter().flat_map(|decision| log.describe(kind, *decision, name, implied_test)));
         lines.extend(
             (!earlier.is_empty())
                 .then(|| format!("It also needs {} earlier ones like these.", earlier.len())),

@@ -354,8 +354,13 @@ impl Spec for Mixed {
     ) -> linearizability::spec::Shape<'a> {
         Kv.shape(input, output)
     }
-    fn phrase(&self, input: &kv::Input, output: Option<&kv::Output>) -> linearizability::spec::Phrase {
-        Kv.phrase(input, output)
+    fn phrase(
+        &self,
+        input: &kv::Input,
+        output: Option<&kv::Output>,
+        name: &dyn Fn(u64) -> String,
+    ) -> linearizability::spec::Phrase {
+        Kv.phrase(input, output, name)
     }
 }
 

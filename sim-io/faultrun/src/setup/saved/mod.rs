@@ -6,6 +6,7 @@
 //!
 //! | module | contents |
 //! |---|---|
+//! | `key` | the parts of a cluster that its steps depend on |
 //! | `inputs` | the state of real files |
 //! | `sealing` | the encryption of a result |
 //! | `disks` | the disks that a step leaves |
@@ -14,6 +15,7 @@
 //! a cache that cannot be read or written only costs
 //! time; a failure is never kept, nor anything of a cluster that has a secret from the shell.
 
+mod key;
 mod inputs;
 mod sealing;
 mod disks;
@@ -30,7 +32,7 @@ use sim_runtime::rng::{hash_name, mix};
 use sim_runtime::verdict::{Category, RunReport};
 use sim_world::fs::inodes::SharedBytes;
 
-use crate::model::cluster::{Cluster, Load};
+use crate::model::cluster::Cluster;
 use inputs::Inputs;
 use sealing::Keys;
 
@@ -104,18 +106,8 @@ impl Steps {
         let program = inputs::state_of_file(Path::new("/proc/self/exe"));
         let cache =
             program.as_ref().filter(|_| !cluster.has_outer_secret).and_then(|_| Cache::of_user().ok());
-        // `Debug` covers every field, also one that is added later. It shows an image as its digest.
-        let description = format!("{program:?} {} {cluster:?}", machine());
-        let description =
-            description.replace(&format!("{:?}", cluster.test.faults), &effect_of_faults(cluster));
-        let description = description.replace(&format!(" known: {:?}", cluster.test.known), "");
-
-        let mut description_of_hosts = description.clone();
-        if let Load::Http(http) = &cluster.test.load {
-            for part in [format!("{http:?}"), format!(" masked: {:?}", cluster.masked)] {
-                description_of_hosts = description_of_hosts.replace(&part, "");
-            }
-        }
+        let description_of_hosts = format!("{program:?} {} {}", machine(), key::of_hosts(cluster));
+        let description = format!("{description_of_hosts} {}", key::of_http_client(cluster));
         Self {
             description,
             description_of_hosts,
@@ -162,15 +154,6 @@ impl Steps {
         }
         result
     }
-}
-
-/// No fault strikes in these runs, so this is all that they learn of those that are enabled.
-fn effect_of_faults(cluster: &Cluster) -> String {
-    let faults = &cluster.test.faults;
-    let of_services =
-        (0..cluster.services.len()).map(|it| (faults.may_restart(it), faults.fail_disks_of(it)));
-    let saves_setup = cluster.wants_installation().then(|| cluster.test.saves_setup());
-    format!("{saves_setup:?} {} {:?}", cluster.has_upgrades(), Vec::from_iter(of_services))
 }
 
 /// The seed of the run in which `host` makes a step. Its random bytes stay on the disk, so no other run may draw them again.

@@ -33,7 +33,7 @@ impl Urgency {
     }
 }
 
-/// As in "panicked at src/lib.rs:2:9".
+/// As in "panicked at src/lib.rs:2:9". These are the words of Rust's own hook, in the output of the test that the evidence quotes.
 fn places_of_panics(evidence: &str) -> impl Iterator<Item = (&Path, usize)> {
     evidence.split("panicked at ").skip(1).filter_map(|rest| {
         let mut parts = rest.splitn(3, ':');

@@ -17,6 +17,7 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use sim_runtime::condition::Condition;
+use sim_runtime::details::Passage;
 use sim_runtime::device::{Coverage, Device, DeviceApi, DeviceId};
 use sim_runtime::trace::Down;
 use sim_runtime::{Handle, NodeId, Owner};
@@ -567,8 +568,8 @@ impl Device for Tcp {
         drop(streams);
     }
 
-    fn describe(&self, into: &mut String) {
-        into.push_str(&self.sockets());
+    fn describe(&self) -> Vec<Passage> {
+        vec![Passage::Text(self.sockets())]
     }
 }
 

@@ -34,7 +34,7 @@ use sim_runtime::{Handle, NodeId, cancellable, task};
 
 use super::operator;
 use super::parameters::{self, Config, Node, Parameters};
-use super::patience::{self, Call, Requests};
+use super::patience::{self, Call};
 use sim_io::checks::{Latencies, OPERATIONS_FAILED, OPERATIONS_OK, OPERATIONS_UNKNOWN};
 
 pub(super) const OPERATION: Condition = Condition::new("client operation");
@@ -150,7 +150,6 @@ struct Lane {
     shared: Rc<Shared>,
     world: Handle,
     recorder: Recorder,
-    requests: Rc<Requests>,
     latencies: Rc<Latencies>,
     process: u32,
     /// Operations chosen so far.
@@ -163,14 +162,12 @@ impl Lane {
     fn new(number: u16, shared: Rc<Shared>) -> Self {
         let (process, recorder) = (shared.next_process(), Recorder::clone(&shared.me.shared()));
         let world = Handle::current();
-        let requests = shared.me.shared();
         let latencies = shared.me.shared();
         Self {
             number,
             shared,
             world,
             recorder,
-            requests,
             latencies,
             process,
             ordinal: 0,
@@ -284,7 +281,7 @@ impl Lane {
         if is_marked {
             // The box keeps the future of the usual call small.
             Box::pin(cancellable(client.call(op, FOR_EVER))).await
-        } else if self.requests.are_patient() {
+        } else if self.shared.me.parameters().patient_clients {
             let began_ns = self.world.now_ns();
             let patience =
                 |server: ServerId| patience::attempt(&self.shared.me, id, began_ns, NodeId(server.0));

@@ -13,6 +13,7 @@
 //! | `settings` | a fault: other settings at each start |
 //! | `clients` | closed-loop clients of the key-value store |
 //! | `patience` | seeds whose clients do not ask again while a server owes them a reply |
+//! | `stored` | the form that those clients have in timeline files and digests |
 //! | `probes` | a write and a read at every server after each election |
 //! | `flapping` | links that fail while the cluster is idle |
 //! | `operator`, `answers` | an operator that changes leaders and members, and a check of the answers that it gets |
@@ -44,6 +45,7 @@ mod idle_connections;
 mod settings;
 mod clients;
 mod patience;
+mod stored;
 mod probes;
 mod flapping;
 mod operator;
@@ -80,7 +82,6 @@ use footprint::Measured;
 use model::Model;
 pub use parameters::{Config, Parameters, RaftTimeline};
 use parameters::{Node, loses_data};
-use patience::RequestWatch;
 use session_table::CheckedSessions;
 use state_signature::StateSignature;
 
@@ -105,7 +106,8 @@ impl Raft {
             .custom_fault(idle_connections::definition())
             .custom_fault(CustomFault::old_datagrams().weight(0))
             .custom_fault(settings::definition())
-            .custom_fault(patience::definition())
+            .custom_fault(stored::definition())
+            .stored_form(stored::write, stored::read)
             .observe(judge)
             .progress(if self.profile == Profile::Swarm {
                 progress::watched_obligations
@@ -230,7 +232,7 @@ fn judge(run: &Run<Parameters>, world: &mut World) {
     }
     Model::install(run, world, judge.with(ClusterStats::new(run.shared(), lasting.is_some())));
 
-    world.watch_rare(RequestWatch(run.shared()));
+    patience::watch(run, world);
     if raft.transport == Transport::Tcp {
         world.watch(checks::broken_connections(CONNECTION_LOST, MALFORMED_FRAME));
     }

@@ -59,6 +59,7 @@ pub(super) fn configure(draws: &Draws, config: &mut Config, flags: &Raft) {
     parameters.registers = keys;
     parameters.lists = keys;
     parameters.values_repeat = false;
+    parameters.patient_clients = false;
     parameters.outstanding = outstanding;
     parameters.readers = parameters.readers.min(config.workloads / 2);
     parameters.think_max_us = timeout_us * think_percent / 100;

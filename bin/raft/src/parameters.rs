@@ -40,6 +40,9 @@ pub struct Parameters {
     /// Whether clients also use registers with few different values, which they delete, and replace by others after a while.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub values_repeat: bool,
+    /// Whether clients wait for a server that has read their request, and do not ask again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub patient_clients: bool,
     /// Number of clients that only read.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub readers: u16,
@@ -83,6 +86,7 @@ impl Default for Parameters {
             registers: 1,
             lists: 1,
             values_repeat: false,
+            patient_clients: false,
             readers: 0,
             think_max_us: 12_000,
             attempt_timeout_ms: 120,

@@ -8,7 +8,7 @@
 //! A retry hides a request that a server has forgotten. So does the request of another client, whose work can wake the first. That is
 //! why some of these seeds have only one operation at a time.
 //!
-//! Not here: the bound (`progress.rs`).
+//! Not here: the bound (`progress.rs`), and their form in files and digests (`stored.rs`).
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -17,20 +17,18 @@ use std::time::Duration;
 
 use raft_async::Transport;
 use raft_async::trace::inputs::{RequestAnswered, RequestRead};
-use sim_io::nemesis::{PlannedCustomFault, Target, When};
 use sim_io::simulation::{Draws, Phase, Run};
-use sim_io::{CustomFault, FaultName};
 use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::time::sleep;
 use sim_runtime::trace::{Kind, NodeDown, Payload};
 use sim_runtime::verdict::Findings;
-use sim_runtime::{Handle, NodeId};
+use sim_runtime::{NodeId, World};
+use sim_world::records::ConnectionEnded;
 
-use super::parameters::{Node, Parameters, RaftTimeline};
+use super::parameters::{Config, Node, Parameters};
 use super::pursuit::Pursuit;
 
-/// A fault at the start of the run. As a field of [`Parameters`] it would leave no records, which changes the digest of every patient seed.
-const PATIENT_CLIENTS: FaultName = FaultName::new("patient clients");
+const JUDGED: &str = "requests of patient clients judged";
 
 /// An operation, by session and sequence number.
 pub(super) type Call = (u64, u64);
@@ -38,7 +36,6 @@ pub(super) type Call = (u64, u64);
 /// The requests of patient clients. A shared value of a run.
 #[derive(Default)]
 pub(super) struct Requests {
-    are_patient: Cell<bool>,
     /// A call has one attempt at a time.
     attempts: RefCell<BTreeMap<Call, Attempt>>,
     /// The number of attempts so far.
@@ -90,10 +87,6 @@ impl Attempt {
 }
 
 impl Requests {
-    pub(super) fn are_patient(&self) -> bool {
-        self.are_patient.get()
-    }
-
     fn is_owed(&self, attempt: &Attempt) -> bool {
         let may_lose_reply = |since_ns| {
             let ended_ns = self.ended_ns.borrow();
@@ -159,12 +152,21 @@ pub(super) fn attempt(me: &Node, call: Call, began_ns: u64, server: NodeId) -> i
     }
 }
 
-/// Follows the requests in the trace.
-pub(super) struct RequestWatch(pub(super) Rc<Requests>);
+/// Follows the requests in the trace, if the clients are patient.
+pub(super) fn watch(run: &Run<Parameters>, world: &mut World) {
+    let are_patient = run.parameters().patient_clients;
+    if are_patient {
+        world.handle().count(JUDGED, 0);
+    }
+    world.watch_rare(RequestWatch(are_patient.then(|| run.shared())));
+}
+
+/// `None` if the clients are not patient.
+struct RequestWatch(Option<Rc<Requests>>);
 
 impl Invariant for RequestWatch {
     fn name(&self) -> &'static str {
-        PATIENT_CLIENTS.as_str()
+        "patient clients"
     }
 
     fn concerns(&self, kind: Kind) -> bool {
@@ -172,10 +174,7 @@ impl Invariant for RequestWatch {
     }
 
     fn observe(&mut self, view: &View<'_>, _found: &mut Findings) {
-        let requests = &self.0;
-        if !requests.are_patient() {
-            return;
-        }
+        let Some(requests) = &self.0 else { return };
 
         for record in view.fresh() {
             let node = record.node;
@@ -185,7 +184,7 @@ impl Invariant for RequestWatch {
             } else if let Some(RequestAnswered { session, sequence }) = record.get() {
                 let is_read = |state| matches!(state, State::Read { .. });
                 if requests.advance(node, (session, sequence), is_read, State::Answered) {
-                    view.count("requests of patient clients judged", 1);
+                    view.count(JUDGED, 1);
                 }
             } else if record.kind == ConnectionEnded::KIND {
                 requests.ended_ns.borrow_mut().insert(node, record.time_ns);
@@ -195,20 +194,6 @@ impl Invariant for RequestWatch {
             }
         }
     }
-}
-
-pub(super) fn definition() -> CustomFault<Parameters> {
-    CustomFault::new(PATIENT_CLIENTS)
-        .weight(0)
-        .only_on(|run: &Run<Parameters>, node| node.0 > run.config().processes)
-        .on_begin(|run, _| {
-            run.shared::<Requests>().are_patient.set(true);
-            Handle::current().count("requests of patient clients judged", 0);
-        })
-        .describe(|_| {
-            "and all other clients become patient: they wait for a server that has read their request"
-                .to_owned()
-        })
 }
 
 fn is_drawn(draws: &Draws) -> bool {
@@ -222,10 +207,8 @@ pub(super) fn has_one_lane(draws: &Draws) -> bool {
     is_drawn(draws) && !needs_lanes && draws.chance("one lane", 400_000)
 }
 
-pub(super) fn draw(draws: &Draws, timeline: &mut RaftTimeline) {
-    if is_drawn(draws) {
-        let first_client = Target::Nodes(vec![NodeId(timeline.config.processes + 1)]);
-        PlannedCustomFault::new(PATIENT_CLIENTS, When::At { at_ns: 0 }, first_client, Duration::ZERO)
-            .add_to(timeline);
-    }
+/// Whether the clients of the seed are patient. Seeds without faults have none.
+pub(super) fn has_patient_clients(draws: &Draws, config: &Config) -> bool {
+    let has_faults = !draws.compares_throughput() && config.faults.enabled().next().is_some();
+    has_faults && is_drawn(draws)
 }

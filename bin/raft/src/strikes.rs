@@ -21,7 +21,7 @@ use sim_runtime::rng::Stream;
 
 use super::parameters::RaftTimeline;
 use super::pursuit::Pursuit;
-use super::{calm, idle_connections, lost_files, operator, patience, settings};
+use super::{calm, idle_connections, lost_files, operator, settings};
 
 const OLD_DATAGRAMS: FaultName = FaultName::new("old datagrams");
 
@@ -46,7 +46,6 @@ pub(super) fn draw(draws: &Draws, timeline: &mut RaftTimeline) {
     if timeline.config.parameters.raft.snapshot_interval.is_some() && disturbs_transfers(draws) {
         disturb_transfers(&mut draws.stream("transfers"), has_datagrams, timeline);
     }
-    patience::draw(draws, timeline);
 }
 
 pub(super) fn disturbs_transfers(draws: &Draws) -> bool {

@@ -138,6 +138,7 @@ fn draw(draws: &Draws, config: &mut Config, transport: Transport, clock_drift_pe
         registers: draws.pick("registers", &[1, 1, 1, 2, 4]),
         lists: draws.pick("lists", &[1, 1, 1, 2, 4]),
         values_repeat: draws.chance("values repeat", 400_000),
+        patient_clients: patience::has_patient_clients(draws, config),
         readers: 0,
         think_max_us: think_max_us(draws, timeout_ms * 1_000, lanes),
         attempt_timeout_ms: of_timeout("attempt timeout", &[40, 80, 80, 160]).max(20),

@@ -26,7 +26,8 @@ fn timelines<P: Parameters>(
     seeds: RangeInclusive<u64>,
     parts: &[&str],
 ) -> String {
-    let file = |seed| TimelineFile::of(simulation.name(), &[], simulation.timeline(seed)).to_text();
+    let core = simulation.core();
+    let file = |seed| TimelineFile::of(core.name(), &[], core.encoded(&core.timeline(seed))).to_text();
     let files: String = seeds.map(file).collect();
     parts.iter().for_each(|part| assert!(files.contains(part), "no timeline has `{part}`"));
     checksum(&files)
@@ -57,7 +58,7 @@ fn assert_results(group: &str, lines: &[&str]) {
 #[test]
 fn timelines_of_raft() {
     let swarm = Raft { disk_errors: true, clock_drift_percent: 5, ..Raft::default() }.simulation();
-    let parts = ["io: new class#", "premise broken", "\"probing\""];
+    let parts = ["io: new class#", "premise broken", "\"probing\"", "\"patient clients\""];
     let cases = [
         ("swarm 1..=64", timelines(&swarm, 1..=64, &parts)),
         ("reference 1..=8", timelines(&Raft::of(Profile::Reference).simulation(), 1..=8, &[])),

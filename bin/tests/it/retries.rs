@@ -6,6 +6,7 @@ use raft_async::mutant::Mutant;
 use raft_simulation::{Profile, Raft};
 use sim_io::nemesis::PlanConfig;
 use sim_runner::scenario::Scenario;
+use sim_runtime::verdict::{Category, Failure};
 
 use crate::common::{bin, stdout};
 
@@ -97,13 +98,35 @@ fn patient_clients_count_their_requests() {
     let raft = Raft { duration_ms: Some(800), ..Raft::of(Profile::Swarm) }.simulation();
     let mut has_judged = [false; 2];
     for seed in 1..=12 {
-        let is_patient =
-            serde_json::to_string(&raft.timeline(seed)).expect("data").contains("patient clients");
+        let is_patient = raft.config(seed).parameters.patient_clients;
         let report = raft.run_seed(seed);
         assert_eq!(report.findings.first(), None);
         has_judged[usize::from(is_patient)] |= report.coverage.get("requests of patient clients judged") > 0;
     }
     assert_eq!(has_judged, [false, true]);
+}
+
+#[test]
+fn patient_clients_are_a_parameter_that_is_read_from_files_and_shrunk() {
+    let raft = Raft::of(Profile::Swarm).simulation();
+    let is_patient = |seed: &u64| raft.config(*seed).parameters.patient_clients;
+    let seeds = Vec::from_iter((1..=40).filter(is_patient).take(4));
+    assert_eq!(seeds.len(), 4);
+
+    for seed in seeds {
+        let timeline = raft.core().timeline(seed);
+        let mut stored = raft.core().encoded(&timeline);
+        assert_eq!(stored.plan.faults.len(), timeline.plan.faults.len() + 1);
+        raft.core().decode(&mut stored).expect("they have their type");
+        assert_eq!(stored, timeline, "seed {seed}");
+
+        let mut timeline = raft.timeline(seed);
+        timeline.plan.faults.truncate(3);
+        let mut impatient = timeline.clone();
+        impatient.config.parameters.patient_clients = false;
+        let failure = Failure::new(Category::Invariant, "any", "", String::new());
+        assert!(raft.reductions(&timeline, &failure).contains(&impatient), "seed {seed}");
+    }
 }
 
 #[test]

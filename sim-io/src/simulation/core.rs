@@ -29,6 +29,7 @@ use super::costs::DrawCalm;
 use super::custom_fault::Definitions;
 use super::rules::Rules;
 use super::scripts::HostScript;
+use super::stored::StoredForm;
 use super::throughput::ThroughputCheck;
 use super::{
     AnyParameters, CoreConfig, CoreNode, CoreRun, CoreTimeline, Phase, Probes, Recorded, SimulationConfig,
@@ -103,6 +104,7 @@ pub struct Core {
     pub(super) start_time: Option<Duration>,
     pub(super) shutdown_grace: Option<Duration>,
     pub(super) thread_check: Option<Arc<dyn ThreadCheck>>,
+    pub(super) stored_form: Option<StoredForm>,
     found_loops: FoundLoops,
 }
 
@@ -157,6 +159,7 @@ impl Core {
             start_time: None,
             shutdown_grace: None,
             thread_check: Diagnoser::thread_check(),
+            stored_form: None,
             found_loops: FoundLoops::default(),
         }
     }
@@ -205,12 +208,21 @@ impl Core {
         self.enabled_faults.as_deref()
     }
 
-    /// Gives the parameters of a timeline from a file the program's type.
+    /// Gives the parameters of a timeline from a file the program's type, and reads those that it has as faults.
     ///
     /// # Errors
     /// If they do not fit that type.
     pub fn decode(&self, timeline: &mut CoreTimeline) -> serde_json::Result<()> {
-        timeline.config.parameters.decode_like(&self.config.parameters)
+        timeline.config.parameters.decode_like(&self.config.parameters)?;
+        if let Some(form) = &self.stored_form {
+            *timeline = (form.read)(timeline);
+        }
+        Ok(())
+    }
+
+    /// The timeline as a file has it: the inverse of [`Core::decode`].
+    pub fn encoded(&self, timeline: &CoreTimeline) -> CoreTimeline {
+        self.stored_form.as_ref().map_or_else(|| timeline.clone(), |form| (form.write)(timeline))
     }
 
     /// Checks a timeline from a file, after [`Core::decode`].

@@ -251,7 +251,8 @@ impl Core {
         let threads = self.thread_check.clone().map(|check| check.watch(&world.handle()));
 
         let operator = Rc::new(Operator::new(run.clone()));
-        let plan = timeline.plan.clone();
+        // Digests have the records of the faults that stand for parameters.
+        let plan = self.encoded(timeline).plan;
         let probes = self.probes.clone().filter(|_| plan.is_probed());
         let prober = probes.map(|probes| Prober::new(probes, run.clone()));
         let unfinished = self.add_nodes(&world.handle(), &run, &operator, prober.is_some());
@@ -281,7 +282,7 @@ impl Core {
             check.held((has_ended || !world.handle().has_failures()).into(), "run");
         }
         self.note_unjudged_facts(&world.handle());
-        let struck = begun.in_place_of(planned);
+        let mut struck = begun.in_place_of(planned);
         if self.is_test {
             self.check_strikes(&world.handle(), timeline, &struck);
             self.check_marked_futures(&world.handle());
@@ -311,6 +312,9 @@ impl Core {
             all
         };
         let tape = recording.map(|recording| recording.into_tape(faults())).unwrap_or_default();
+        if self.stored_form.is_some() {
+            struck.faults.retain(|fault| timeline.plan.faults.iter().any(|planned| planned.id == fault.id));
+        }
         (Recorded { timeline: timeline.clone(), report, tape, run, struck, cut_off }, threads)
     }
 

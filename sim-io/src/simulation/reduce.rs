@@ -24,6 +24,7 @@ use sim_runtime::condition::Set;
 use sim_runtime::schedule::Schedule;
 use sim_runtime::verdict::Failure;
 
+use super::stored::StoredForm;
 use super::throughput::THROUGHPUT;
 use super::{AnyParameters, Core, CoreConfig, CoreTimeline, MS, SimulationConfig};
 use crate::fs::DiskConfig;
@@ -49,6 +50,7 @@ pub(super) struct Reductions<'a> {
     processes: OrderedSet<u16>,
     parameters: &'a AnyParameters,
     table: &'a Table,
+    stored_form: Option<&'a StoredForm>,
 }
 
 impl Core {
@@ -58,6 +60,7 @@ impl Core {
             processes: processes.collect(),
             parameters: &self.config.parameters,
             table: &self.custom_faults.table,
+            stored_form: self.stored_form.as_ref(),
         }
     }
 }
@@ -91,7 +94,7 @@ impl Reductions<'_> {
             let fewer = with_fewer_operations(config, needs_recovery(timeline, failure));
             reduced.extend(with_configs(timeline, fewer));
         }
-        reduced.extend(with_configs(timeline, self.plainer(config)));
+        reduced.extend(self.with_plainer_config(timeline));
         let conditions = conditions::active(timeline);
         reduced.extend(disable_conditions(timeline, &conditions));
         // What does not matter goes first: little is left then.
@@ -123,6 +126,19 @@ impl Reductions<'_> {
         ));
         reduced.iter_mut().for_each(|smaller| keep_working_time(smaller, timeline));
         reduced
+    }
+
+    /// [`closer_parameters`] changes only the fields that a file has. So those that it has as faults are cleared in a step of their own,
+    /// and the other steps keep them.
+    fn with_plainer_config(&self, timeline: &CoreTimeline) -> Vec<CoreTimeline> {
+        let Some(form) = self.stored_form else {
+            return with_configs(timeline, self.plainer(&timeline.config)).collect();
+        };
+        let written = (form.write)(timeline);
+        let cleared = Vec::from_iter((written.config != timeline.config).then(|| written.config.clone()));
+
+        let others = with_configs(&written, self.plainer(&written.config)).map(|other| (form.read)(&other));
+        with_configs(timeline, cleared).chain(others).collect()
     }
 
     /// One workload with a few operations, and no recovery where none is needed, all at once: workloads, processes and operations are often in

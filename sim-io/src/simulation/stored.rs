@@ -1,9 +1,45 @@
-//! Reads timelines that a program has serialised itself.
+//! Reads timelines that a program has serialised itself, and converts parameters that files have as faults.
+
+use std::sync::Arc;
 
 use serde::de::Error;
 use serde_json::{Value, json};
 
-use super::{Parameters, SimulationConfig, SimulationTimeline};
+use super::{
+    CoreTimeline, Parameters, Simulation, SimulationConfig, SimulationTimeline, erase_timeline,
+    typed_timeline,
+};
+
+type Conversion = Arc<dyn Fn(&CoreTimeline) -> CoreTimeline + Send + Sync>;
+
+/// The conversions of [`Simulation::stored_form`].
+#[derive(Clone)]
+pub(super) struct StoredForm {
+    pub(super) write: Conversion,
+    pub(super) read: Conversion,
+}
+
+impl<P: Parameters> Simulation<P> {
+    /// For a program with parameters that its released files and digests have as faults without an effect. `write` replaces such
+    /// parameters by their faults, and `read` is its inverse. Only files and the driver of faults get the written form.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn stored_form(
+        mut self,
+        write: fn(&mut SimulationTimeline<P>),
+        read: fn(&mut SimulationTimeline<P>),
+    ) -> Self {
+        let erased = |convert: fn(&mut SimulationTimeline<P>)| -> Conversion {
+            Arc::new(move |timeline| {
+                let mut typed = typed_timeline(timeline);
+                convert(&mut typed);
+                erase_timeline(&typed)
+            })
+        };
+        self.core.stored_form = Some(StoredForm { write: erased(write), read: erased(read) });
+        self
+    }
+}
 
 /// Reads a [`SimulationTimeline`] that a program has serialised as JSON, with this or any earlier release.
 ///

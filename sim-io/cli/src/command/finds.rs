@@ -114,6 +114,6 @@ impl<'a> Finds<'a> {
     ) -> Result<PathBuf, Error> {
         fs::create_dir_all(self.folder).map_err(|error| Error::Write(self.folder.to_owned(), error))?;
         let path = free_path(self.simulation, &self.folder.join(name), may_replace);
-        save(&path, Kind::Timeline, &file.to_text()).map(|()| path)
+        save(&path, Kind::Timeline, &file.encoded(self.simulation)).map(|()| path)
     }
 }

@@ -246,7 +246,7 @@ impl Stored<'_> {
 
         let saved = origin.file_of_failure(self.simulation, timeline.clone(), &run.first)?;
         let saved = saved.unwrap_or_else(|| origin.file(self.simulation, timeline));
-        save(&path, Kind::Timeline, &saved.to_text())?;
+        save(&path, Kind::Timeline, &saved.encoded(self.simulation))?;
         Ok(Some(path))
     }
 }

@@ -188,7 +188,7 @@ pub(super) fn shrink_to(
     let time = time.into_iter().chain(time_limit::time_left().map(|left| left - left / 4)).min();
     let file = &target.file(simulation, &|_| false);
     let (began, watch, stop) = (Instant::now(), Arc::new(Watch::default()), Arc::<AtomicBool>::default());
-    let save = |saved: &CoreFile| files::save(file, Kind::Timeline, &saved.to_text());
+    let save = |saved: &CoreFile| files::save(file, Kind::Timeline, &saved.encoded(simulation));
     let save_best = || {
         let Some((best, report)) = watch.best() else { return Ok(None) };
         note_find();
@@ -351,7 +351,7 @@ fn save_shortened(
 ) -> Result<Explained, Error> {
     let timeline = saved.timeline();
     let file = target.file(simulation, &|old| old.timeline() == timeline);
-    files::save(&file, Kind::Timeline, &saved.to_text())?;
+    files::save(&file, Kind::Timeline, &saved.encoded(simulation))?;
 
     let failure = report.findings.first().expect("the shrunk run has failed").clone();
     let also = further_failures(&report.findings);

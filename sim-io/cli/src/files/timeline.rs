@@ -273,7 +273,18 @@ impl CoreFile {
         let mut timeline = self.timeline();
         simulation.decode(&mut timeline)?;
         self.waiting_loops.iter().for_each(|found| simulation.found_loops().add(self.seed, found.clone()));
-        Ok(Self { config: timeline.config, ..self })
+        Ok(self.with_timeline(timeline))
+    }
+
+    /// The text of the file, with the parameters in the form in which `simulation` stores them.
+    pub(crate) fn encoded(&self, simulation: &Core) -> String {
+        self.clone().with_timeline(simulation.encoded(&self.timeline())).to_text()
+    }
+
+    fn with_timeline(self, mut timeline: CoreTimeline) -> Self {
+        let custom_faults = PlannedCustomFault::take_from(&mut timeline);
+        let Timeline { seed, config, plan, overrides } = timeline;
+        Self { seed, config, plan, custom_faults, overrides, ..self }
     }
 
     /// The narrowed run that the recorded failure has proposed.

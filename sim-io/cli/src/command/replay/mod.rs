@@ -69,7 +69,7 @@ pub(crate) fn run(options: &ReplayOptions, program: &Configured<'_>, out: &mut O
     if options.plan {
         let has_other_flags = !program.words.is_empty() && origin.arguments != saved.arguments;
         let file = if has_other_flags { origin.file(&simulation, saved.timeline()) } else { saved };
-        out.verbatim(file.to_text().trim_end());
+        out.verbatim(file.encoded(&simulation).trim_end());
         return program.check_preparation_of(what).map(|()| Status::Clean);
     }
 

@@ -281,7 +281,7 @@ impl Lane {
         if is_marked {
             // The box keeps the future of the usual call small.
             Box::pin(cancellable(client.call(op, FOR_EVER))).await
-        } else if self.shared.me.parameters().patient_clients {
+        } else if patience::is_patient(&self.shared.me) {
             let began_ns = self.world.now_ns();
             let patience =
                 |server: ServerId| patience::attempt(&self.shared.me, id, began_ns, NodeId(server.0));

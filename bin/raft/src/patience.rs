@@ -27,6 +27,7 @@ use sim_world::records::ConnectionEnded;
 
 use super::parameters::{Config, Node, Parameters};
 use super::pursuit::Pursuit;
+use super::stored;
 
 const JUDGED: &str = "requests of patient clients judged";
 
@@ -111,6 +112,11 @@ impl Requests {
         let attempt = attempts.get_mut(&call).filter(|it| it.server == server && from(it.state));
         attempt.map(|attempt| attempt.state = to).is_some()
     }
+}
+
+/// Whether a call that begins now is patient.
+pub(super) fn is_patient(me: &Node) -> bool {
+    me.parameters().patient_clients && stored::has_begun(me)
 }
 
 /// Waits while a server owes the reply to `call`.

@@ -1,10 +1,14 @@
 //! The form that [`Parameters::patient_clients`] has in timeline files and digests: a fault at the start of the run.
 //!
-//! Three things of that fault enter a digest: the task that carries it out, which takes part in the schedule, and the records of its
-//! beginning and its end. These have its name, its node and its id. In a seed, that id follows the greatest one of the plan.
+//! Three things of that fault enter a digest:
 //!
-//! Invariant: the fault has no effect. Clients and checks read only the parameter.
+//! - The task that carries it out takes part in the schedule.
+//! - The records of its beginning and its end have its name, its node and its id. In a seed, that id follows the greatest one of the plan.
+//! - A client can make its first call at time 0 before that task has run. Such a call is not patient: see [`has_begun`].
+//!
+//! Invariant: only the parameter puts the fault into a run.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use sim_io::nemesis::{PlannedCustomFault, Target, When};
@@ -16,12 +20,20 @@ use super::parameters::{Parameters, RaftTimeline};
 
 const PATIENT_CLIENTS: FaultName = FaultName::new("patient clients");
 
+/// A shared value of a run.
+#[derive(Default)]
+struct Begun(Cell<bool>);
+
+/// Whether the fault has had its turn at time 0.
+pub(super) fn has_begun(run: &Run<Parameters>) -> bool {
+    run.shared::<Begun>().0.get()
+}
+
 pub(super) fn definition() -> CustomFault<Parameters> {
     CustomFault::new(PATIENT_CLIENTS)
         .weight(0)
         .only_on(|run: &Run<Parameters>, node| node.0 > run.config().processes)
-        // Without an action, reports would expect the program to ask for the fault.
-        .on_begin(|_, _| {})
+        .on_begin(|run, _| run.shared::<Begun>().0.set(true))
         .describe(|_| {
             "and all other clients become patient: they wait for a server that has read their request"
                 .to_owned()

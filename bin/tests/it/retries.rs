@@ -47,6 +47,7 @@ fn a_patient_client_finds_a_read_that_nothing_wakes() {
         &story,
         &["c1 has waited for s2#1 get k2 since", "c1→n2 s2#1 get k2", "are idle or still run"],
     );
+    assert_has(&story, &["has read their request without it, the run passes"]);
     assert_has(&story, &["Cause: n2 has read s2#1 get k2", "The last signal to it came at"]);
     assert!(!story.contains("task `main`") && !story.contains("task `role` of n2 waits"), "{story}");
 }

@@ -26,6 +26,7 @@ use sim_world::nemesis::{self, Begun, Deploy, OutageWatch};
 use super::core::Pacer;
 use super::operator::Operator;
 use super::scripts::HostScript;
+use super::stored::StoredForm;
 use super::throughput::Comparison;
 use super::{
     Core, CoreRecorded, CoreRun, CoreTimeline, Distance, MS, Node, Parameters, Phase, PhaseHook, Quorum,
@@ -73,6 +74,7 @@ pub struct Recorded<P = ()> {
     pub(super) struck: Plan,
     /// The checks that had not judged yet when a timeline without a recovery ended.
     pub(super) cut_off: Vec<String>,
+    pub(super) stored_form: Option<StoredForm>,
 }
 
 impl<P> Recorded<P> {
@@ -85,6 +87,7 @@ impl<P> Recorded<P> {
             run,
             struck: self.struck,
             cut_off: self.cut_off,
+            stored_form: self.stored_form,
         }
     }
 }
@@ -315,7 +318,8 @@ impl Core {
         if self.stored_form.is_some() {
             struck.faults.retain(|fault| timeline.plan.faults.iter().any(|planned| planned.id == fault.id));
         }
-        (Recorded { timeline: timeline.clone(), report, tape, run, struck, cut_off }, threads)
+        let stored_form = self.stored_form.clone();
+        (Recorded { timeline: timeline.clone(), report, tape, run, struck, cut_off, stored_form }, threads)
     }
 
     /// Gives each interim report the verdict that the run would have if it ended then.

@@ -1,5 +1,6 @@
 //! Reads timelines that a program has serialised itself, and converts parameters that files have as faults.
 
+use std::fmt;
 use std::sync::Arc;
 
 use serde::de::Error;
@@ -19,9 +20,15 @@ pub(super) struct StoredForm {
     pub(super) read: Conversion,
 }
 
+impl fmt::Debug for StoredForm {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("StoredForm").finish_non_exhaustive()
+    }
+}
+
 impl<P: Parameters> Simulation<P> {
     /// For a program with parameters that its released files and digests have as faults without an effect. `write` replaces such
-    /// parameters by their faults, and `read` is its inverse. Only files and the driver of faults get the written form.
+    /// parameters by their faults, and `read` is its inverse. Only files, the driver of faults and the reruns of a story get the written form.
     #[doc(hidden)]
     #[must_use]
     pub fn stored_form(

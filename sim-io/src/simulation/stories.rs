@@ -381,8 +381,10 @@ impl Core {
         let subject = self.subject(&recorded.timeline, is_shrunk);
         let (recorded, mut story) = self.read(recorded, subject);
         story.operations = recorded.run.shared::<KeptOperations>().timed();
-        let Recorded { timeline, report, tape, .. } = recorded;
-        let before = |end: u64| removable_from(&timeline, end, &tape, &|node| story.entries.name(node));
+        let Recorded { timeline, report, tape, stored_form, .. } = recorded;
+        let before = |end: u64| {
+            removable_from(&timeline, stored_form.as_ref(), end, &tape, &|node| story.entries.name(node))
+        };
         // Faults between a violation and the check that finds it explain nothing, but a shrunk run should lose them.
         let removable = report.findings.first().map_or_else(Vec::new, |failure| {
             let all = is_shrunk.then(|| before(failure.record)).filter(|all| !all.is_empty());
@@ -558,7 +560,13 @@ impl<P: Parameters> Recorded<P> {
     /// The faults and conditions that a failure may have needed, each with the timeline that lacks it.
     pub fn removable(&self, name: impl Fn(NodeId) -> String) -> Vec<Removable<SimulationTimeline<P>>> {
         let Some(failure) = self.report.findings.first() else { return Vec::new() };
-        let all = removable_from(&erase_timeline(&self.timeline), failure.record, &self.tape, &name);
+        let all = removable_from(
+            &erase_timeline(&self.timeline),
+            self.stored_form.as_ref(),
+            failure.record,
+            &self.tape,
+            &name,
+        );
         let typed = |Removable { fault, is_condition, without }: Removable<CoreTimeline>| {
             let without = without.iter().map(|(how, timeline)| (*how, typed_timeline(timeline))).collect();
             Removable { fault, is_condition, without }
@@ -569,11 +577,22 @@ impl<P: Parameters> Recorded<P> {
 
 fn removable_from(
     timeline: &CoreTimeline,
+    form: Option<&super::stored::StoredForm>,
     end: u64,
     tape: &Tape,
     name: &dyn Fn(NodeId) -> String,
 ) -> Vec<Removable<CoreTimeline>> {
-    removable::all_before(timeline, &timeline.config.network, conditions(timeline, name), end, tape, name)
+    let all_of = |timeline: &CoreTimeline| {
+        removable::all_before(timeline, &timeline.config.network, conditions(timeline, name), end, tape, name)
+    };
+    let Some(form) = form else { return all_of(timeline) };
+
+    // The tape also has the faults that stand for parameters. Leaving one out clears its parameter.
+    let mut all = all_of(&(form.write)(timeline));
+    for (_, without) in all.iter_mut().flat_map(|removable| &mut removable.without) {
+        *without = (form.read)(without);
+    }
+    all
 }
 
 /// Clocks and disks that are bad throughout a run, and faults that are not repaired.

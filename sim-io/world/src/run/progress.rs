@@ -171,7 +171,7 @@ impl State {
                     let names: Vec<_> = owed.nodes.iter().map(|node| run.node_name(*node)).collect();
                     let (complaint, names, from_ms) = (owed.complaint, names.join(", "), since_ns / MS);
                     let evidence =
-                        format!("{complaint}: no progress since {from_ms} ms, and no fault of {names}");
+                        format!("{complaint}: no progress since {from_ms} ms, although {names} had no fault");
                     let details = Details::new(evidence).with(Stall { nodes: owed.nodes, since_ns });
                     return world.fail_with(Category::Invariant, PROGRESS, complaint, details);
                 }

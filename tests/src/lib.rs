@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use raft_async::Planted;
 use raft_async::mutant::Mutant;
+use raft_sim as _; // for its features
 use raft_simulation::{Profile, Raft};
 use sim_runner::campaign::{self, Settings, Summary};
 

@@ -157,6 +157,10 @@ impl Crash {
         Self { way: Way::Kill, ..self.clone() }
     }
 
+    pub(super) fn as_worst_power_loss(&self) -> Self {
+        Self { way: Way::Worst(WorstCase::AllLost), ..self.clone() }
+    }
+
     /// As in "a write to /data/log-#". Points with the same text are alike.
     pub(super) fn place(&self) -> String {
         let Some(operation) = &self.point().operation else { return "its end".to_owned() };

@@ -39,6 +39,7 @@
 // | `prefixes` | judges a store without a model |
 // | `tester` | runs and judges incarnations, each only once |
 // | `search`, `replay` | the crashes of a seed, and those of a story |
+// | `losses` | what a power loss has undone |
 // | `story`, `coverage` | the words of a failure, and those of a pass |
 //
 // Not here: steps, shrinking, known failures and reports (crate `sim-calls`); copies of disks (`fs/copy.rs` in crate `sim-world`).
@@ -55,6 +56,7 @@ mod prefixes;
 mod tester;
 mod search;
 mod replay;
+mod losses;
 mod story;
 mod coverage;
 

@@ -158,8 +158,10 @@ impl Judge<'_, '_> {
             return Judgement::HalfDone;
         }
 
-        let evidence =
-            format!("after its calls, the store has {found}. The same calls without a fault give {expected}");
+        let difference = found.hidden_difference(expected);
+        let evidence = format!(
+            "after its calls, the store has {found}. The same calls without a fault give {expected}{difference}"
+        );
         let detail = "in later calls".to_owned();
         Judgement::Broken(Breach { rule: Rule::WrongContents, detail, evidence, stage: Stage::Read })
     }
@@ -267,7 +269,18 @@ fn mismatch(found: &Contents, history: &[Past<'_>], states: &[Rc<Contents>], nee
             (Rule::WrongContents, detail, format!("{evidence}. All calls give {}", states[history.len()]))
         }
     };
-    Judgement::Broken(Breach { rule, detail, evidence, stage: Stage::Open })
+    let difference = match stranger.and_then(|item| Some((item, original(item, found, states)?))) {
+        Some((item, original)) => item.difference(original),
+        None if rule == Rule::WrongContents => found.hidden_difference(&states[history.len()]),
+        None => String::new(),
+    };
+    Judgement::Broken(Breach { rule, detail, evidence: evidence + &difference, stage: Stage::Open })
+}
+
+/// The latest item of the reference that `found` lacks, and that has the text of `stranger`.
+fn original<'a>(stranger: &Item, found: &Contents, states: &'a [Rc<Contents>]) -> Option<&'a Item> {
+    let mut items = states.iter().rev().flat_map(|state| state.items());
+    items.find(|item| item.text == stranger.text && !has(found, item))
 }
 
 fn loss(past: &Past<'_>, needed: Survives) -> String {

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use sim_calls::parts::{Attempt, Line, Step, Stop};
 use sim_io::runtime::frames::Frames;
 use sim_runner::callers::in_backtrace;
-use sim_world::fs::{ChangeId, FileOperation, LostChange, LostKind};
+use sim_world::fs::{ChangeId, FileOperation};
 use sim_world::moments::MomentAim;
 
 use super::crash::{Crash, Incarnation, Part};
 use super::declaration::Declaration;
+use super::losses::{self, Loss};
 use super::program::Stage;
 use super::raft::Event;
 use super::recording::Stack;
@@ -21,7 +22,7 @@ const SHOWN_LOSSES: usize = 4;
 pub(super) fn of_failure(tester: &mut Tester, failed: &Failed, schedule: u64, shows_code: bool) -> Attempt {
     let parts = failed.incarnation.parts();
     let losses =
-        parts.iter().map(|part| part.crash.map(|crash| joined(tester.power_losses.disk_after(crash).1)));
+        parts.iter().map(|part| part.crash.map(|crash| losses::of_crash(&tester.power_losses, crash)));
     let losses = Vec::from_iter(losses.map(Option::unwrap_or_default));
     let code = if shows_code { code_of(tester, &parts, &losses) } else { BTreeMap::new() };
 
@@ -41,27 +42,13 @@ pub(super) fn of_pass(
     Attempt { story: teller.tell(&last.parts(), &[], schedule, None), ..Attempt::default() }
 }
 
-/// Writes that follow each other in a file are told as one, with the code of the first.
-fn joined(mut losses: Vec<LostChange>) -> Vec<LostChange> {
-    losses.dedup_by(|next, first| match (&mut first.kind, &next.kind) {
-        (LostKind::Write(bytes), LostKind::Write(more))
-            if first.path == next.path && bytes.end == more.start =>
-        {
-            bytes.end = more.end;
-            true
-        }
-        _ => false,
-    });
-    losses
-}
-
 /// Runs the incarnations again, to find the code of the changes that the story names. A power loss may undo one of an earlier incarnation.
 fn code_of(
     tester: &mut Tester,
     parts: &[Part<'_>],
-    losses: &[Vec<LostChange>],
+    losses: &[Vec<Loss>],
 ) -> BTreeMap<(usize, ChangeId), String> {
-    let lost = losses.iter().flat_map(|losses| losses.iter().take(SHOWN_LOSSES)).map(|loss| loss.id);
+    let lost = losses.iter().flat_map(|losses| losses.iter().take(SHOWN_LOSSES)).map(|loss| loss.change.id);
     let at_crashes = parts.iter().filter_map(|part| part.crash?.point().operation.as_ref()?.change);
     let wanted = Vec::from_iter(lost.chain(at_crashes));
 
@@ -109,7 +96,7 @@ impl Teller<'_> {
     fn tell(
         mut self,
         parts: &[Part<'_>],
-        losses: &[Vec<LostChange>],
+        losses: &[Vec<Loss>],
         schedule: u64,
         failed: Option<Stage>,
     ) -> Vec<Line> {
@@ -186,7 +173,7 @@ impl Teller<'_> {
         }
     }
 
-    fn tell_crash(&mut self, crash: &Crash, depth: usize, losses: &[LostChange]) {
+    fn tell_crash(&mut self, crash: &Crash, depth: usize, losses: &[Loss]) {
         let point = crash.point();
         let stage = match point.progress.stage {
             Stage::Open => format!("the {}", crash.stage_name()),
@@ -207,18 +194,14 @@ impl Teller<'_> {
         };
         self.add(Some(Step::Stop(stop)), remark);
 
-        for LostChange { id, path, kind } in losses.iter().take(SHOWN_LOSSES) {
-            let what = match kind {
-                LostKind::Write(bytes) => format!("bytes {bytes:?} of {path}"),
-                LostKind::Length(length) => format!("the length {length} of {path}"),
-                LostKind::Creation => format!("the creation of {path}"),
-                LostKind::Rename => format!("the rename to {path}"),
-                LostKind::Removal => format!("the removal of {path}"),
-            };
-            self.add(None, format!("not synced, and lost: {what}{}", self.by(depth, Some(*id))));
+        for loss in losses.iter().take(SHOWN_LOSSES) {
+            self.add(None, format!("{loss}{}", self.by(depth, Some(loss.change.id))));
         }
         if losses.len() > SHOWN_LOSSES {
-            self.add(None, format!("not synced, and lost: {} more", losses.len() - SHOWN_LOSSES));
+            self.add(
+                None,
+                format!("not synced, and lost wholly or in part: {} more", losses.len() - SHOWN_LOSSES),
+            );
         }
     }
 

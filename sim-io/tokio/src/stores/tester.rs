@@ -237,7 +237,10 @@ impl Tester {
                 let earlier =
                     self.references.entry(*key).or_insert_with(|| Rc::new(contents.clone())).clone();
                 if !are_alike(earlier.items(), contents.items()) {
-                    self.note_variation(&format!("one run gives {earlier}, and another {contents}"));
+                    let difference = earlier.hidden_difference(contents);
+                    self.note_variation(&format!(
+                        "one run gives {earlier}, and another {contents}{difference}"
+                    ));
                     return None;
                 }
             }

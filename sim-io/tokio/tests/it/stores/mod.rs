@@ -5,7 +5,8 @@ mod masking;
 mod styles;
 mod tutorial;
 
-use std::fs::File;
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::{Mutex, Once};
@@ -88,6 +89,27 @@ fn a_failure_names_the_call_the_bytes_and_the_code_and_replays() {
 
     expect(log(Defect::NoSync).replay(&story), "lost call", 2);
     log(Defect::None).replay(&story).run();
+}
+
+#[sim_tokio::test]
+#[allow(clippy::disallowed_methods, reason = "stores use the files of std")]
+fn a_failure_says_where_a_write_is_torn_and_where_its_item_differs() {
+    let open = async |folder: &Path| {
+        let path = folder.join("value");
+        Ok((File::options().create(true).write(true).truncate(false).open(&path)?, path))
+    };
+    let store = Store::new(open, async |(_, path)| Ok(vec![fs::read(path)?]));
+    let store = store.op("overwrite", Survives::PowerLoss, async |(file, _), call| {
+        file.write_all_at(&call.bytes(), 0)?;
+        Ok(file.sync_data()?)
+    });
+
+    let story = "call 1: store.overwrite(5000 bytes)\ncall 2: store.overwrite(5000 bytes)\nlose power";
+    let story = expect(store.replay(story), "wrong contents", 2);
+    assert_has(
+        &story,
+        &["not synced, and lost in part: bytes 0..5000 of /data/value (the file lacks ", "differ from byte "],
+    );
 }
 
 #[sim_tokio::test]

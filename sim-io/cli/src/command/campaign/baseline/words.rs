@@ -114,7 +114,7 @@ fn figures(loss: &Loss<'_>, runs: usize) -> String {
     let shown = |figure: &u64| shown(*measure, *figure);
     let confirmation = match further.iter().min().zip(further.iter().max()) {
         Some((least, most)) => {
-            format!(", and {} to {} in {} further runs", shown(least), shown(most), further.len())
+            format!(", and between {} and {} in {} further runs", shown(least), shown(most), further.len())
         }
         None => String::new(),
     };
@@ -168,12 +168,12 @@ fn needed_settings(loss: &Loss<'_>, pairs: &[Pair<'_>], settings: &Settings) -> 
     if conditions.is_empty() {
         return match unaffected {
             0 => "any; no run is unaffected".to_owned(),
-            _ => format!("none separates the runs that lost from the {unaffected} that did not"),
+            _ => format!("none separates the runs that lost from the {unaffected} that were unaffected"),
         };
     }
     let lost = meeting.iter().filter(|seed| loss.seeds.contains(seed)).count();
     format!(
-        "{} (in {lost} of the {} runs that lost, and in {} of the {unaffected} that did not)",
+        "{} (in {lost} of the {} runs that lost, and in {} of the {unaffected} that were unaffected)",
         Vec::from_iter(conditions.iter().map(ToString::to_string)).join(" and "),
         loss.seeds.len(),
         meeting.len() - lost,

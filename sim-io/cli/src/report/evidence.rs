@@ -12,15 +12,16 @@ const WIDTH: usize = 200;
 /// The executor lists up to forty tasks, the oldest first.
 const MOST_LINES: usize = 8;
 
-/// Like [`folded`], for the evidence in a result. After a broken rule, the harm has a first line of its own, which begins at `harm_start`.
+/// Like [`folded`]. After a broken rule, the harm has a first line of its own, which begins at `harm_start`.
 pub(crate) fn folded_with_harm(evidence: &str, harm_start: Option<usize>) -> String {
     let parts = harm_start.and_then(|start| evidence.split_at_checked(start));
     let (first, harm) = parts.unwrap_or((evidence, ""));
-    [first, harm].map(|part| folded(&stored::without_tasks_of_host(part, LONGEST_SENTENCE))).concat()
+    folded(first) + &folded(harm)
 }
 
 /// `evidence`, with its first line broken between clauses if it is long. The other lines are quotations, or have commands.
 pub(crate) fn folded(evidence: &str) -> String {
+    let evidence = stored::without_tasks_of_host(evidence, LONGEST_SENTENCE);
     let end = evidence.find('\n').unwrap_or(evidence.len());
     let (sentence, rest) = evidence.split_at(end);
     if sentence.chars().count() <= LONGEST_SENTENCE {

@@ -56,6 +56,16 @@ pub(crate) fn let_polls_take_time() {}
 
 pub(crate) fn count_work() {}
 
+pub(crate) fn watch_jobs() {}
+
+pub(crate) fn has_had_job() -> bool {
+    false
+}
+
+pub(crate) fn have_jobs_overlapped() -> bool {
+    false
+}
+
 pub(crate) fn poll_body<T>(
     cx: &mut std::task::Context<'_>,
     mut poll: impl FnMut(&mut std::task::Context<'_>) -> T,

@@ -10,8 +10,10 @@ use super::WakerKind;
 /// Addresses in the file. A list has one for each instance of a generic function, and for each copy of tokio.
 #[derive(Default)]
 pub struct Symbols {
-    /// These four are in ascending order.
+    /// These five are in ascending order.
     pub(super) poll: Vec<u64>,
+    /// Those of `poll` that run a job of the program.
+    pub(super) poll_of_program_job: Vec<u64>,
     pub(super) schedule: Vec<u64>,
     pub(super) shutdown: Vec<u64>,
     pub(super) wake_of_task_by_ref: Vec<u64>,
@@ -48,8 +50,9 @@ impl Symbols {
             }
         }
 
-        let Self { poll, schedule, shutdown, wake_of_task_by_ref, clones, .. } = &mut symbols;
-        for addresses in [poll, schedule, shutdown, wake_of_task_by_ref] {
+        let Self { poll, poll_of_program_job, schedule, shutdown, wake_of_task_by_ref, clones, .. } =
+            &mut symbols;
+        for addresses in [poll, poll_of_program_job, schedule, shutdown, wake_of_task_by_ref] {
             addresses.compact_sort();
         }
         clones.compact_sort_by_key(|(address, _)| *address);
@@ -92,7 +95,10 @@ impl Symbols {
 
         let is_next_id = || path.windows(8).any(|part| part == b"7NEXT_ID");
         match path.strip_prefix(b"7runtime4task") {
-            Some(rest) if rest.starts_with(b"3raw4poll") => self.poll.push(address),
+            Some(rest) if rest.starts_with(b"3raw4poll") => {
+                self.poll.push(address);
+                self.poll_of_program_job.extend(is_job_of_program(rest).then_some(address));
+            }
             Some(rest) if rest.starts_with(b"3raw8schedule") => self.schedule.push(address),
             Some(rest) if rest.starts_with(b"3raw8shutdown") => self.shutdown.push(address),
             Some(rest) if rest.starts_with(b"5waker11wake_by_ref") => self.wake_of_task_by_ref.push(address),
@@ -116,5 +122,51 @@ impl Symbols {
                 }
             }
         }
+    }
+}
+
+/// Whether these type arguments of a function of tokio name a job of `spawn_blocking` whose closure is not tokio's own.
+///
+/// The path of a type begins with a tag for each of its levels, and its crate comes next. The symbol has named tokio already, so that
+/// crate is a reference back (`B`), and any other is written out (`C`).
+fn is_job_of_program(arguments: &[u8]) -> bool {
+    const JOB: &[u8] = b"12BlockingTask";
+
+    let Some(at) = arguments.windows(JOB.len()).position(|part| part == JOB) else { return false };
+    let mut path = &arguments[at + JOB.len()..];
+    loop {
+        path = match path {
+            // A nested name has a letter for its namespace.
+            [b'N', _, rest @ ..] => rest,
+            // An implementation can have a number, which ends with `_`.
+            [b'M' | b'X', b's', rest @ ..] => {
+                rest.splitn(2, |letter| *letter == b'_').nth(1).unwrap_or_default()
+            }
+            [b'M' | b'X' | b'I', rest @ ..] => rest,
+            _ => return !path.starts_with(b"B"),
+        };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_job_is_of_the_program_unless_tokio_has_written_its_closure() {
+        let is_of_program = |job| {
+            is_job_of_program(format!("3raw4pollINtNtNtB6_8blocking4task12BlockingTask{job}").as_bytes())
+        };
+
+        assert!(is_of_program("NCNCNvNtCs66k7qEK7EEn_2it8freedoms4body00E"));
+        assert!(is_of_program("NCNvMs_Cs66k7qEK7EEn_2itNtB1x_5Store4save0E"));
+        assert!(is_of_program("FEuE"), "a pointer to a function");
+
+        assert!(!is_of_program("NCNCNvMNtNtB8_2fs4fileNtB1x_4File8sync_all00E"));
+        assert!(!is_of_program("NCNCINvNtNtB8_2fs5write5writeNtCs66k7qEK7EEn_2it4NameReE00E"));
+        assert!(!is_of_program(
+            "NCNvXsh_NtNtB8_3net4addrTRetENtNtB1y_6sealed17ToSocketAddrsPriv15to_socket_addrs0E"
+        ));
+        assert!(!is_job_of_program(b"3raw4pollNCNvCs66k7qEK7EEn_2it4task0E"), "a spawned task");
     }
 }

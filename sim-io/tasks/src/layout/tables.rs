@@ -42,6 +42,8 @@ pub struct TaskTable {
     pub scheduler_offset: u64,
     /// Likewise.
     pub id_offset: u64,
+    /// Whether its tasks are jobs of `spawn_blocking`, and not those of tokio itself, such as the jobs of `tokio::fs`.
+    pub is_job_of_program: bool,
 }
 
 /// Whom a waker wakes.
@@ -164,6 +166,7 @@ fn task_table(address: u64, word: &dyn Fn(usize) -> Option<Word>, symbols: &Symb
         offsets_at: last + 1,
         scheduler_offset: scheduler,
         id_offset: id,
+        is_job_of_program: is_among(&symbols.poll_of_program_job, 0),
     })
 }
 

@@ -145,23 +145,31 @@ fn run_body(test: &Test, main: body::Main, settings: Settings) {
             (None, _) if has_threads => Stage::Threads,
             (None, _) => Stage::Tasks,
         };
-        let stage = if stage == Stage::Threads { stage_for_threads(test, chosen) } else { stage };
+        let stage = if stage.has_threads() { stage_for_threads(test, stage, chosen) } else { stage };
         // A user who asks for one kind of node gets no other.
         Attempt { test, body, stage, may_move: chosen.is_none() }.run();
     });
 }
 
-/// Prepares this process for [`Stage::Threads`], or returns the stage that takes its place.
-fn stage_for_threads(test: &Test, chosen: Option<TokioNode>) -> Stage {
-    let prepared = if test.check_determinism > 0 {
+/// Returns why the seeds of `test` cannot be forks.
+fn check_for_forks(test: &Test) -> Result<(), &'static str> {
+    if test.check_determinism > 0 {
         Err("it has threads and `check_determinism`")
     } else if variables::debug().is_some() {
         Err("it has threads, and `SIM_DEBUG` is set")
     } else {
-        threads::prepare(test)
-    };
-    match (prepared, chosen) {
-        (Ok(()), _) => Stage::Threads,
+        Ok(())
+    }
+}
+
+/// Prepares this process for a `stage` with threads, or returns the stage that takes its place.
+fn stage_for_threads(test: &Test, stage: Stage, chosen: Option<TokioNode>) -> Stage {
+    match (check_for_forks(test).and_then(|()| threads::prepare(test)), chosen) {
+        (Ok(()), _) => stage,
+        (Err(why), _) if stage == Stage::RacingJobs => {
+            notes::warn_of_jobs(test, why);
+            Stage::JobsInTurns
+        }
         (Err(why), None) => {
             eprint!("{}", note_of_processes(test, why));
             Stage::Processes
@@ -187,15 +195,15 @@ impl Attempt<'_> {
     fn run(&self) {
         let Self { test, body, stage, may_move } = self;
         let node = self.node();
-        let forked = (*stage == Stage::Threads).then(|| self.forked());
+        let forked = stage.has_threads().then(|| self.forked());
         let supervision = Supervision {
-            is_serial: matches!(stage, Stage::Tasks | Stage::Alone(_)),
+            is_serial: matches!(stage, Stage::Tasks | Stage::Alone(_) | Stage::JobsInTurns),
             only_seed: if let Stage::Alone(seed) = stage { Some(*seed) } else { None },
             affordable_seeds: None,
             is_body: true,
             node: Some(node),
             may_start_again: *may_move,
-            after_pass: Some(&|| self.start_again_if_due(Ending::Passes, "")),
+            after_pass: Some(&|| self.review_pass()),
             before_failure: Some(&|run| self.review_failure(run, forked.as_ref())),
         };
 
@@ -213,6 +221,14 @@ impl Attempt<'_> {
             None => testing::run_supervised_seeds(test, self.core(node), &supervision),
         }
 
+        // Only now, so that these seeds report whatever needs no threads. Their reports say more, and they can be shrunk.
+        if *stage == Stage::Tasks && native::have_jobs_overlapped() {
+            match check_for_forks(test) {
+                Ok(()) => self.start_again_if_due(Ending::PassesWithJobs, ""),
+                Err(why) => notes::warn_of_jobs(test, why),
+            }
+        }
+
         let unexplained = match stage {
             Stage::AfterCrash => Some(CRASH_IS_UNEXPLAINED),
             Stage::AfterFailure => Some(FAILURE_IS_UNEXPLAINED),
@@ -227,7 +243,7 @@ impl Attempt<'_> {
     }
 
     fn simulation(&self, node: TokioNode) -> Simulation {
-        let threading = if self.stage == Stage::Threads { Threading::Any } else { Threading::Jobs };
+        let threading = if self.stage.has_threads() { Threading::Any } else { Threading::Jobs };
         node::simulation(self.test, &self.body, node, threading)
     }
 
@@ -246,8 +262,21 @@ impl Attempt<'_> {
 
     fn node(&self) -> TokioNode {
         match self.stage {
-            Stage::Tasks | Stage::Alone(_) | Stage::Threads => TokioNode::Task,
+            Stage::Tasks | Stage::Alone(_) | Stage::Threads | Stage::RacingJobs | Stage::JobsInTurns => {
+                TokioNode::Task
+            }
             Stage::Processes | Stage::AfterCrash | Stage::AfterFailure => TokioNode::Process,
+        }
+    }
+
+    /// After each run that passes.
+    fn review_pass(&self) {
+        self.start_again_if_due(Ending::Passes, "");
+
+        // The command that reproduces a race has one seed, and the jobs may have overlapped only in others.
+        let is_one_seed = matches!(variables::seed(), Ok(Some(_)));
+        if is_one_seed && native::has_had_job() && check_for_forks(self.test).is_ok() {
+            self.start_again_if_due(Ending::PassesWithJobs, "");
         }
     }
 
@@ -297,15 +326,19 @@ impl Attempt<'_> {
     }
 
     fn start_again_if_due(&self, ending: Ending, evidence: &str) {
-        // With threads, it is still a task node.
-        if !self.may_move && ending != Ending::StartsThread {
+        let Some((stage, reason)) = stage::next(self.stage, ending) else { return };
+        // With or without threads, it is still a task node.
+        if !self.may_move && !matches!(reason, Reason::StartsThread | Reason::JobsCannotRace) {
             return;
         }
-        let Some((stage, reason)) = stage::next(self.stage, ending) else { return };
 
         let test = self.test;
         let note = match reason {
             Reason::MayUseStatics | Reason::StartsThread => String::new(),
+            Reason::JobsCannotRace => {
+                notes::warn_of_jobs(test, evidence);
+                String::new()
+            }
             Reason::DoesNotRepeat => {
                 note_of_processes(test, "a seed with threads does not repeat in a task node")
             }

@@ -64,6 +64,9 @@ fn start(
     match kind {
         TokioNode::Task => {
             native::let_polls_take_time();
+            if matches!(threading, Threading::Jobs) {
+                native::watch_jobs();
+            }
             native::run_in_task(builder, Some(environment), threading, Box::pin(body.in_node()))
                 .map(Ok)
                 .boxed_local()

@@ -47,6 +47,14 @@ pub(super) fn of_lacking_files(files: &[PathBuf]) -> String {
     format!("\n  note: the test has looked for {}, which the simulation lacks: {READABLE}", listed(files))
 }
 
+/// The jobs have taken turns only at their waits, for the reason `why`.
+pub(super) fn warn_of_jobs(test: &Test, why: &str) {
+    print_for_test(
+        &test.path(),
+        &format!("warning: not covered: races between jobs of `spawn_blocking`: {why}"),
+    );
+}
+
 /// A test may pass only because it has not found a file.
 pub(super) fn warn_of_lacking_files(test: &Test, files: &[PathBuf]) {
     if !files.is_empty() {

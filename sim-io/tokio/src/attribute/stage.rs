@@ -5,6 +5,7 @@
 //!        ├──needs a process, or hangs───────────────────────────┴──► node process
 //!        ├──fails with fresh statics, and does not repeat──► node process, after a failure
 //!        ├──crashes──► node process, after a crash
+//!        ├──passes, and its jobs overlap──► the same with threads ──cannot run there──► task node again, with a warning
 //!        └──starts a thread──► task node with threads, whose seeds are forks ──as a task node──► node process
 //! ```
 //!
@@ -18,6 +19,10 @@ pub(crate) enum Stage {
     Alone(u64),
     /// Task nodes with threads. Each seed has fresh statics.
     Threads,
+    /// The same for a body that has passed in [`Self::Tasks`], so that its jobs of `spawn_blocking` race.
+    RacingJobs,
+    /// As [`Self::Tasks`], for a body that cannot run in [`Self::RacingJobs`].
+    JobsInTurns,
     Processes,
     /// A task node has ended the test's process. Node processes may show the seed and the stack.
     AfterCrash,
@@ -29,6 +34,8 @@ pub(crate) enum Stage {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Ending {
     Passes,
+    /// The last run has passed too, and the program's jobs of `spawn_blocking` can overlap.
+    PassesWithJobs,
     /// `has_fresh_statics`: no run came before it in this process.
     Fails {
         seed: u64,
@@ -46,6 +53,9 @@ pub(super) enum Ending {
     /// It has hung in a seed whose threads have switched at atomic operations, which a node process would hardly repeat.
     #[cfg_attr(not(nodes), expect(dead_code, reason = "only nodes have threads"))]
     HangsAfterSwitches,
+    /// It has used up its work in a seed without such switches. With threads, each atomic operation counts as work.
+    #[cfg_attr(not(nodes), expect(dead_code, reason = "only nodes have threads"))]
+    UsesUpWork,
 }
 
 /// Why a test starts again.
@@ -54,6 +64,8 @@ pub(super) enum Reason {
     MayUseStatics,
     UsesStatics,
     StartsThread,
+    /// The evidence of the run says why its jobs cannot race.
+    JobsCannotRace,
     /// The evidence of the run says what the task node has refused.
     Refusal,
     NeverYields,
@@ -63,10 +75,18 @@ pub(super) enum Reason {
 /// `None` if the ending stands.
 pub(super) fn next(stage: Stage, ending: Ending) -> Option<(Stage, Reason)> {
     match (stage, ending) {
-        (Stage::Processes | Stage::AfterCrash | Stage::AfterFailure, _) => None,
+        (Stage::Processes | Stage::AfterCrash | Stage::AfterFailure | Stage::JobsInTurns, _) => None,
 
-        (Stage::Threads, Ending::Fails { .. }) => None,
-        (Stage::Threads, Ending::DoesNotRepeat { .. }) => Some((Stage::AfterFailure, Reason::DoesNotRepeat)),
+        (Stage::Tasks, Ending::PassesWithJobs) => Some((Stage::RacingJobs, Reason::StartsThread)),
+        // The body has passed in a task node, and may not in a process, for example if it calls `sim-io`.
+        (Stage::RacingJobs, Ending::NeedsProcess | Ending::Hangs | Ending::UsesUpWork) => {
+            Some((Stage::JobsInTurns, Reason::JobsCannotRace))
+        }
+
+        (Stage::Threads | Stage::RacingJobs, Ending::Fails { .. }) => None,
+        (Stage::Threads | Stage::RacingJobs, Ending::DoesNotRepeat { .. }) => {
+            Some((Stage::AfterFailure, Reason::DoesNotRepeat))
+        }
         (Stage::Tasks | Stage::Alone(_), Ending::StartsThread) => {
             Some((Stage::Threads, Reason::StartsThread))
         }
@@ -84,17 +104,24 @@ pub(super) fn next(stage: Stage, ending: Ending) -> Option<(Stage, Reason)> {
             Stage::Tasks,
             Ending::Fails { seed, has_fresh_statics: false } | Ending::DoesNotRepeat { seed, .. },
         ) => Some((Stage::Alone(seed), Reason::MayUseStatics)),
-        (_, Ending::Passes | Ending::Fails { .. }) => None,
+        (_, Ending::Passes | Ending::PassesWithJobs | Ending::Fails { .. } | Ending::UsesUpWork) => None,
     }
 }
 
 impl Stage {
+    /// Whether its seeds are forks, whose threads can switch at atomic operations.
+    pub(super) fn has_threads(self) -> bool {
+        matches!(self, Self::Threads | Self::RacingJobs)
+    }
+
     /// For the variable that carries it into the next process.
     pub(crate) fn name(self) -> String {
         match self {
             Self::Tasks => "tasks".to_owned(),
             Self::Alone(seed) => seed.to_string(),
             Self::Threads => "threads".to_owned(),
+            Self::RacingJobs => "racing jobs".to_owned(),
+            Self::JobsInTurns => "jobs in turns".to_owned(),
             Self::Processes => "processes".to_owned(),
             Self::AfterCrash => "after a crash".to_owned(),
             Self::AfterFailure => "after a failure".to_owned(),
@@ -103,7 +130,15 @@ impl Stage {
 
     pub(crate) fn named(name: &str) -> Option<Self> {
         let alone = name.parse().ok().map(Self::Alone);
-        let others = [Self::Tasks, Self::Threads, Self::Processes, Self::AfterCrash, Self::AfterFailure];
+        let others = [
+            Self::Tasks,
+            Self::Threads,
+            Self::RacingJobs,
+            Self::JobsInTurns,
+            Self::Processes,
+            Self::AfterCrash,
+            Self::AfterFailure,
+        ];
         alone.or(others.into_iter().find(|stage| stage.name() == name))
     }
 }
@@ -120,9 +155,12 @@ mod tests {
     const DIFFERS_FIRST: Ending = DoesNotRepeat { seed: 1, has_fresh_statics: true };
     const DIFFERS_LATER: Ending = DoesNotRepeat { seed: 7, has_fresh_statics: false };
 
-    const STAGES: [Stage; 6] = [Tasks, Alone(7), Threads, Processes, AfterCrash, AfterFailure];
-    const ENDINGS: [Ending; 9] = [
+    const STAGES: [Stage; 8] =
+        [Tasks, Alone(7), Threads, RacingJobs, JobsInTurns, Processes, AfterCrash, AfterFailure];
+    const ENDINGS: [Ending; 11] = [
         Passes,
+        PassesWithJobs,
+        UsesUpWork,
         FAILS_FIRST,
         FAILS_LATER,
         StartsThread,
@@ -152,6 +190,12 @@ mod tests {
             (Threads, FAILS_LATER, None),
             (Threads, DIFFERS_LATER, Some(AfterFailure)),
             (Threads, NeedsProcess, Some(Processes)),
+            (Threads, UsesUpWork, None),
+            (Tasks, PassesWithJobs, Some(RacingJobs)),
+            (RacingJobs, FAILS_LATER, None),
+            (RacingJobs, NeedsProcess, Some(JobsInTurns)),
+            (RacingJobs, UsesUpWork, Some(JobsInTurns)),
+            (JobsInTurns, PassesWithJobs, None),
             (Processes, FAILS_LATER, None),
         ] {
             assert_eq!(next(stage, ending).map(|(stage, _)| stage), expected, "{stage:?}, {ending:?}");

@@ -14,7 +14,7 @@ use sim_process::task;
 use tokio::runtime::{Runtime, RuntimeMetrics};
 
 use super::raw_task::{RawTask, replace_functions};
-use super::{order, own_runtimes, threads, wakers, workers};
+use super::{jobs, order, own_runtimes, threads, wakers, workers};
 
 /// Only a process that has one node sets these.
 static DELAYS_JOBS: AtomicBool = AtomicBool::new(false);
@@ -82,7 +82,7 @@ fn poll(task: RawTask) {
 
     let Err(task) = order::offer(task) else { return };
     if is_job {
-        return task.poll();
+        return jobs::run(task);
     }
     if !is_exporting() && !threads::is_inside() {
         note_own_runtime();

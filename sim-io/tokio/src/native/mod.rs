@@ -6,6 +6,7 @@
 //! | `gather` | makes tokio offer the tasks that are ready outside its local queue |
 //! | `workers` | polls the tasks of a runtime with several threads |
 //! | `threads` | the program of a task node with threads |
+//! | `jobs` | notices when the program's jobs of `spawn_blocking` overlap |
 //! | `budget` | spends the cooperative budget of a task |
 //! | `self_test` | tries the layout of tasks, and `order`, before they are used |
 //! | `wakers` | our functions in the tables of wakers |
@@ -27,6 +28,7 @@ mod order;
 mod gather;
 mod workers;
 mod threads;
+mod jobs;
 mod budget;
 mod self_test;
 mod wakers;
@@ -67,6 +69,7 @@ use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 
 use self::executable::Executable;
 pub(crate) use self::hooks::let_polls_take_time;
+pub(crate) use self::jobs::{has_had_job, have_jobs_overlapped, watch_jobs};
 use self::statics::Statics;
 pub(crate) use self::threads::prepare_threads;
 pub(crate) use self::work::{count_work, poll_body};

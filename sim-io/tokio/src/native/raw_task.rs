@@ -66,6 +66,11 @@ impl RawTask {
         unsafe { *self.0.add(OWNER) == 0 }
     }
 
+    /// Whether it is such a job, and not one of tokio itself.
+    pub(super) fn is_job_of_program(&self) -> bool {
+        self.table().is_job_of_program
+    }
+
     /// With the address of the function that polls its type of future. `None` for a task of a tokio with another layout.
     pub(super) fn header(&self) -> Option<(Header, u64)> {
         // SAFETY: `self` is such a reference.

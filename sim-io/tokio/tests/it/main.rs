@@ -18,6 +18,8 @@ mod ordinary_calls;
 mod outputs;
 mod paused_clock;
 mod pools;
+#[cfg(target_arch = "x86_64")]
+mod racing_jobs;
 mod shared_pools;
 mod real_machine;
 mod real_threads;

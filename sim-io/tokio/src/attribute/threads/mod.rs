@@ -127,7 +127,7 @@ impl Forked {
         self.inquire(&self.timeline(seed), Inquiry::default()).0
     }
 
-    /// What a run that has died or hung means for the stages. `None` for any other.
+    /// What a run that has died, hung or used up its work means for the stages. `None` for any other.
     pub(super) fn ending_of(&self, run: &FailedRun) -> Option<stage::Ending> {
         // No node process is likely to have the same switches.
         let has_switches = self.failed(run)?.course.has_switches;
@@ -136,6 +136,7 @@ impl Forked {
             Category::Crash if run.first.property == DIES && !has_switches => {
                 Some(stage::Ending::EndsItsProcess)
             }
+            _ if work::is_used_up(&run.first) && !has_switches => Some(stage::Ending::UsesUpWork),
             _ => None,
         }
     }

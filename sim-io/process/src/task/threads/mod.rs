@@ -276,9 +276,9 @@ impl Threads {
             state.owed_ns += POINT_NS;
         }
 
-        let goes_on = state.schedule.goes_on_at(number, access);
+        let continues = state.schedule.should_continue_at(number, access);
         self.note_progress(&state);
-        if !goes_on || state.owed_ns >= SLICE_NS || state.schedule.steps == self.last_step {
+        if !continues || state.owed_ns >= SLICE_NS || state.schedule.steps == self.last_step {
             drop(state);
             self.suspend_ready();
             state = self.state.borrow_mut();
@@ -302,7 +302,7 @@ impl Threads {
     /// On `thread`, which has called `sched_yield`.
     pub(super) fn give_way(&self, thread: &TaskThread) {
         self.state.borrow_mut().work += WORK_OF_PAUSE;
-        if !self.state.borrow_mut().schedule.goes_on_after_yield(thread.member.number.get()) {
+        if !self.state.borrow_mut().schedule.should_continue_after_yield(thread.member.number.get()) {
             self.suspend();
         }
     }

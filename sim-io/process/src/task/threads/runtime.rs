@@ -38,7 +38,7 @@ pub fn end_switches() {
 /// Lets any ready thread of the calling node run next.
 pub fn offer_switch() {
     with_threads(|threads, thread| {
-        if !threads.state.borrow_mut().schedule.goes_on_by_chance(thread.member.number.get()) {
+        if !threads.state.borrow_mut().schedule.should_continue_after_redraw(thread.member.number.get()) {
             threads.within_simulator(|| threads.suspend());
         }
     });

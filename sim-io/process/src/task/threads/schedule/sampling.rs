@@ -1,0 +1,68 @@
+//! The policies that draw ranks without regard to what a thread relies on.
+
+use super::policy::Action;
+use super::queue::RunQueue;
+
+/// Partial order sampling (Yuan and others, 2018): each operation has a random rank of its own.
+///
+/// A low rank keeps its thread waiting for many operations of the others, so long delays are far likelier than in a random walk.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct PartialOrder {
+    /// Operations that wait for the address of one that runs get new ranks, so that none is postponed only because its first rank was low.
+    pub(super) redraws_conflicts: bool,
+}
+
+impl PartialOrder {
+    #[inline(always)]
+    pub(super) fn before_operation(self, queue: &mut RunQueue, thread: usize) -> Action {
+        queue.redraw(thread);
+        Action::Compete
+    }
+
+    #[inline(always)]
+    pub(super) fn on_operation(self, queue: &mut RunQueue, thread: usize) {
+        if self.redraws_conflicts {
+            queue.redraw_conflicting(thread);
+        }
+    }
+}
+
+/// At random points, any ready thread runs next. It finds races that need several switches close together.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct RandomWalk {
+    one_in: u64,
+}
+
+impl RandomWalk {
+    pub(super) fn new(one_in: u64) -> Self {
+        assert!(one_in > 0, "a walk has a rate");
+        Self { one_in }
+    }
+
+    #[inline(always)]
+    pub(super) fn before_operation(self, queue: &mut RunQueue) -> Action {
+        if queue.one_in(self.one_in) {
+            queue.redraw_ready();
+        }
+        Action::Compete
+    }
+}
+
+/// As in PCT (Burckhardt and others, 2010): at random points, the running thread falls behind all others, and it keeps its rank when it
+/// waits. It finds races in which one thread is late for a long time.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct Priorities {
+    one_in: u64,
+}
+
+impl Priorities {
+    pub(super) fn new(one_in: u64) -> Self {
+        assert!(one_in > 1, "a demotion at each point would only make the threads take turns");
+        Self { one_in }
+    }
+
+    #[inline(always)]
+    pub(super) fn before_operation(self, queue: &mut RunQueue) -> Action {
+        if queue.one_in(self.one_in) { Action::GiveWay } else { Action::Compete }
+    }
+}

@@ -10,11 +10,13 @@
 //! |---|---|
 //! | `race` | searches the step that makes a failure certain |
 //! | `text` | the words for stacks |
+//! | `rate` | counts the failing seeds, for benchmarks of the scheduler |
 //!
 //! Invariant: the body does not run in the test's own process while a fork is still to come, so each fork has fresh statics.
 
 mod race;
 mod text;
+mod rate;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -113,6 +115,9 @@ impl Forked {
 
     /// A test that names no number of seeds gets more than others do.
     pub(super) fn run_seeds(&self, test: &Test, mut supervision: Supervision<'_>) {
+        if let Some(seeds) = rate::wanted_seeds() {
+            return rate::measure(self, seeds);
+        }
         let mut test = *test;
         if !self.0.body.settings.names_seeds {
             let (state, least) = (self.0.clone(), std::mem::replace(&mut test.seeds, MOST_SEEDS));

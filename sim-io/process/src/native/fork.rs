@@ -56,6 +56,8 @@ pub(crate) struct Progress {
     /// Those at the end of the latest poll of a task.
     pub(crate) steps_until_rest: Cell<u64>,
     pub(crate) has_switches: Cell<bool>,
+    pub(crate) has_skipped_time: Cell<bool>,
+    pub(crate) ends_busy: Cell<bool>,
 }
 
 /// The way from a fork to its parent.

@@ -4,6 +4,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::io;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use serde::Serialize;
@@ -33,6 +34,13 @@ pub struct Inquiry {
     pub stacks: Option<Moment>,
 }
 
+/// How time passes for the threads of a fork. Outside a fork, it is the default.
+#[derive(Copy, Clone, Default, Debug)]
+pub struct Timing {
+    /// Whether it skips ahead while they compute without a rest.
+    pub skips_time: bool,
+}
+
 /// What the threads of a run have done.
 #[derive(Clone, Default, Debug)]
 pub struct Course {
@@ -42,6 +50,10 @@ pub struct Course {
     pub steps_until_rest: u64,
     /// Whether they could switch at each point.
     pub has_switches: bool,
+    /// See [`Timing::skips_time`].
+    pub has_skipped_time: bool,
+    /// Whether one of them was ready at the end of the run.
+    pub ends_busy: bool,
     /// At the moment of the inquiry.
     pub stands: Vec<Stand>,
 }
@@ -62,6 +74,13 @@ thread_local! {
     static STANDS: RefCell<Vec<Stand>> = RefCell::default();
 }
 
+/// Only a fork sets this.
+static TIMING: OnceLock<Timing> = OnceLock::new();
+
+pub(super) fn timing() -> Timing {
+    TIMING.get().copied().unwrap_or_default()
+}
+
 pub(super) fn inquiry() -> Inquiry {
     INQUIRY.get()
 }
@@ -76,11 +95,13 @@ pub(super) fn answer(stands: Vec<Stand>) {
 /// If the system cannot fork.
 pub fn run_in_fork<T: Serialize + DeserializeOwned>(
     inquiry: Inquiry,
+    timing: Timing,
     hung_after: Duration,
     run: &dyn Fn() -> T,
 ) -> io::Result<(Ending<T>, Course)> {
     let (ending, progress) = fork::call(Purpose::Run { hung_after }, &mut || {
         INQUIRY.set(inquiry);
+        TIMING.get_or_init(|| timing);
         serde_json::to_vec(&(run(), STANDS.take())).expect("it is plain data")
     })?;
 
@@ -88,6 +109,8 @@ pub fn run_in_fork<T: Serialize + DeserializeOwned>(
         steps: progress.steps.get(),
         steps_until_rest: progress.steps_until_rest.get(),
         has_switches: progress.has_switches.get(),
+        has_skipped_time: progress.has_skipped_time.get(),
+        ends_busy: progress.ends_busy.get(),
         stands: Vec::new(),
     };
     let ending = match ending {
@@ -104,8 +127,12 @@ pub fn run_in_fork<T: Serialize + DeserializeOwned>(
 }
 
 /// While no run is under way: has a fork call `report`, whose first run then has fresh statics. `None` if the fork dies.
-pub fn report_in_fork<T: Serialize + DeserializeOwned>(report: &dyn Fn() -> T) -> Option<T> {
-    match fork::call(Purpose::Report, &mut || serde_json::to_vec(&report()).expect("it is plain data")) {
+pub fn report_in_fork<T: Serialize + DeserializeOwned>(timing: Timing, report: &dyn Fn() -> T) -> Option<T> {
+    let mut work = || {
+        TIMING.get_or_init(|| timing);
+        serde_json::to_vec(&report()).expect("it is plain data")
+    };
+    match fork::call(Purpose::Report, &mut work) {
         Ok((fork::Ending::Returned(bytes), _)) => serde_json::from_slice(&bytes).ok(),
         _ => None,
     }

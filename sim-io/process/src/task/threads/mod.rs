@@ -9,6 +9,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `schedule` | ranks and policies, as a pure state machine |
+//! | `skips` | lets time pass faster while threads compute |
 //! | `futexes` | waits for locks |
 //! | `wakes` | the wakers of threads |
 //! | `runtime` | what the code around a runtime tells them |
@@ -19,6 +20,7 @@
 //! Not here: the system calls of a thread, which are those of any task node.
 
 mod schedule;
+mod skips;
 mod futexes;
 mod wakes;
 mod runtime;
@@ -38,7 +40,7 @@ use sim_runtime::rng::{hash_name, mix};
 use sim_runtime::time::{Sleep, sleep};
 use sim_runtime::{Handle, work};
 
-pub use self::forks::{Course, Ending, Inquiry, Moment, report_in_fork, run_in_fork};
+pub use self::forks::{Course, Ending, Inquiry, Moment, Timing, report_in_fork, run_in_fork};
 use self::futexes::Futexes;
 pub(super) use self::runtime::is_continuation;
 pub use self::runtime::{
@@ -46,6 +48,7 @@ pub use self::runtime::{
 };
 pub use self::schedule::Continuation;
 use self::schedule::Schedule;
+use self::skips::Skips;
 use self::stacks::Stacks;
 pub use self::stacks::{Frame, Stand};
 use self::wakes::Wakes;
@@ -86,6 +89,8 @@ pub(super) struct Member {
     /// Its points, and its pauses without a write, since it has last waited or begun a poll.
     points: Cell<u64>,
     pauses: Cell<u32>,
+    /// Since the latest skip of time.
+    has_run: Cell<bool>,
 }
 
 /// What each point changes.
@@ -93,6 +98,7 @@ struct State {
     schedule: Schedule,
     /// The virtual time that the threads have used, and that has not passed yet.
     owed_ns: u64,
+    skips: Skips,
     /// That of the points which are not counted yet. See `work` in crate `sim-runtime`.
     work: u64,
     /// [`uses_of_world`] while the running thread is not within the simulator.
@@ -123,8 +129,9 @@ impl Threads {
 
         let Inquiry { continuation, stacks } = forks::inquiry();
         let schedule = Schedule::new(seed, has_switches, continuation);
+        let skips = Skips::new(forks::timing().skips_time);
         Self {
-            state: RefCell::new(State { schedule, owed_ns: 0, work: 0, uses_of_world: 0 }),
+            state: RefCell::new(State { schedule, owed_ns: 0, skips, work: 0, uses_of_world: 0 }),
             futexes: Futexes::default(),
             all: RefCell::default(),
             wakes: Wakes::default(),
@@ -147,6 +154,11 @@ impl Threads {
     /// Runs the threads. It is ready when the first one has ended.
     pub(super) fn poll(&self, world: &Handle, cx: &mut Context<'_>) -> Poll<()> {
         self.wakes.pass_to(None);
+        {
+            let State { schedule, skips, .. } = &mut *self.state.borrow_mut();
+            skips.end_rest(world.now_ns(), schedule.steps);
+        }
+
         let (mut switches, mut choices) = (0, 0);
         let result = loop {
             if self.poll_pause(cx).is_pending() {
@@ -159,6 +171,7 @@ impl Threads {
             };
             let Some(number) = best else {
                 self.wakes.pass_to(Some(cx.waker()));
+                self.state.borrow_mut().skips.begin_rest(world.now_ns());
                 world.note_wait(cx.waker(), "its threads, all of which wait");
                 break Poll::Pending;
             };
@@ -190,15 +203,30 @@ impl Threads {
     /// Lets the time pass that the threads have used.
     fn poll_pause(&self, cx: &mut Context<'_>) -> Poll<()> {
         let pause = &mut *self.pause.borrow_mut();
-        let owed_ns = &mut self.state.borrow_mut().owed_ns;
-        if *owed_ns >= SLICE_NS {
-            *pause = Some(sleep(Duration::from_nanos(std::mem::take(owed_ns))));
+        let state = &mut *self.state.borrow_mut();
+        if state.owed_ns >= SLICE_NS {
+            *pause = Some(sleep(Duration::from_nanos(std::mem::take(&mut state.owed_ns))));
+        } else if pause.is_none() && state.schedule.steps >= state.skips.due_step {
+            *pause = self.take_skip(state).map(sleep);
         }
         if let Some(timer) = pause {
             std::task::ready!(Pin::new(timer).poll(cx));
             *pause = None;
         }
         Poll::Ready(())
+    }
+
+    /// A skip of time is due.
+    fn take_skip(&self, State { schedule, skips, .. }: &mut State) -> Option<Duration> {
+        let all = self.all.borrow();
+        let members = || all.iter().flatten().map(|thread| &thread.member);
+        let is_ready = |member: &&Member| schedule.next_address(member.number.get()).is_some();
+        let skip =
+            skips.take(schedule.steps, members().filter(is_ready).all(|member| member.has_run.get()))?;
+
+        members().for_each(|member| member.has_run.set(false));
+        self.progress.inspect(|progress| progress.has_skipped_time.set(true));
+        Some(skip)
     }
 
     /// After anything that may have called the waker of a thread.
@@ -212,6 +240,7 @@ impl Threads {
 
     fn run(&self, number: usize) -> Turn {
         let thread = self.all.borrow()[number].clone().expect("a ready thread has not ended");
+        thread.member.has_run.set(true);
         if let Err(error) = thread.fiber.resume() {
             needs_process(&format!("cannot go on, because {error}"));
             return Turn::EndsRun;
@@ -278,7 +307,8 @@ impl Threads {
 
         let continues = state.schedule.should_continue_at(number, access);
         self.note_progress(&state);
-        if !continues || state.owed_ns >= SLICE_NS || state.schedule.steps == self.last_step {
+        let must_time_pass = state.owed_ns >= SLICE_NS || state.schedule.steps >= state.skips.due_step;
+        if !continues || must_time_pass || state.schedule.steps == self.last_step {
             drop(state);
             self.suspend_ready();
             state = self.state.borrow_mut();
@@ -333,6 +363,9 @@ impl Threads {
         if self.stacks.is_due_at_end() {
             self.take_stacks(None);
         }
+        let is_busy = self.state.borrow().schedule.best().is_some();
+        self.progress.inspect(|progress| progress.ends_busy.set(is_busy));
+
         self.pause.take();
         self.wakes.pass_to(None);
         self.all.take().into_iter().flatten().for_each(std::mem::forget);

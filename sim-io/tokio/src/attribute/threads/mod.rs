@@ -8,12 +8,14 @@
 //!
 //! | module | contents |
 //! |---|---|
+//! | `speed` | decides whether a failure after a skip of time counts |
 //! | `race` | searches the step that makes a failure certain |
 //! | `text` | the words for stacks |
 //! | `rate` | counts the failing seeds, for benchmarks of the scheduler |
 //!
 //! Invariant: the body does not run in the test's own process while a fork is still to come, so each fork has fresh statics.
 
+mod speed;
 mod race;
 mod text;
 mod rate;
@@ -29,7 +31,7 @@ use sim_io::runtime::verdict::{Failure, RunReport, UNFIT_MACHINE};
 use sim_io::runtime::work;
 use sim_io::simulation::{Core, CoreTimeline};
 use sim_io::{Category, Scenario};
-use sim_process::task::threads::{self, Course, Ending, Inquiry, Moment, Visibility};
+use sim_process::task::threads::{self, Course, Ending, Inquiry, Moment, Timing, Visibility};
 use sim_runner::campaign::{FailedRun, Settings};
 use sim_runner::hang::is_stuck;
 use sim_runner::isolation::{as_repeat, isolated};
@@ -38,6 +40,7 @@ use sim_runner::shrink::LargeReduction;
 use sim_runner::testing::{self, Supervision, Test};
 use sim_runner::variables::Logged;
 
+use self::speed::Speed;
 use super::body::Body;
 use super::stage;
 use crate::native;
@@ -97,6 +100,8 @@ struct State {
     /// Those of the first run.
     steps: AtomicU64,
     failed: Mutex<Vec<Failed>>,
+    /// The timelines that have failed after a skip of time.
+    speeds: Mutex<Vec<(CoreTimeline, Speed)>>,
     /// The search is over, and its failure repeats without fresh statics.
     repeats_here: AtomicBool,
 }
@@ -109,6 +114,7 @@ impl Forked {
             hung_after: Settings::default().hung_after,
             steps: AtomicU64::new(0),
             failed: Mutex::default(),
+            speeds: Mutex::default(),
             repeats_here: AtomicBool::new(false),
         }))
     }
@@ -129,7 +135,8 @@ impl Forked {
     }
 
     pub(super) fn run_one(&self, seed: u64) -> RunReport {
-        self.inquire(&self.timeline(seed), Inquiry::default()).0
+        let timeline = self.timeline(seed);
+        as_repeat(|| isolated(|context| speed::run(self, &timeline, &context, Inquiry::default()))).0
     }
 
     /// What a run that has died, hung or used up its work means for the stages. `None` for any other.
@@ -162,7 +169,7 @@ impl Forked {
             self.0.repeats_here.store(!course.has_switches, Ordering::Relaxed);
             return lines;
         }
-        if !course.has_switches && self.repeats_in_one_process(&failed) {
+        if !course.has_switches && !course.has_skipped_time && self.repeats_in_one_process(&failed) {
             self.0.repeats_here.store(true, Ordering::Relaxed);
             return String::new();
         }
@@ -181,7 +188,7 @@ impl Forked {
         if course.has_switches {
             lines += &race::find(self, &failed).unwrap_or_default();
         }
-        lines
+        lines + Speed::note(self.speed_of(timeline))
     }
 
     /// The waits of a run in which only threads have gone on, such as one that sleeps in a loop. Without switches, the usual report has them.
@@ -207,11 +214,28 @@ impl Forked {
         };
         let repeats = || (0..2).all(|_| is_same(as_repeat(|| self.0.core.replay(&failed.timeline))));
         failed.report.findings.first().is_some_and(|it| it.property != DIES)
-            && threads::report_in_fork(&repeats) == Some(true)
+            && threads::report_in_fork(Timing::default(), &repeats) == Some(true)
     }
 
     fn inquire(&self, timeline: &CoreTimeline, inquiry: Inquiry) -> (RunReport, Course) {
-        as_repeat(|| isolated(|context| self.run_in_fork(timeline, &context, inquiry)))
+        self.inquire_with(timeline, inquiry, self.timing_of(timeline))
+    }
+
+    fn inquire_with(&self, timeline: &CoreTimeline, inquiry: Inquiry, timing: Timing) -> (RunReport, Course) {
+        as_repeat(|| isolated(|context| self.run_in_fork(timeline, &context, inquiry, timing)))
+    }
+
+    fn speed_of(&self, timeline: &CoreTimeline) -> Option<Speed> {
+        let speeds = self.0.speeds.lock().unwrap_or_else(PoisonError::into_inner);
+        speeds.iter().find(|(known, _)| known == timeline).map(|(_, speed)| *speed)
+    }
+
+    fn note_speed(&self, timeline: &CoreTimeline, speed: Speed) {
+        self.0.speeds.lock().unwrap_or_else(PoisonError::into_inner).push((timeline.clone(), speed));
+    }
+
+    fn timing_of(&self, timeline: &CoreTimeline) -> Timing {
+        Speed::timing(self.speed_of(timeline))
     }
 
     fn run_in_fork(
@@ -219,6 +243,7 @@ impl Forked {
         timeline: &CoreTimeline,
         context: &RunContext,
         inquiry: Inquiry,
+        timing: Timing,
     ) -> (RunReport, Course) {
         // The arguments may be on the stack of another thread.
         let (state, timeline) = (self.0.clone(), timeline.clone());
@@ -230,7 +255,7 @@ impl Forked {
             ForkedReport::of_lost_run(timeline.seed, failure, has_switches.then_some(NODE_OF_BODY))
                 .into_report(context)
         };
-        let (ending, course) = match threads::run_in_fork(inquiry, state.hung_after, &run) {
+        let (ending, course) = match threads::run_in_fork(inquiry, timing, state.hung_after, &run) {
             Ok(result) => result,
             Err(error) => {
                 let report = lost(Category::Undecided, UNFIT_MACHINE, format!("cannot fork: {error}"), false);
@@ -300,7 +325,7 @@ impl Scenario for Forked {
         }
 
         let inquiry = Inquiry { continuation: None, stacks: Some(Moment::EndOfWork) };
-        let (report, course) = self.run_in_fork(timeline, context, inquiry);
+        let (report, course) = speed::run(self, timeline, context, inquiry);
         _ = steps.compare_exchange(0, course.steps, Ordering::Relaxed, Ordering::Relaxed);
         if report.findings.first().is_some() {
             failed().push(Failed { timeline: timeline.clone(), report: report.clone(), course });
@@ -324,12 +349,12 @@ impl Scenario for Forked {
     fn page(&self, timeline: &CoreTimeline) -> Option<String> {
         let Some(core) = self.in_forks() else { return self.0.core.page(timeline) };
         let title = format!("{}, seed {}", core.name(), timeline.seed);
-        threads::report_in_fork(&|| core.tell_once(timeline).1.page(&title))
+        threads::report_in_fork(self.timing_of(timeline), &|| core.tell_once(timeline).1.page(&title))
     }
 
     fn log_lines(&self, timeline: &CoreTimeline, logged: &Logged) -> Result<Vec<String>, String> {
         let Some(core) = self.in_forks() else { return self.0.core.log_lines(timeline, logged) };
-        threads::report_in_fork(&|| core.log_lines(timeline, logged))
+        threads::report_in_fork(self.timing_of(timeline), &|| core.log_lines(timeline, logged))
             .unwrap_or_else(|| Ok(vec!["no log: the run ends its process".to_owned()]))
     }
 

@@ -58,6 +58,10 @@ pub(crate) struct Progress {
     pub(crate) has_switches: Cell<bool>,
     pub(crate) has_skipped_time: Cell<bool>,
     pub(crate) ends_busy: Cell<bool>,
+    /// Those of the delay of a thread. The duration is 0 without one.
+    pub(crate) step_of_delay: Cell<u64>,
+    pub(crate) late_thread: Cell<usize>,
+    pub(crate) delay_ns: Cell<u64>,
 }
 
 /// The way from a fork to its parent.

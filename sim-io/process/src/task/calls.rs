@@ -15,11 +15,13 @@ use super::Threading;
 use super::node::{FIRST_DESCRIPTOR, SIGNAL_PIPE, TaskNode};
 use super::support::{self, EPOLL_WAIT, Support};
 use super::thread::{Killed, TaskThread, Wait};
-use crate::abi::{Errno, Fd, Result};
+use crate::abi::time::from_timespec;
+use crate::abi::{Errno, Fd, Ptr, Result};
 use crate::native::confinement::node_paths;
 use crate::native::fiber::{map_file, write_to_terminal};
 use crate::native::fork;
 use crate::native::seccomp::{Answer, SystemCall};
+use crate::objects::clock::Clock;
 use crate::objects::eventfd::EventFd;
 use crate::objects::refuse;
 use crate::run::call_trace;
@@ -100,6 +102,27 @@ impl TaskThread {
             _ => self.answer_alive(number, arguments),
         };
         result.unwrap_or_else(|Killed| self.answer_killed(number, arguments))
+    }
+
+    /// The longest wait of a call with which std, tokio or parking_lot sleeps. `None` for any other call, and for one without a timeout.
+    pub(super) fn timeout_of(&self, number: c_long, arguments: [u64; 6]) -> Option<Duration> {
+        let time_at = |address| {
+            from_timespec(self.node.context.memory.get(Ptr::<libc::timespec>::new(address)).ok()?).ok()
+        };
+        let [first, second, third, fourth, ..] = arguments;
+        let timeout = match number {
+            libc::SYS_futex => self.limit_of_wait(second as c_int, Ptr::new(fourth)).ok()??,
+            libc::SYS_nanosleep => time_at(first)?,
+            libc::SYS_clock_nanosleep if second as c_int & libc::TIMER_ABSTIME == 0 => time_at(third)?,
+            libc::SYS_clock_nanosleep => {
+                let clock =
+                    if first as c_int == libc::CLOCK_REALTIME { Clock::Wall } else { Clock::Monotonic };
+                time_at(third)?.saturating_sub(clock.now())
+            }
+            EPOLL_WAIT => Duration::from_millis((fourth as c_int).try_into().ok()?),
+            _ => return None,
+        };
+        (!timeout.is_zero()).then_some(timeout)
     }
 
     /// Carries out the `write` of a waker, which may be that of another node. False for any other write.

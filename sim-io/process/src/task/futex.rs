@@ -127,7 +127,11 @@ impl TaskThread {
             .unwrap_or(Ok(()))
     }
 
-    fn limit_of_wait(&self, operation: c_int, time: Ptr<libc::timespec>) -> Result<Option<Duration>> {
+    pub(super) fn limit_of_wait(
+        &self,
+        operation: c_int,
+        time: Ptr<libc::timespec>,
+    ) -> Result<Option<Duration>> {
         let is_absolute = match operation & libc::FUTEX_CMD_MASK {
             libc::FUTEX_WAIT => false,
             libc::FUTEX_WAIT_BITSET => true,

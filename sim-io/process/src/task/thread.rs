@@ -274,7 +274,7 @@ impl Kernel for TaskThread {
                 if !matches!(number, libc::SYS_futex | libc::SYS_sched_yield) {
                     threads.point(self, Access::Write(ADDRESS_OF_KERNEL));
                 }
-                self.as_simulator(|| self.answer(number, arguments))
+                self.as_simulator(|| threads.answer(self, number, arguments))
             }
             None => self.answer(number, arguments),
         }

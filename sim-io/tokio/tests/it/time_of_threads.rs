@@ -1,4 +1,4 @@
-//! How time passes for the threads of a body.
+//! How time passes for the threads of a body: it skips ahead while they compute, and a ready one can be late.
 #![expect(clippy::disallowed_methods, reason = "those of a node are simulated")]
 
 use std::path::Path;
@@ -33,14 +33,75 @@ fn a_wrong_stress_test_fails_although_it_is_too_long_at_the_real_speed() {
     assert_has(&text, &["the count is wrong", "At the real speed, the run is too long"]);
 }
 
+#[test]
+fn a_short_sleep_is_no_barrier_and_the_report_names_the_late_thread() {
+    let text = output_of("sleep_as_a_barrier", &[], false);
+    assert_has(
+        &text,
+        &["the worker is not done", "late: thread 2 (`worker`) was ready", "a margin of 16 ms"],
+    );
+}
+
+#[test]
+fn delays_do_not_add_up_and_end_with_a_kept_order() {
+    for test in ["chain_with_a_margin", "sleep_in_kept_order"] {
+        output_of(test, &[("SIM_SEEDS", "32")], true);
+    }
+}
+
 mod bodies {
     use std::sync::atomic::Ordering::SeqCst;
     use std::sync::atomic::{AtomicBool, AtomicU64};
-    use std::sync::mpsc;
+    use std::sync::{Arc, mpsc};
     use std::thread;
     use std::time::{Duration, Instant};
 
     const MS: Duration = Duration::from_millis(1);
+
+    async fn sleep_for_a_worker() {
+        let is_done = Arc::new(AtomicBool::new(false));
+        let of_worker = is_done.clone();
+        let (sender, receiver) = mpsc::channel();
+        let work = move || receiver.iter().for_each(|()| _ = of_worker.swap(true, SeqCst));
+        thread::Builder::new().name("worker".to_owned()).spawn(work).unwrap();
+        tokio::time::sleep(100 * MS).await;
+
+        sender.send(()).unwrap();
+        tokio::time::sleep(10 * MS).await;
+        assert!(is_done.swap(false, SeqCst), "the worker is not done");
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "another test runs it"]
+    async fn sleep_as_a_barrier() {
+        sleep_for_a_worker().await;
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "another test runs it"]
+    async fn sleep_in_kept_order() {
+        sim_tokio::keep_task_order();
+        sleep_for_a_worker().await;
+    }
+
+    /// Each thread polls for its input, so each can be late. The last one is done within 4 ms.
+    #[sim_tokio::test]
+    #[ignore = "another test runs it"]
+    async fn chain_with_a_margin() {
+        let stage = AtomicU64::new(0);
+        let advance = |from| {
+            while stage.compare_exchange(from, from + 1, SeqCst, SeqCst).is_err() {
+                thread::sleep(MS / 2);
+            }
+        };
+        thread::scope(|scope| {
+            for from in 0..4 {
+                scope.spawn(move || advance(from));
+            }
+            thread::sleep(20 * MS);
+            assert_eq!(stage.fetch_add(0, SeqCst), 4);
+        });
+    }
 
     /// Returns the rounds of each thread.
     fn stress<const THREADS: usize>(duration: Duration) -> [u64; THREADS] {

@@ -10,7 +10,7 @@ use std::time::Duration;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::{Continuation, Stand};
+use super::{Continuation, Delay, Stand};
 use crate::native::fork::{self, Purpose};
 use crate::signal_names::signal_name;
 
@@ -39,6 +39,8 @@ pub struct Inquiry {
 pub struct Timing {
     /// Whether it skips ahead while they compute without a rest.
     pub skips_time: bool,
+    /// Whether no ready thread is late, whatever the seed.
+    pub is_punctual: bool,
 }
 
 /// What the threads of a run have done.
@@ -54,6 +56,8 @@ pub struct Course {
     pub has_skipped_time: bool,
     /// Whether one of them was ready at the end of the run.
     pub ends_busy: bool,
+    /// `None` if no thread was late.
+    pub delay: Option<Delay>,
     /// At the moment of the inquiry.
     pub stands: Vec<Stand>,
 }
@@ -105,12 +109,18 @@ pub fn run_in_fork<T: Serialize + DeserializeOwned>(
         serde_json::to_vec(&(run(), STANDS.take())).expect("it is plain data")
     })?;
 
+    let delay = Delay {
+        step: progress.step_of_delay.get(),
+        thread: progress.late_thread.get(),
+        duration_ns: progress.delay_ns.get(),
+    };
     let mut course = Course {
         steps: progress.steps.get(),
         steps_until_rest: progress.steps_until_rest.get(),
         has_switches: progress.has_switches.get(),
         has_skipped_time: progress.has_skipped_time.get(),
         ends_busy: progress.ends_busy.get(),
+        delay: (delay.duration_ns > 0).then_some(delay),
         stands: Vec::new(),
     };
     let ending = match ending {

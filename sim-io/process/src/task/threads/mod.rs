@@ -10,6 +10,7 @@
 //! |---|---|
 //! | `schedule` | ranks and policies, as a pure state machine |
 //! | `skips` | lets time pass faster while threads compute |
+//! | `lateness` | keeps a ready thread from running for some milliseconds |
 //! | `futexes` | waits for locks |
 //! | `wakes` | the wakers of threads |
 //! | `runtime` | what the code around a runtime tells them |
@@ -21,6 +22,7 @@
 
 mod schedule;
 mod skips;
+mod lateness;
 mod futexes;
 mod wakes;
 mod runtime;
@@ -28,6 +30,7 @@ mod forks;
 mod stacks;
 
 use std::cell::{Cell, RefCell};
+use std::ffi::c_long;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
@@ -42,6 +45,8 @@ use sim_runtime::{Handle, work};
 
 pub use self::forks::{Course, Ending, Inquiry, Moment, Timing, report_in_fork, run_in_fork};
 use self::futexes::Futexes;
+pub use self::lateness::Delay;
+use self::lateness::Lateness;
 pub(super) use self::runtime::is_continuation;
 pub use self::runtime::{
     end_switches, has_switches, is_inside, note_runtime, note_wait, offer_switch, poll_task,
@@ -113,6 +118,7 @@ pub(super) struct Threads {
     wakes: Wakes,
     /// No thread runs until it is over.
     pause: RefCell<Option<Sleep>>,
+    lateness: RefCell<Lateness>,
     progress: Option<&'static Progress>,
     is_continuation: bool,
     /// The step at which the run ends for its stacks, or 0.
@@ -129,13 +135,17 @@ impl Threads {
 
         let Inquiry { continuation, stacks } = forks::inquiry();
         let schedule = Schedule::new(seed, has_switches, continuation);
-        let skips = Skips::new(forks::timing().skips_time);
+        let Timing { skips_time, is_punctual } = forks::timing();
+        let skips = Skips::new(skips_time);
+        // In a calm run, jobs begin late instead. Both delays would add up.
+        let lateness = Lateness::new(seed, has_switches && !is_punctual);
         Self {
             state: RefCell::new(State { schedule, owed_ns: 0, skips, work: 0, uses_of_world: 0 }),
             futexes: Futexes::default(),
             all: RefCell::default(),
             wakes: Wakes::default(),
             pause: RefCell::new(None),
+            lateness: RefCell::new(lateness),
             progress,
             is_continuation: continuation.is_some(),
             last_step: if let Some(Moment::Step(step)) = stacks { step } else { 0 },
@@ -182,6 +192,10 @@ impl Threads {
             }
 
             choices = mix(choices, mix(steps, number as u64));
+            if self.is_late(world, number, steps) {
+                self.state.borrow_mut().schedule.postpone(number);
+                continue;
+            }
             match self.run(number) {
                 Turn::Switches => switches += 1,
                 Turn::Waits => {}
@@ -227,6 +241,35 @@ impl Threads {
         members().for_each(|member| member.has_run.set(false));
         self.progress.inspect(|progress| progress.has_skipped_time.set(true));
         Some(skip)
+    }
+
+    /// Whether the thread with this `number` has to wait, although the schedule has chosen it after so many `steps`.
+    fn is_late(&self, world: &Handle, number: usize, steps: u64) -> bool {
+        let lateness = &mut *self.lateness.borrow_mut();
+        if let Some(duration_ns) = lateness.draw(number, world.now_ns())
+            && let Some(progress) = self.progress
+        {
+            progress.step_of_delay.set(steps);
+            progress.late_thread.set(number + 1);
+            progress.delay_ns.set(duration_ns);
+        }
+        lateness.holds(number, || self.wakes.waker_of(number))
+    }
+
+    /// On `thread`, within the simulator: answers a system call. Other threads may be late for the end of its timeout.
+    pub(super) fn answer(&self, thread: &TaskThread, call: c_long, arguments: [u64; 6]) -> i64 {
+        let wants_deadline = self.lateness.borrow().wants_deadlines();
+        let Some(timeout) = wants_deadline.then(|| thread.timeout_of(call, arguments)).flatten() else {
+            return thread.answer(call, arguments);
+        };
+
+        let number = thread.member.number.get();
+        let deadline_ns =
+            thread.node.world.now_ns().saturating_add(timeout.as_nanos().try_into().unwrap_or(u64::MAX));
+        self.lateness.borrow_mut().add_deadline(number, deadline_ns);
+        let result = thread.answer(call, arguments);
+        self.lateness.borrow_mut().remove_deadline(number);
+        result
     }
 
     /// After anything that may have called the waker of a thread.
@@ -367,6 +410,7 @@ impl Threads {
         self.progress.inspect(|progress| progress.ends_busy.set(is_busy));
 
         self.pause.take();
+        self.lateness.borrow_mut().end();
         self.wakes.pass_to(None);
         self.all.take().into_iter().flatten().for_each(std::mem::forget);
     }

@@ -31,6 +31,7 @@ pub(in crate::task) fn is_continuation() -> bool {
 pub fn end_switches() {
     with_threads(|threads, _| {
         threads.state.borrow_mut().schedule.end_switches();
+        threads.lateness.borrow_mut().end();
         threads.progress.inspect(|progress| progress.has_switches.set(false));
     });
 }

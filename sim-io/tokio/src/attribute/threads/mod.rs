@@ -185,10 +185,24 @@ impl Forked {
             lines +=
                 &text::of_last_step(&self.inquire(timeline, Inquiry { continuation: None, stacks }).1.stands);
         }
+        lines += &self.of_late_thread(&failed).unwrap_or_default();
         if course.has_switches {
             lines += &race::find(self, &failed).unwrap_or_default();
         }
         lines + Speed::note(self.speed_of(timeline))
+    }
+
+    /// `None` unless a thread was late, and the failure needs that.
+    fn of_late_thread(&self, Failed { timeline, course, .. }: &Failed) -> Option<String> {
+        let delay = course.delay?;
+        let punctual = Timing { is_punctual: true, ..self.timing_of(timeline) };
+        let (without_delay, _) = self.inquire_with(timeline, Inquiry::default(), punctual);
+        if without_delay.findings.first().is_some() {
+            return None;
+        }
+
+        let at_delay = Inquiry { stacks: Some(Moment::Step(delay.step)), ..Inquiry::default() };
+        Some(text::of_delay(delay, &self.inquire(timeline, at_delay).1.stands))
     }
 
     /// The waits of a run in which only threads have gone on, such as one that sleeps in a loop. Without switches, the usual report has them.

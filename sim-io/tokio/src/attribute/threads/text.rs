@@ -1,10 +1,11 @@
 //! The words for the stacks of threads and tasks. Each line begins with a line break, since it follows the evidence of a failure.
 
 use std::fmt::Write;
+use std::time::Duration;
 
 use sim_io::runtime::frames::DROP;
 use sim_io::runtime::words::counted;
-use sim_process::task::threads::{Frame, Stand};
+use sim_process::task::threads::{Delay, Frame, Stand};
 use sim_runner::certainty::Rise;
 
 /// Of these, only the function that was called says something about a race or a hang of the program.
@@ -44,6 +45,19 @@ pub(super) fn of_race(rise: Rise, stands: &[Stand]) -> Option<String> {
         after.failed, after.runs, before.failed, before.runs
     );
     Some(text)
+}
+
+/// The thread that was late, for a seed that passes without that. `stands` are those at the start of its `delay`.
+pub(super) fn of_delay(delay: Delay, stands: &[Stand]) -> String {
+    let (name, place) = match threads_of(stands).find(|thread| thread.number == delay.thread) {
+        Some(thread) => (thread.name, lines(thread.frames)),
+        None => (format!("thread {}", delay.thread), "\n      at its start".to_owned()),
+    };
+    format!(
+        "\n  late: {name} was ready, and ran {:?} late{place}\
+         \n    the seed passes if no thread is late. On a busy machine any thread can be, so a sleep or a timeout needs a margin of 16 ms",
+        Duration::from_nanos(delay.duration_ns)
+    )
 }
 
 /// The thread that runs from the last step of a run until its process ends.
@@ -117,6 +131,7 @@ fn listed<'a>(stacks: impl Iterator<Item = (String, &'a [Frame])>) -> String {
 }
 
 struct Thread<'a> {
+    number: usize,
     name: String,
     is_ready: bool,
     is_next: bool,
@@ -139,7 +154,14 @@ fn threads_of(stands: &[Stand]) -> impl Iterator<Item = Thread<'_>> {
             Some(name) => format!("thread {number} (`{name}`)"),
             None => format!("thread {number}"),
         };
-        Some(Thread { name, is_ready: *is_ready, is_next: *is_next, address: *address, frames })
+        Some(Thread {
+            number: *number,
+            name,
+            is_ready: *is_ready,
+            is_next: *is_next,
+            address: *address,
+            frames,
+        })
     })
 }
 

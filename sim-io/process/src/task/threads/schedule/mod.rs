@@ -121,6 +121,13 @@ impl Schedule {
         self.turn = Turn::default();
     }
 
+    /// The best `thread` is late, and waits instead of running. It may stand at a point.
+    pub(super) fn postpone(&mut self, thread: usize) {
+        // A policy that holds it lets it go there.
+        self.note_operation(thread);
+        self.block(thread);
+    }
+
     /// The running `thread` is about to make an operation. Returns whether it still runs.
     pub(super) fn should_continue_at(&mut self, thread: usize, access: Access) -> bool {
         self.step();

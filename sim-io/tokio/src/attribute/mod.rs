@@ -290,6 +290,7 @@ impl Attempt<'_> {
             _ if first.property == NEEDS_PROCESS && native::has_refused_thread() => Ending::StartsThread,
             _ if first.property == NEEDS_PROCESS => Ending::NeedsProcess,
             Category::Nondeterministic => Ending::DoesNotRepeat { seed: *seed, has_fresh_statics },
+            Category::Hung if native::has_had_job() => Ending::HangsWithJobs,
             Category::Hung => Ending::Hangs,
             _ => Ending::Fails { seed: *seed, has_fresh_statics },
         };
@@ -328,7 +329,9 @@ impl Attempt<'_> {
     fn start_again_if_due(&self, ending: Ending, evidence: &str) {
         let Some((stage, reason)) = stage::next(self.stage, ending) else { return };
         // With or without threads, it is still a task node.
-        if !self.may_move && !matches!(reason, Reason::StartsThread | Reason::JobsCannotRace) {
+        if !self.may_move
+            && !matches!(reason, Reason::StartsThread | Reason::JobsCannotRace | Reason::JobNeverWaits)
+        {
             return;
         }
 
@@ -345,6 +348,11 @@ impl Attempt<'_> {
             Reason::UsesStatics => {
                 note_of_processes(test, "the test depends on statics, which its seeds would share")
             }
+            Reason::JobNeverWaits => format!(
+                "{}: note: the test starts again with threads, because a job or a task never waits\n  \
+                 help: with `flavor = \"multi_thread\"`, it has them from the start\n",
+                test.path()
+            ),
             Reason::Refusal => note_of_processes(test, evidence),
             Reason::NeverYields => note_of_processes(test, "a task never yields, and may wait for a thread"),
         };

@@ -6,7 +6,7 @@
 //!        ├──fails with fresh statics, and does not repeat──► node process, after a failure
 //!        ├──crashes──► node process, after a crash
 //!        ├──passes, and its jobs overlap──► the same with threads ──cannot run there──► task node again, with a warning
-//!        └──starts a thread──► task node with threads, whose seeds are forks ──as a task node──► node process
+//!        └──starts a thread, or hangs with jobs──► task node with threads, whose seeds are forks ──as a task node──► node process
 //! ```
 //!
 //! Invariants: the failure of a task node is reported only if its seed also fails with fresh statics; the stages form no circle.
@@ -50,6 +50,8 @@ pub(super) enum Ending {
         has_fresh_statics: bool,
     },
     Hangs,
+    /// The same in a body that has jobs of `spawn_blocking`. One of them may loop until another thread has run.
+    HangsWithJobs,
     /// It has hung in a seed whose threads have switched at atomic operations, which a node process would hardly repeat.
     #[cfg_attr(not(nodes), expect(dead_code, reason = "only nodes have threads"))]
     HangsAfterSwitches,
@@ -69,6 +71,7 @@ pub(super) enum Reason {
     /// The evidence of the run says what the task node has refused.
     Refusal,
     NeverYields,
+    JobNeverWaits,
     DoesNotRepeat,
 }
 
@@ -90,10 +93,13 @@ pub(super) fn next(stage: Stage, ending: Ending) -> Option<(Stage, Reason)> {
         (Stage::Tasks | Stage::Alone(_), Ending::StartsThread) => {
             Some((Stage::Threads, Reason::StartsThread))
         }
+        (Stage::Tasks | Stage::Alone(_), Ending::HangsWithJobs) => {
+            Some((Stage::Threads, Reason::JobNeverWaits))
+        }
 
         (_, Ending::NeedsProcess | Ending::StartsThread) => Some((Stage::Processes, Reason::Refusal)),
         (_, Ending::EndsItsProcess) => Some((Stage::AfterCrash, Reason::Refusal)),
-        (_, Ending::Hangs) => Some((Stage::Processes, Reason::NeverYields)),
+        (_, Ending::Hangs | Ending::HangsWithJobs) => Some((Stage::Processes, Reason::NeverYields)),
         (_, Ending::HangsAfterSwitches) => Some((Stage::AfterFailure, Reason::NeverYields)),
         (Stage::Alone(_), Ending::Passes) => Some((Stage::Processes, Reason::UsesStatics)),
         (Stage::Alone(_), Ending::DoesNotRepeat { .. })
@@ -157,7 +163,7 @@ mod tests {
 
     const STAGES: [Stage; 8] =
         [Tasks, Alone(7), Threads, RacingJobs, JobsInTurns, Processes, AfterCrash, AfterFailure];
-    const ENDINGS: [Ending; 11] = [
+    const ENDINGS: [Ending; 12] = [
         Passes,
         PassesWithJobs,
         UsesUpWork,
@@ -169,6 +175,7 @@ mod tests {
         DIFFERS_FIRST,
         DIFFERS_LATER,
         Hangs,
+        HangsWithJobs,
     ];
 
     #[test]
@@ -183,6 +190,7 @@ mod tests {
             (Tasks, DIFFERS_LATER, Some(Alone(7))),
             (Alone(7), DIFFERS_LATER, Some(AfterFailure)),
             (Tasks, Hangs, Some(Processes)),
+            (Tasks, HangsWithJobs, Some(Threads)),
             (Alone(7), FAILS_FIRST, None),
             (Alone(7), Passes, Some(Processes)),
             (Tasks, StartsThread, Some(Threads)),

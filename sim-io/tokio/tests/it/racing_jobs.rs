@@ -1,4 +1,5 @@
 //! Bodies whose jobs of `spawn_blocking` overlap, and then race as threads do.
+#![expect(clippy::disallowed_methods, reason = "those of a node are simulated")]
 
 use std::path::Path;
 
@@ -41,7 +42,17 @@ fn a_body_that_cannot_have_threads_passes_with_a_warning() {
     assert_lacks(&text, &[AS_PROCESS]);
 }
 
+#[test]
+#[ignore = "slow"]
+fn slow_a_job_that_never_waits_gets_threads() {
+    let text = output_of("stress_in_a_job", &[("SIM_SEEDS", "2"), ("SIM_HUNG_AFTER", "5")], true);
+    assert_has(&text, &["starts again with threads"]);
+    assert_lacks(&text, &[AS_PROCESS]);
+}
+
 mod bodies {
+    use std::sync::atomic::AtomicBool;
+    use std::sync::atomic::Ordering::SeqCst;
     use std::sync::{Arc, Mutex};
     use std::time::Duration;
 
@@ -109,6 +120,17 @@ mod bodies {
         let both = async { tokio::try_join!(job(), job()) };
         timeout(Duration::from_millis(1), both).await.unwrap().unwrap();
         assert_eq!(start.elapsed(), Duration::ZERO);
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "another test runs it"]
+    async fn stress_in_a_job() {
+        let stop = Arc::new(AtomicBool::new(false));
+        let of_job = stop.clone();
+        let job = spawn_blocking(move || while !of_job.fetch_or(false, SeqCst) {});
+        tokio::time::sleep(Duration::from_millis(50)).await;
+        stop.swap(true, SeqCst);
+        job.await.unwrap();
     }
 
     #[sim_tokio::test]

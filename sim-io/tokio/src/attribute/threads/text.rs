@@ -50,7 +50,8 @@ pub(super) fn of_race(rise: Rise, stands: &[Stand]) -> Option<String> {
 /// The thread that was late, for a seed that passes without that. `stands` are those at the start of its `delay`.
 pub(super) fn of_delay(delay: Delay, stands: &[Stand]) -> String {
     let (name, place) = match threads_of(stands).find(|thread| thread.number == delay.thread) {
-        Some(thread) => (thread.name, lines(thread.frames)),
+        Some(thread) if thread.is_at_work() => (thread.name, lines(thread.frames)),
+        Some(thread) => (thread.name, "\n      at its start, or between two tasks".to_owned()),
         None => (format!("thread {}", delay.thread), "\n      at its start".to_owned()),
     };
     format!(

@@ -9,8 +9,8 @@ use std::sync::LazyLock;
 use sim_guard::{Clock, HostCall, Variable, Watcher};
 use sim_runtime::{Handle, guest};
 
-use super::Threading;
 use super::thread::with_current;
+use super::{Threading, threads};
 use crate::HOME;
 use crate::native::fiber::{PROCESSORS, real_variable};
 use crate::native::start::{FOREIGN, OF_BACKTRACES};
@@ -26,6 +26,9 @@ pub(super) static REPLACED: LazyLock<Vec<(CString, Option<CString>)>> = LazyLock
 });
 
 static HOME_IN_C: LazyLock<CString> = LazyLock::new(|| CString::new(HOME).expect("a path has no zero"));
+
+/// The crate `sim-calls` links none of ours. It reads this variable to call [`threads::keep_time_exact`].
+const EXACT_TIME: &[u8] = b"SIM_TOKIO_EXACT_TIME";
 
 pub(super) struct TaskWatcher;
 
@@ -52,6 +55,10 @@ impl Watcher for TaskWatcher {
     }
 
     fn variable(&self, name: &[u8]) -> Option<Variable> {
+        if name == EXACT_TIME {
+            threads::keep_time_exact();
+        }
+
         let (name, inherited) = REPLACED.iter().find(|(replaced, _)| replaced.as_bytes() == name)?;
         let is_inherited = real_variable(name, |value| value == inherited.as_deref());
         is_inherited.then(|| if **name == *c"HOME" { Variable::Set(&HOME_IN_C) } else { Variable::Unset })

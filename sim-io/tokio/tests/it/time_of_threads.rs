@@ -43,9 +43,9 @@ fn a_short_sleep_is_no_barrier_and_the_report_names_the_late_thread() {
 }
 
 #[test]
-fn delays_do_not_add_up_and_end_with_a_kept_order() {
-    for test in ["chain_with_a_margin", "sleep_in_kept_order"] {
-        output_of(test, &[("SIM_SEEDS", "32")], true);
+fn delays_do_not_add_up_and_end_with_a_kept_order_or_a_search_of_calls() {
+    for test in ["chain_with_a_margin", "sleep_in_kept_order", "sleep_after_a_search"] {
+        output_of(test, &[("SIM_SEEDS", "24")], true);
     }
 }
 
@@ -61,12 +61,12 @@ mod bodies {
     async fn sleep_for_a_worker() {
         let is_done = Arc::new(AtomicBool::new(false));
         let of_worker = is_done.clone();
-        let (sender, receiver) = mpsc::channel();
-        let work = move || receiver.iter().for_each(|()| _ = of_worker.swap(true, SeqCst));
+        let work = move || {
+            thread::sleep(2 * MS);
+            of_worker.swap(true, SeqCst)
+        };
         thread::Builder::new().name("worker".to_owned()).spawn(work).unwrap();
-        tokio::time::sleep(100 * MS).await;
 
-        sender.send(()).unwrap();
         tokio::time::sleep(10 * MS).await;
         assert!(is_done.swap(false, SeqCst), "the worker is not done");
     }
@@ -81,6 +81,16 @@ mod bodies {
     #[ignore = "another test runs it"]
     async fn sleep_in_kept_order() {
         sim_tokio::keep_task_order();
+        sleep_for_a_worker().await;
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "another test runs it"]
+    async fn sleep_after_a_search() {
+        let declaration = async |object: &mut sim_calls::Object| {
+            object.handle("it", ()).op("call", async |(), _| {});
+        };
+        sim_calls::Search::new(declaration).replay("call 1: it.call()").await;
         sleep_for_a_worker().await;
     }
 

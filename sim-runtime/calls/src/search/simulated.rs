@@ -24,6 +24,10 @@ use crate::story::{Change, Listener};
 /// The attribute sets it.
 const IN_NODE: &str = "SIM_TOKIO_IN_NODE";
 
+/// This crate links none of the simulator's, so it makes a request by reading a variable. After this one, time does not skip ahead and no
+/// thread is late. The oracles rely on that: they take a millisecond without an event to mean that all threads wait.
+const EXACT_TIME: &str = "SIM_TOKIO_EXACT_TIME";
+
 /// With one sequence in a seed, the start of its node would take 30 times as long as that sequence.
 const SEQUENCES: u64 = 100;
 
@@ -56,6 +60,7 @@ impl IntoFuture for Search {
                 return self.run();
             }
 
+            _ = env::var_os(EXACT_TIME);
             self.setup.most_parks = Budget::Shrinking as u64;
             // Each call stands for a task, so they must not share the budget of one.
             let report = tokio::task::unconstrained(Box::pin(run(&self))).await;

@@ -47,10 +47,10 @@ pub use self::forks::{Course, Ending, Inquiry, Moment, Timing, report_in_fork, r
 use self::futexes::Futexes;
 pub use self::lateness::Delay;
 use self::lateness::Lateness;
-pub(super) use self::runtime::is_continuation;
 pub use self::runtime::{
     end_switches, has_switches, is_inside, note_runtime, note_wait, offer_switch, poll_task,
 };
+pub(super) use self::runtime::{is_continuation, keep_time_exact};
 pub use self::schedule::Continuation;
 use self::schedule::Schedule;
 use self::skips::Skips;

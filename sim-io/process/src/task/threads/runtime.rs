@@ -1,6 +1,6 @@
 //! What the code around a runtime asks the threads of its node, and tells them. Outside such a node, nothing here has an effect.
 
-use super::{POLL_NS, Threads};
+use super::{POLL_NS, Skips, Threads};
 use crate::task::thread::{TaskThread, with_current};
 
 /// Calls `use_them` as code of the simulator, if the caller is a thread of a node with threads.
@@ -33,6 +33,14 @@ pub fn end_switches() {
         threads.state.borrow_mut().schedule.end_switches();
         threads.lateness.borrow_mut().end();
         threads.progress.inspect(|progress| progress.has_switches.set(false));
+    });
+}
+
+/// From now on, a sleep in the calling node ends only after its ready threads have run for that long: none is late, and no time is skipped.
+pub(in crate::task) fn keep_time_exact() {
+    with_threads(|threads, _| {
+        threads.state.borrow_mut().skips = Skips::new(false);
+        threads.lateness.borrow_mut().end();
     });
 }
 

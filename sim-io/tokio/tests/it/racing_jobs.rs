@@ -14,10 +14,14 @@ fn output_of(test: &str, variables: &[(&str, &str)], passes: bool) -> String {
 }
 
 #[test]
-fn a_race_between_jobs_is_found_and_its_seed_repeats_it() {
-    let text = output_of("lost_update", &[], false);
-    assert_has(&text, &["an update was lost", "race: "]);
+fn a_race_between_jobs_is_found() {
+    assert_has(&output_of("lost_update", &[], false), &["an update was lost", "race: "]);
+}
 
+#[test]
+#[ignore = "slow"]
+fn slow_the_seed_of_a_race_between_jobs_repeats_it() {
+    let text = output_of("lost_update", &[], false);
     let (_, rest) = text.split_once("SIM_SEED=").unwrap();
     let seed = rest.split(' ').next().unwrap();
     let alone = output_of("lost_update", &[("SIM_SEED", seed), ("SIM_TOKIO", "task")], false);

@@ -13,7 +13,7 @@ pub(crate) struct Calls {
     pub(crate) cancelled: u64,
 }
 
-#[derive(PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct OperationRow {
     pub(crate) kind: Name,
     pub(crate) name: Name,
@@ -21,7 +21,7 @@ pub(crate) struct OperationRow {
 }
 
 /// A check that does not come to a decision in every sequence.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct CheckRow {
     pub(crate) name: Name,
     /// The user has asked for it, so a search in which it judges nothing is no pass.

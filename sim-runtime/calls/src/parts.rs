@@ -1,4 +1,5 @@
-//! What the crash tests of `sim-tokio` share with generated calls: steps, stories, shrinking and reports. It is not a stable interface.
+//! What the crash tests of `sim-tokio` share with generated calls: steps, stories, shrinking and reports. Its attribute also takes
+//! the totals of searches. It is not a stable interface.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -11,6 +12,7 @@ pub use crate::declare::value::{SIZES_BYTES, text as value};
 pub use crate::random::Random;
 pub use crate::search::of_store::{Coverage, StoreSearch};
 pub use crate::search::runner::Sequences;
+pub use crate::search::totals::Totals;
 pub use crate::sequence::Attempt;
 pub use crate::sequence::panics::catch;
 pub use crate::step::{CallId, CallStep, HandleName, Origin, Step, Stop};

@@ -20,7 +20,7 @@ use sim_runner::should_panic;
 use tokio::task::LocalSet;
 use tracing::Span;
 
-use super::{Settings, folders};
+use super::{Settings, folders, searches};
 use crate::native;
 
 /// Makes the future of a test, whose output is its error.
@@ -58,6 +58,7 @@ pub(super) struct Record {
     lacks_server: bool,
     lacking_files: Vec<PathBuf>,
     copied_files: BTreeSet<PathBuf>,
+    searches: searches::Lines,
 }
 
 impl Record {
@@ -65,6 +66,7 @@ impl Record {
     pub(super) fn add(&mut self, other: Self) {
         self.lacks_server |= other.lacks_server;
         self.copied_files.extend(other.copied_files);
+        self.searches.extend(other.searches);
         if !other.lacking_files.is_empty() {
             self.lacking_files = other.lacking_files;
         }
@@ -133,7 +135,20 @@ impl Body {
             lacks_server: attempts.lacks_server,
             lacking_files: attempts.lacking_files.into_iter().map(as_text).collect(),
             copied_files: attempts.copied_files.into_iter().map(as_text).collect(),
+            searches: searches::Lines::new(),
         });
+    }
+
+    /// After a run of `seed`, whose searches have left these `lines`.
+    pub(super) fn note_searches(&self, seed: u64, lines: String) {
+        if !lines.is_empty() {
+            self.record().searches.insert(seed, lines);
+        }
+    }
+
+    /// Those since the previous call. Each fork sends the whole record back, so they must not stay there.
+    pub(super) fn take_searches(&self) -> searches::Lines {
+        std::mem::take(&mut self.record().searches)
     }
 
     /// Whether any run has found no server or host name that the real machine may have.

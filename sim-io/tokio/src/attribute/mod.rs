@@ -9,6 +9,7 @@
 //! | `node` | the simulation around it |
 //! | `stage` | where it runs next |
 //! | `threads` | its seeds as forks, if it has threads |
+//! | `searches` | the sums of its searches of generated calls |
 //! | `unsimulated` | runs it without a node |
 //! | `notes` | tells of a file, a server or a date that may have decided the verdict |
 //!
@@ -21,9 +22,11 @@ mod node;
 mod stage;
 #[cfg_attr(not(nodes), path = "no_threads.rs")]
 mod threads;
+mod searches;
 mod unsimulated;
 mod notes;
 
+use std::cell::RefCell;
 use std::env;
 use std::panic::Location;
 use std::sync::Arc;
@@ -41,6 +44,7 @@ use sim_runner::{alone, nested, should_panic};
 pub use tokio::runtime::Builder;
 
 use self::body::Body;
+use self::searches::Searches;
 pub(crate) use self::stage::Stage;
 use self::stage::{Ending, Reason};
 use self::threads::Forked;
@@ -196,6 +200,11 @@ impl Attempt<'_> {
         let Self { test, body, stage, may_move } = self;
         let node = self.node();
         let forked = stage.has_threads().then(|| self.forked());
+        let searches = RefCell::new(Searches::begin());
+        let after_pass = || {
+            searches.borrow_mut().add(body.take_searches());
+            self.review_pass();
+        };
         let supervision = Supervision {
             is_serial: matches!(stage, Stage::Tasks | Stage::Alone(_) | Stage::JobsInTurns),
             only_seed: if let Stage::Alone(seed) = stage { Some(*seed) } else { None },
@@ -203,7 +212,7 @@ impl Attempt<'_> {
             is_body: true,
             node: Some(node),
             may_start_again: *may_move,
-            after_pass: Some(&|| self.review_pass()),
+            after_pass: Some(&after_pass),
             before_failure: Some(&|run| self.review_failure(run, forked.as_ref())),
         };
 
@@ -238,6 +247,7 @@ impl Attempt<'_> {
             should_panic::reject();
             testing::end_without_verdict(format!("not a pass: {message}"));
         }
+        searches.borrow().report(test);
         notes::tell_of_copied_files(test, &body.copied_files());
         notes::warn_of_lacking_files(test, &body.lacking_files());
     }

@@ -1,10 +1,12 @@
 //! The simulation around the body of a test.
 
-use std::cell::OnceCell;
+use std::cell::{OnceCell, RefCell};
+use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{FutureExt, TryFutureExt};
+use sim_calls::parts::Totals;
 use sim_io::runtime::Handle;
 use sim_io::runtime::invariant::AtLimit;
 use sim_io::simulation::Run;
@@ -16,6 +18,7 @@ use sim_runner::variables::{self, TokioNode};
 use tokio::runtime::Builder;
 
 use super::body::Body;
+use super::searches;
 use crate::native::{self, Threading};
 
 /// The work for a step of the executor. See `work` in crate `sim-runtime`.
@@ -74,11 +77,27 @@ fn start(
         TokioNode::Process => {
             let has_threads = body.settings.flavor.is_some_and(|flavor| flavor.has_threads);
             let printer = Printer::of_run();
-            crate::process(move || native::run_in_process(builder, Box::pin(body.in_node())))
+            let lines = Rc::new(RefCell::new(String::new()));
+            let of_output = lines.clone();
+            let on_line = move |line: &str| {
+                if let Some(line) = searches::divert(line, &mut of_output.borrow_mut()) {
+                    printer.print(StandardStream::Output, format!("{line}\n").as_bytes());
+                }
+            };
+
+            let of_process = body.clone();
+            let main = async move {
+                of_process.in_node().await;
+                searches::print_lines();
+            };
+            crate::process(move || native::run_in_process(builder, Box::pin(main)))
                 .as_test(&environment)
                 .with_threads_of_tokio(has_threads)
-                .on_line(move |line| printer.print(StandardStream::Output, format!("{line}\n").as_bytes()))
-                .map_ok(|()| fail_if_unfinished())
+                .on_line(on_line)
+                .map_ok(move |()| {
+                    body.note_searches(Handle::current().seed(), lines.take());
+                    fail_if_unfinished();
+                })
                 .boxed_local()
         }
     }
@@ -114,6 +133,7 @@ impl Invariant for BodyWatch {
         if let Some(attempts) = self.run.shared::<OnceCell<AttemptReader>>().get() {
             self.body.note_attempts(attempts.read());
         }
+        self.body.note_searches(Handle::current().seed(), Totals::take_lines());
     }
 
     fn at_limit(&mut self, view: &View<'_>) -> Option<AtLimit> {

@@ -178,7 +178,7 @@ fn a_pass_says_what_it_did_in_each_kind_of_node_and_without_one() {
     for kind in ["task", "process", "native"] {
         let output = output_of("passes", &[("SIM_TOKIO", kind)], true);
         assert!(
-            output.contains("40 sequences without a new failure") && output.contains("actor.ask"),
+            output.contains("120 sequences without a new failure") && output.contains("actor.ask"),
             "{output}"
         );
     }

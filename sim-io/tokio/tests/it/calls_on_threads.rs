@@ -366,18 +366,19 @@ fn a_story_is_replayed_with_the_switches_of_each_seed_and_the_report_names_both_
 }
 
 #[test]
-fn a_pass_names_its_oracles_in_each_kind_of_node() {
+fn a_pass_has_the_sequences_of_all_seeds_and_names_its_oracles_in_each_kind_of_node() {
     for kind in ["task", "process"] {
         let output = output_of("passes", &[("SIM_TOKIO", kind)], true);
         let parts = [
-            "10 sequences without a new failure",
+            "20 sequences without a new failure",
             "steps in parallel: ",
             "oracles on threads: lost wake-up, no rest, ",
             "not on threads: token lost, no sequential order",
             "not covered: the sequential order",
         ];
         assert_has(&output, &parts);
-        assert_lacks(&output, &["second call", "not covered: steps in parallel"]);
+        assert_lacks(&output, &["second call", "not covered: steps in parallel", "sim-calls totals"]);
+        assert_eq!(output.matches("oracles on threads").count(), 1, "{output}");
     }
 }
 
@@ -423,8 +424,11 @@ async fn a_task_that_runs_beside_the_poll_of_an_oracle_is_no_lost_wake_up() {
 #[test]
 fn beside_a_periodic_task_a_seed_runs_its_sequences_and_a_false_check_gets_time() {
     let output = output_of("periodic", &[], true);
-    let parts = ["10 sequences without a new failure", "not covered: the second call beside a periodic task"];
-    assert_has(&output, &parts);
+    assert_has(&output, &["not covered: the second call beside a periodic task"]);
+
+    // Each of its four seeds has ten, unless it has spent its budget before the last ones.
+    let sequences = output.lines().find_map(|line| line.strip_suffix(" sequences without a new failure"));
+    assert!((34..=40).contains(&sequences.expect(&output).parse::<u32>().unwrap()), "{output}");
 }
 
 #[sim_tokio::test(flavor = "multi_thread", worker_threads = 2, seeds = 10)]

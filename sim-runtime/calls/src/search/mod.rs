@@ -9,6 +9,7 @@
 //! | `variables` | `SIM_SEED` and the like |
 //! | `plain` | a search in a plain test |
 //! | `simulated` | one under `#[sim_tokio::test]` |
+//! | `totals` | the sum of those over the seeds of a test |
 //! | `of_store` | one for the crash test of a store |
 //! | `campaign` | runs the seeds, and groups their failures |
 //! | `runner` | where a sequence runs |
@@ -21,6 +22,8 @@ mod variables;
 mod plain;
 #[cfg(feature = "tokio")]
 mod simulated;
+#[cfg(any(feature = "tokio", feature = "stores"))]
+pub(crate) mod totals;
 #[cfg(feature = "stores")]
 pub(crate) mod of_store;
 mod campaign;

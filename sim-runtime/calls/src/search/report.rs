@@ -7,7 +7,7 @@ use std::{env, thread};
 use super::campaign::Campaign;
 use super::failure::{Certainty, Failure};
 use crate::alarm::Rule;
-use crate::counts::Counts;
+use crate::counts::{CheckRow, Counts};
 use crate::story::Line;
 use crate::text::{counted, grouped, printable};
 
@@ -83,38 +83,32 @@ impl Report {
         let new = with_each_alarm_first(&new);
 
         let mut warnings = Vec::new();
-        let mut cut_short = counts.cut_short;
         for pattern in campaign.known() {
             let matched = Vec::from_iter(campaign.failures.iter().filter(|failure| failure.matches(pattern)));
             let sequences = matched.iter().map(|failure| failure.sequences).sum();
             let pattern = printable(pattern.clone());
             match (matched.first().and_then(|failure| failure.seed), test) {
                 (Some(seed), Some(test)) => {
-                    let sequences = counted(sequences, "sequence");
-                    warnings
-                        .push(format!("known: `{pattern}` in {sequences}, as in: {}", test.reproduce(seed)));
+                    warnings.push(format!(
+                        "{}, as in: {}",
+                        known_line(&pattern, sequences),
+                        test.reproduce(seed)
+                    ));
                 }
-                (Some(_), None) => {
-                    warnings.push(format!("known: `{pattern}` in {}", counted(sequences, "sequence")))
-                }
+                (Some(_), None) => warnings.push(known_line(&pattern, sequences)),
                 // One simulated seed is only a part of its test.
                 (None, None) => {}
                 (None, Some(_)) => {
                     warnings.push(format!("warning: the known failure `{pattern}` has not occurred"))
                 }
             }
-            if matched.len() > 1 {
-                let kinds = Vec::from_iter(matched.iter().map(|failure| format!("`{}`", failure.kind)));
-                warnings.push(format!("warning: `{pattern}` covers several kinds: {}", kinds.join(", ")));
-            }
+            warnings.extend(several_kinds(&pattern, matched.iter().map(|failure| &failure.kind)));
         }
         if !new.is_empty() {
             return Self { error: Some(failures(&new, counts, test)), summary: String::new(), warnings };
         }
 
-        // The other crash points of a store's seed are tried all the same.
-        let cutting = campaign.failures.iter().filter(|failure| !failure.alarm.rule.is_of_store());
-        cut_short += cutting.map(|failure| failure.sequences).sum::<u64>();
+        let cut_short = cut_short(campaign);
         let mut gaps = Vec::new();
         let has_enough = counts.sequences >= FEWEST_SEQUENCES_FOR_GAPS;
         if has_enough && campaign.counts_calls() && counts.operations.iter().all(|row| row.calls.started == 0)
@@ -127,20 +121,45 @@ impl Report {
                 grouped(cut_short)
             ));
         }
-        for row in counts.operations.iter().filter(|row| row.calls.started == 0) {
-            warnings.push(format!("warning: not covered: `{}.{}` has never run", row.kind, row.name));
+        for row in counts.checks.iter().filter(|row| is_gap(row, counts)) {
+            gaps.push(format!("{} has judged no sequence", row.name));
         }
-        for row in counts.checks.iter().filter(|row| row.judged == 0) {
-            if row.is_asked_for && has_enough {
-                gaps.push(format!("{} has judged no sequence", row.name));
-            } else {
-                warnings.push(format!("warning: not covered: {}", row.name));
-            }
-        }
+        warnings.extend(not_covered(counts));
 
         let error = if gaps.is_empty() { None } else { Some(format!("not a pass: {}", gaps.join("; "))) };
         Self { error, summary: summary(counts, cut_short), warnings }
     }
+}
+
+/// The sequences that a known failure, or an oracle that is off, has ended.
+pub(super) fn cut_short(campaign: &Campaign<'_>) -> u64 {
+    // The other crash points of a store's seed are tried all the same.
+    let cutting = campaign.failures.iter().filter(|failure| !failure.alarm.rule.is_of_store());
+    campaign.counts.cut_short + cutting.map(|failure| failure.sequences).sum::<u64>()
+}
+
+pub(super) fn known_line(pattern: &str, sequences: u64) -> String {
+    format!("known: `{pattern}` in {}", counted(sequences, "sequence"))
+}
+
+/// The warning for a `pattern` that has matched more than one of the `kinds` of failure.
+pub(super) fn several_kinds<'a>(pattern: &str, kinds: impl Iterator<Item = &'a String>) -> Option<String> {
+    let kinds = Vec::from_iter(kinds.map(|kind| format!("`{kind}`")));
+    (kinds.len() > 1).then(|| format!("warning: `{pattern}` covers several kinds: {}", kinds.join(", ")))
+}
+
+/// Whether that check keeps the search from being a pass.
+fn is_gap(row: &CheckRow, counts: &Counts) -> bool {
+    row.judged == 0 && row.is_asked_for && counts.sequences >= FEWEST_SEQUENCES_FOR_GAPS
+}
+
+/// The warnings for the operations that have never run, and for the checks that have judged nothing.
+pub(super) fn not_covered(counts: &Counts) -> Vec<String> {
+    let operations = counts.operations.iter().filter(|row| row.calls.started == 0);
+    let operations = operations.map(|row| format!("`{}.{}` has never run", row.kind, row.name));
+    let checks = counts.checks.iter().filter(|row| row.judged == 0 && !is_gap(row, counts));
+    let subjects = operations.chain(checks.map(|row| row.name.to_string()));
+    subjects.map(|subject| format!("warning: not covered: {subject}")).collect()
 }
 
 /// Kinds with one alarm or one rule often have one cause, so each of those gets a story before any gets its second.
@@ -231,7 +250,7 @@ pub(super) fn story(lines: &[Line]) -> String {
     text
 }
 
-fn summary(counts: &Counts, cut_short: u64) -> String {
+pub(super) fn summary(counts: &Counts, cut_short: u64) -> String {
     let names = Vec::from_iter(counts.operations.iter().map(|row| format!("{}.{}", row.kind, row.name)));
     let width =
         names.iter().map(|name| name.chars().count()).max().unwrap_or_default().max("operation".len());

@@ -10,12 +10,12 @@ use std::rc::Rc;
 
 use tokio::runtime::{Handle, RuntimeFlavor};
 
-use super::Search;
 use super::campaign::Campaign;
 use super::failure::Failure;
 use super::report::Report;
 use super::runner::{Budget, Runner};
 use super::shrink::MOST_TRIES;
+use super::{Search, totals};
 use crate::alarm::Rule;
 use crate::counts::Counts;
 use crate::sequence::{Care, Plan, Sequence};
@@ -88,8 +88,14 @@ async fn run(search: &Search) -> Result<Report, String> {
         super::replay(&mut campaign, &stories).await?
     };
 
+    let footer = if has_threads { oracles_on_threads(search) } else { String::new() };
+    let is_generated_pass = stories.is_empty() && report.error.is_none();
+    if is_generated_pass && totals::note_pass(&campaign, search.options.place, &footer) {
+        return Ok(Report { error: None, summary: String::new(), warnings: Vec::new() });
+    }
+
+    report.summary += &footer;
     if has_threads {
-        report.summary += &oracles_on_threads(search);
         // The simulator finds a race by comparing panics. With its story, a panic would also depend on switches that are harmless.
         if let Some(failure) = campaign.new_failures().next() {
             report.error.iter().for_each(|error| eprintln!("{error}"));

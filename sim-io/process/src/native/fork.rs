@@ -62,6 +62,8 @@ pub(crate) struct Progress {
     pub(crate) step_of_delay: Cell<u64>,
     pub(crate) late_thread: Cell<usize>,
     pub(crate) delay_ns: Cell<u64>,
+    /// The number of the free whose memory a thread has used, or 0.
+    pub(crate) free: Cell<u64>,
 }
 
 /// The way from a fork to its parent.

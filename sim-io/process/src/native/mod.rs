@@ -72,7 +72,7 @@ pub(crate) mod tokio;
 pub(crate) mod traps;
 pub(crate) mod operand;
 pub(crate) mod unshared;
-mod fresh;
+pub(crate) mod fresh;
 mod coverage;
 mod node;
 mod tree;

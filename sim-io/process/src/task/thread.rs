@@ -302,6 +302,10 @@ impl Kernel for TaskThread {
         }
     }
 
+    fn use_freed(&self, free: u64) -> ! {
+        threads::fail_at_freed(self, free)
+    }
+
     fn start_thread(&self, make: &dyn Fn() -> Rc<Fiber>) -> bool {
         if self.node.is_over.get() {
             return false;

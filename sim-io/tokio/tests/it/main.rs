@@ -6,6 +6,8 @@ mod busy;
 mod calls;
 mod calls_on_threads;
 mod copied_values;
+#[cfg(target_arch = "x86_64")]
+mod freed_memory;
 mod freedoms;
 mod hangs;
 mod hooks;

@@ -97,6 +97,10 @@ pub(crate) trait Kernel {
     #[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "only x86-64 has points"))]
     fn point(&self, access: Access);
 
+    /// After a point: the operation would use the memory of the free with this [number](super::fresh::watch_frees).
+    #[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "only x86-64 has points"))]
+    fn use_freed(&self, free: u64) -> !;
+
     /// The fiber wants to start the thread that `make` returns. False if it may not.
     fn start_thread(&self, make: &dyn Fn() -> Rc<Fiber>) -> bool;
 
@@ -362,6 +366,10 @@ mod tests {
         fn note_real_wake(&self, _: u64) {}
 
         fn point(&self, _: Access) {
+            unreachable!("its gate is closed")
+        }
+
+        fn use_freed(&self, _: u64) -> ! {
             unreachable!("its gate is closed")
         }
 

@@ -10,13 +10,14 @@ use std::sync::{Mutex, PoisonError};
 
 use sim_guard::watch::if_watched;
 
+use super::freed;
 use super::size_classes::{Heap, SPAN_BYTES, usable_bytes};
 use crate::native::fiber::points::{replace_gate, set_gate};
 
 const PAGE_BYTES: usize = 4_096;
 
 /// Regions below the executable, wherever Linux has put it.
-const PROGRAM_START: usize = 0x4000_0000_0000;
+pub(super) const PROGRAM_START: usize = 0x4000_0000_0000;
 const INHERITED_START: usize = PROGRAM_START + SPAN_BYTES;
 const MAPPINGS_START: usize = INHERITED_START + SPAN_BYTES;
 
@@ -78,7 +79,15 @@ fn allocate(heap: &Mutex<Heap>, len: usize, is_zeroed: bool) -> *mut u8 {
         // SAFETY: every thread has its `errno`.
         unsafe { *libc::__errno_location() = libc::ENOMEM };
     }
+    if freed::is_on() {
+        freed::note_allocation(block);
+    }
     block
+}
+
+/// As `calloc`, but never from the program's heap.
+pub(super) fn zeros_of_simulator(len: usize) -> *mut u8 {
+    with_heap(&INHERITED, |heap| heap.allocate(len, true))
 }
 
 extern "C" fn malloc(len: usize) -> *mut u8 {
@@ -130,7 +139,13 @@ unsafe extern "C" fn realloc(block: *mut u8, len: usize) -> *mut u8 {
 }
 
 /// A block of glibc is never used again.
-unsafe extern "C" fn free(block: *mut u8) {
+pub(super) unsafe extern "C" fn free(mut block: *mut u8) {
+    if freed::is_on() && matches!(block as usize, PROGRAM_START..INHERITED_START) {
+        // No fiber is suspended while a table grows.
+        let has_points = replace_gate(false);
+        block = freed::exchange(block);
+        set_gate(has_points);
+    }
     if let Some(heap) = heap_of(block) {
         // SAFETY: as in `realloc`.
         with_heap(heap, |heap| unsafe { heap.free(block) });

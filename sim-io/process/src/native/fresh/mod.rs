@@ -5,6 +5,7 @@
 //! | `thread_id` | Rust's counter of threads |
 //! | `rseq` | the kernel's record of the real processor |
 //! | `heap`, `size_classes` | the addresses of allocations, stacks and mappings |
+//! | `freed` | which blocks of that heap are free, in a test with threads |
 //! | `redirect` | puts that heap in the place of glibc's, and disables the kernel's vDSO |
 //!
 //! Not here: descriptors and mapped files (`inherited`), signals (`node`), resource limits (`limits`).
@@ -16,6 +17,8 @@ mod rseq;
 mod heap;
 #[cfg(target_arch = "x86_64")]
 mod size_classes;
+#[cfg(target_arch = "x86_64")]
+pub(super) mod freed;
 #[cfg(target_arch = "x86_64")]
 mod redirect;
 
@@ -130,4 +133,21 @@ unsafe fn reset_stacks() {
 pub(super) fn begin_program() {
     #[cfg(target_arch = "x86_64")]
     heap::begin_program();
+}
+
+/// In the fork for a task node: from now on, each free of the program gets a number, and marks its block.
+///
+/// A block is reused only after up to `held_blocks` further frees of its size. The free with the number `wanted` calls `on_wanted`.
+#[cfg_attr(not(target_arch = "x86_64"), expect(unused_variables, reason = "only x86-64 has that heap"))]
+pub(crate) fn watch_frees(held_blocks: usize, wanted: u64, on_wanted: fn()) {
+    #[cfg(target_arch = "x86_64")]
+    freed::watch(held_blocks, wanted, on_wanted);
+}
+
+/// In such a fork, which can run no node afterwards: whether the frees of Rust's global allocator mark their blocks.
+pub(crate) fn are_frees_seen() -> bool {
+    cfg_select! {
+        target_arch = "x86_64" => freed::are_frees_seen(),
+        _ => false,
+    }
 }

@@ -13,8 +13,8 @@ use std::ptr::null_mut;
 /// The addresses that one heap takes.
 pub(super) const SPAN_BYTES: usize = 2 * SLOTS * MAX_BYTES;
 const MAX_BYTES: usize = 1 << 33;
-const SLOTS: usize = 256;
-const FIRST_SLAB_BYTES: usize = 16 << 10;
+pub(super) const SLOTS: usize = 256;
+pub(super) const FIRST_SLAB_BYTES: usize = 16 << 10;
 
 /// Classes are 16 bytes apart up to this size. Above it, there are four for each doubling.
 const SMALL_BYTES: usize = 1_024;
@@ -30,7 +30,7 @@ fn class_of(len: usize) -> usize {
     SMALL_CLASSES + 4 * (last / SMALL_BYTES).ilog2() as usize + (last >> (last.ilog2() - 2)) % 4
 }
 
-fn block_bytes(class: usize) -> usize {
+pub(super) fn block_bytes(class: usize) -> usize {
     match class.checked_sub(SMALL_CLASSES) {
         None => 16 * (class + 1),
         Some(above) => (SMALL_BYTES / 4 * (5 + above % 4)) << (above / 4),

@@ -23,6 +23,13 @@ pub enum Moment {
     End,
     /// At the end of a run that has used up its work, and without those of the tasks that wait.
     EndOfWork,
+    /// At an atomic operation on freed memory. There are two stands: the operation, and then the free.
+    UseAfterFree {
+        /// Unlike the run of the seed, this one reuses hardly any memory.
+        avoids_reuse: bool,
+        /// The [`Course::free`] of an equal run. With 0, no stacks are taken.
+        free: u64,
+    },
 }
 
 /// What a run is asked for, beside its report.
@@ -58,6 +65,8 @@ pub struct Course {
     pub ends_busy: bool,
     /// `None` if no thread was late.
     pub delay: Option<Delay>,
+    /// The number of the free whose memory a thread has used, which ends a run.
+    pub free: Option<u64>,
     /// At the moment of the inquiry.
     pub stands: Vec<Stand>,
 }
@@ -121,6 +130,7 @@ pub fn run_in_fork<T: Serialize + DeserializeOwned>(
         has_skipped_time: progress.has_skipped_time.get(),
         ends_busy: progress.ends_busy.get(),
         delay: (delay.duration_ns > 0).then_some(delay),
+        free: Some(progress.free.get()).filter(|free| *free != 0),
         stands: Vec::new(),
     };
     let ending = match ending {

@@ -16,6 +16,7 @@
 //! | `runtime` | what the code around a runtime tells them |
 //! | `forks` | gives each run a process of its own, and asks it for continuations and stacks |
 //! | `stacks` | where threads and tasks stand |
+//! | `freed` | fails a run at an atomic operation on freed memory |
 //!
 //! Invariants: no switch falls within the simulator's code; the threads end with their node, and none runs again.
 //! Not here: the system calls of a thread, which are those of any task node.
@@ -28,6 +29,7 @@ mod wakes;
 mod runtime;
 mod forks;
 mod stacks;
+mod freed;
 
 use std::cell::{Cell, RefCell};
 use std::ffi::c_long;
@@ -44,6 +46,8 @@ use sim_runtime::time::{Sleep, sleep};
 use sim_runtime::{Handle, work};
 
 pub use self::forks::{Course, Ending, Inquiry, Moment, Timing, report_in_fork, run_in_fork};
+pub(super) use self::freed::fail_at_freed;
+pub use self::freed::sees_frees;
 use self::futexes::Futexes;
 pub use self::lateness::Delay;
 use self::lateness::Lateness;
@@ -134,6 +138,7 @@ impl Threads {
         progress.inspect(|progress| progress.has_switches.set(has_switches));
 
         let Inquiry { continuation, stacks } = forks::inquiry();
+        freed::watch(seed, stacks);
         let schedule = Schedule::new(seed, has_switches, continuation);
         let Timing { skips_time, is_punctual } = forks::timing();
         let skips = Skips::new(skips_time);

@@ -37,7 +37,7 @@ pub struct Frame {
 pub enum Stand {
     /// Of a thread.
     Thread {
-        /// They count from 1, in the order of their starts.
+        /// They count from 1, in the order of their starts. That of the simulation has 0.
         number: usize,
         /// The name that the program has given it.
         name: Option<String>,
@@ -92,13 +92,13 @@ impl Stacks {
         match self.wanted {
             Some(Moment::End) => true,
             Some(Moment::EndOfWork) => work::must_wait(),
-            Some(Moment::Step(_)) | None => false,
+            Some(Moment::Step(_) | Moment::UseAfterFree { .. }) | None => false,
         }
     }
 
     /// Returns the task within whose poll this one begins.
     pub(super) fn begin_poll(&self, task: usize) -> Option<usize> {
-        if matches!(self.wanted, None | Some(Moment::EndOfWork)) {
+        if matches!(self.wanted, None | Some(Moment::EndOfWork | Moment::UseAfterFree { .. })) {
             return None;
         }
         let waits = &mut *self.waits.borrow_mut();
@@ -180,7 +180,7 @@ impl Stacks {
 }
 
 /// Without the frames of std and of the simulator.
-fn frames_of(stack: &Backtrace) -> Vec<Frame> {
+pub(super) fn frames_of(stack: &Backtrace) -> Vec<Frame> {
     let text = without_watchdog(|| sim_guard::unwatched(|| stack.to_string()));
     let frame = |Call { function, source, .. }| match source {
         // It names a type whose fields are dropped, and which has no code of its own there.

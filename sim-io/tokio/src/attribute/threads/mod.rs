@@ -10,6 +10,7 @@
 //! |---|---|
 //! | `speed` | decides whether a failure after a skip of time counts |
 //! | `race` | searches the step that makes a failure certain |
+//! | `freed` | finds the two places of a use after free |
 //! | `text` | the words for stacks |
 //! | `rate` | counts the failing seeds, for benchmarks of the scheduler |
 //!
@@ -17,6 +18,7 @@
 
 mod speed;
 mod race;
+mod freed;
 mod text;
 mod rate;
 
@@ -124,6 +126,7 @@ impl Forked {
         if let Some(seeds) = rate::wanted_seeds() {
             return rate::measure(self, seeds);
         }
+        freed::warn_if_not_covered(test);
         let mut test = *test;
         if !self.0.body.settings.names_seeds {
             let (state, least) = (self.0.clone(), std::mem::replace(&mut test.seeds, MOST_SEEDS));
@@ -169,7 +172,9 @@ impl Forked {
             self.0.repeats_here.store(!course.has_switches, Ordering::Relaxed);
             return lines;
         }
-        if !course.has_switches && !course.has_skipped_time && self.repeats_in_one_process(&failed) {
+        // The heap of the test's own process does not know its free blocks.
+        let needs_fork = course.has_switches || course.has_skipped_time || course.free.is_some();
+        if !needs_fork && self.repeats_in_one_process(&failed) {
             self.0.repeats_here.store(true, Ordering::Relaxed);
             return String::new();
         }
@@ -184,6 +189,9 @@ impl Forked {
             let stacks = Some(Moment::Step(course.steps));
             lines +=
                 &text::of_last_step(&self.inquire(timeline, Inquiry { continuation: None, stacks }).1.stands);
+        }
+        if course.free.is_some() {
+            lines += &freed::find(self, &failed);
         }
         lines += &self.of_late_thread(&failed).unwrap_or_default();
         if course.has_switches {
@@ -356,7 +364,9 @@ impl Scenario for Forked {
         if let Some(core) = self.here() {
             return core.explain_shrunk(timeline);
         }
-        println!("note: this failure is not shrunk: it depends on switches of threads, or on fresh statics");
+        println!(
+            "note: this failure is not shrunk: it depends on switches of threads, on fresh statics, or on freed memory"
+        );
         (timeline, Vec::new())
     }
 

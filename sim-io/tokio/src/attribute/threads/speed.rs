@@ -56,7 +56,8 @@ pub(super) fn run(
     let is_in_doubt = |failure: &&Failure| {
         // These two move the test to processes.
         let ends_stage = failure.property == NEEDS_PROCESS || failure.category == Category::Hung;
-        known.is_none() && course.has_skipped_time && !ends_stage
+        // No missed timeout excuses a use after free.
+        known.is_none() && course.has_skipped_time && !ends_stage && course.free.is_none()
     };
     let Some(failure) = report.findings.first().filter(is_in_doubt) else { return (report, course) };
 

@@ -74,6 +74,18 @@ pub(super) fn of_last_step(stands: &[Stand]) -> String {
     last.map(text).unwrap_or_default()
 }
 
+/// The operation and the free of a use after free. `verb` says what is known of that free.
+pub(super) fn of_use_after_free(stands: &[Stand], verb: &str) -> Option<String> {
+    let [user, owner] = &Vec::from_iter(threads_of(stands))[..] else { return None };
+    Some(format!(
+        "\n  {} makes the operation{}\n  {} has {verb} the memory{}",
+        user.name,
+        lines(user.frames),
+        owner.name,
+        lines(owner.frames)
+    ))
+}
+
 /// The threads and tasks that wait at the end of a run.
 pub(super) fn of_waits(stands: &[Stand]) -> String {
     let blocked = threads_of(stands)
@@ -151,6 +163,7 @@ fn threads_of(stands: &[Stand]) -> impl Iterator<Item = Thread<'_>> {
     stands.iter().filter_map(|stand| {
         let Stand::Thread { number, name, is_ready, is_next, address, frames } = stand else { return None };
         let name = match name {
+            _ if *number == 0 => "the simulator".to_owned(),
             _ if *number == 1 => "the test's thread".to_owned(),
             Some(name) => format!("thread {number} (`{name}`)"),
             None => format!("thread {number}"),

@@ -30,9 +30,12 @@ use sim_binary::Elf;
 use sim_guard::watch::if_watched;
 
 use super::{Access, CURRENT, Visibility};
+use crate::native::fresh::freed;
 
 /// A trampoline sets this bit of the address if its operation only reads. No address of a program has it.
 const READS: u64 = 1 << 63;
+/// It sets this one if the code may not use the address at all. A mutex, for example, may be freed before its wake-up begins.
+const IS_GUESS: u64 = 1 << 62;
 
 // Above the return address, a stub finds the address of its site, the saved `rdi` and the red zone. So an unwinder goes straight from
 // the stub to the site, and the trampoline needs no table.
@@ -139,7 +142,7 @@ thread_local! {
 
 /// `operand` is 0 for the instruction `pause`.
 extern "C" fn point(operand: u64) {
-    let address = operand & !READS;
+    let address = operand & !(READS | IS_GUESS);
     if statics::is_ignored(address) {
         return;
     }
@@ -151,7 +154,15 @@ extern "C" fn point(operand: u64) {
         _ => Access::Write(address),
     };
     // SAFETY: see `CURRENT`.
-    if_watched(|| unsafe { (*kernel).point(access) });
+    let kernel = unsafe { &*kernel };
+    if_watched(|| {
+        kernel.point(access);
+        // Only now, since another thread may have freed the memory while this one stood at the point.
+        let free = freed::free_at(address);
+        if free != 0 && operand & IS_GUESS == 0 {
+            kernel.use_freed(free);
+        }
+    });
 }
 
 /// Lets the atomic operations of the calling thread be points, or not.

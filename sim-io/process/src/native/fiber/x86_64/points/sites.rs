@@ -38,8 +38,16 @@ pub(super) enum Kind {
     EntryOfLoad,
     /// The same for one that may write there.
     EntryOfUpdate,
+    /// The entry of a slow path of std's locks, whose first argument is mostly the address of its lock.
+    EntryOfLock,
     Update,
     Pause,
+}
+
+impl Kind {
+    pub(super) fn is_entry(self) -> bool {
+        matches!(self, Self::EntryOfLoad | Self::EntryOfUpdate | Self::EntryOfLock)
+    }
 }
 
 pub(super) struct Site {
@@ -242,7 +250,7 @@ impl Function {
             Vec::from_iter(kinds.iter().enumerate().filter_map(|(at, kind)| self.site(at, (*kind)?)));
         // Code that is not optimised calls the functions of `core`.
         if name == Name::OfLocks && kinds[0].is_none() && !self.stores_first_argument() {
-            sites.extend(self.site(0, Kind::EntryOfUpdate));
+            sites.extend(self.site(0, Kind::EntryOfLock));
         }
         sites
     }
@@ -274,9 +282,9 @@ impl Function {
             }
 
             let next = &self.code[end].0;
-            let is_entry = matches!(kind, Kind::EntryOfLoad | Kind::EntryOfUpdate);
             // No table leads into the instructions that set up a frame.
-            let may_be_target = self.targets.as_ref().map_or(!is_entry, |all| all.contains(&next.ip()));
+            let may_be_target =
+                self.targets.as_ref().map_or(!kind.is_entry(), |all| all.contains(&next.ip()));
             if may_be_target || !can_move(next) {
                 return None;
             }
@@ -360,7 +368,7 @@ mod tests {
     fn a_slow_path_of_a_lock_has_a_site_at_its_entry_too() {
         let wait = c"_RNvMNtNtNtNtCsjrHSEGnQ3l9_3std3sys4sync7condvar5futexNtB2_7Condvar4wait";
         let found = sites(&[COMPARE, COMPARE, EXCHANGE_EAX, COMPARE, RETURN], &[], Name::of(wait));
-        assert_eq!(found, [(6, Kind::Update, 2), (0, Kind::EntryOfUpdate, 2)]);
+        assert_eq!(found, [(6, Kind::Update, 2), (0, Kind::EntryOfLock, 2)]);
     }
 
     #[test]

@@ -31,6 +31,8 @@ const SAVE: &[u8] = &[0x48, 0x8d, 0x64, 0x24, 0x80, 0x57];
 const RESTORE: &[u8] = &[0x5f, 0x5f, 0x48, 0x8d, 0xa4, 0x24, 0x80, 0, 0, 0];
 /// `bts rdi, 63`, for [`READS`](super::READS).
 const MARK_AS_READ: &[u8] = &[0x48, 0x0f, 0xba, 0xef, 63];
+/// `bts rdi, 62`, for [`IS_GUESS`](super::IS_GUESS).
+const MARK_AS_GUESS: &[u8] = &[0x48, 0x0f, 0xba, 0xef, 62];
 /// `mov edi, 0`, which leaves the flags alone.
 const NO_ADDRESS: &[u8] = &[0xbf, 0, 0, 0, 0];
 /// These three end with a distance from `rip`: `lea rdi, [..]`, `push [..]` and `call [..]`.
@@ -113,12 +115,12 @@ impl Code {
         match site.kind {
             Kind::EntryOfLoad => self.bytes.extend_from_slice(MARK_AS_READ),
             Kind::EntryOfUpdate => {}
+            Kind::EntryOfLock => self.bytes.extend_from_slice(MARK_AS_GUESS),
             Kind::Update => self.add_address_of_operand(first),
             Kind::Pause => self.bytes.extend_from_slice(NO_ADDRESS),
         }
         self.add_relative(PUSH, of_site);
-        let is_entry = matches!(site.kind, Kind::EntryOfLoad | Kind::EntryOfUpdate);
-        self.add_relative(CALL, self.start + if is_entry { 0 } else { 8 });
+        self.add_relative(CALL, self.start + if site.kind.is_entry() { 0 } else { 8 });
         self.bytes.extend_from_slice(RESTORE);
 
         let mut next = first.ip();

@@ -130,7 +130,7 @@ pub fn run_in_fork<T: Serialize + DeserializeOwned>(
         has_skipped_time: progress.has_skipped_time.get(),
         ends_busy: progress.ends_busy.get(),
         delay: (delay.duration_ns > 0).then_some(delay),
-        free: Some(progress.free.get()).filter(|free| *free != 0),
+        free: (progress.free.get() != 0).then(|| progress.free.get()),
         stands: Vec::new(),
     };
     let ending = match ending {

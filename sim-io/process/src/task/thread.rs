@@ -25,10 +25,10 @@ use sim_runtime::verdict::Category;
 
 use super::calls::Pace;
 use super::node::TaskNode;
-use super::threads::{self, Member};
+use super::threads::{self, Member, Source};
 use super::watcher::TaskWatcher;
 use super::{HAS_REFUSED_THREAD, Threading};
-use crate::native::fiber::{Access, Fiber, Kernel, points};
+use crate::native::fiber::{Access, Caller, Fiber, Kernel, points};
 
 /// All system calls count as uses of this, which is no address of a program.
 const ADDRESS_OF_KERNEL: u64 = 1;
@@ -272,7 +272,7 @@ impl Kernel for TaskThread {
             Some(threads) => {
                 // The order of two calls matters as that of two atomic operations does, for example for one file.
                 if !matches!(number, libc::SYS_futex | libc::SYS_sched_yield) {
-                    threads.point(self, Access::Write(ADDRESS_OF_KERNEL));
+                    threads.point(self, Access::Write(ADDRESS_OF_KERNEL), Source::SystemCall(number));
                 }
                 self.as_simulator(|| threads.answer(self, number, arguments))
             }
@@ -296,9 +296,9 @@ impl Kernel for TaskThread {
         self.woken_futex.set(Some(address));
     }
 
-    fn point(&self, access: Access) {
+    fn point(&self, access: Access, caller: Caller) {
         if let Some(threads) = &self.node.threads {
-            threads.point(self, access);
+            threads.point(self, access, Source::Atomic(caller));
         }
     }
 

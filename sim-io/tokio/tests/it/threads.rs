@@ -79,6 +79,13 @@ fn a_race_names_both_sides_and_has_the_same_report_alone() {
 }
 
 #[test]
+fn a_lost_update_fails_within_ten_seeds() {
+    let text = output_of("lost_update", &[("SIM_SEEDS", "10")], false);
+    assert_has(&text, &["an update is lost"]);
+    assert_has(race_of(&text), &[&line_of("count.swap(")]);
+}
+
+#[test]
 fn a_test_that_keeps_its_order_has_no_switches() {
     output_of("check_and_update_in_kept_order", &[("SIM_SEEDS", "150")], true);
 }
@@ -369,6 +376,16 @@ mod bodies {
             }
         };
         thread::scope(|scope| drop([scope.spawn(create), scope.spawn(create)]));
+    }
+
+    /// The optimised dependencies of these tests can hide plain loads and stores.
+    #[sim_tokio::test]
+    #[ignore = "another test runs it"]
+    async fn lost_update() {
+        let count = AtomicU32::new(0);
+        let add = || count.swap(count.fetch_add(0, SeqCst) + 1, SeqCst);
+        thread::scope(|scope| drop([scope.spawn(add), scope.spawn(add)]));
+        assert_eq!(count.into_inner(), 2, "an update is lost");
     }
 
     async fn take_the_last_item_twice() {

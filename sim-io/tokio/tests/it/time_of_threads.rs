@@ -61,11 +61,15 @@ mod bodies {
     async fn sleep_for_a_worker() {
         let is_done = Arc::new(AtomicBool::new(false));
         let of_worker = is_done.clone();
+        // A thread has no name until it has started.
+        let (started, start) = mpsc::channel();
         let work = move || {
+            started.send(()).unwrap();
             thread::sleep(2 * MS);
             of_worker.swap(true, SeqCst)
         };
         thread::Builder::new().name("worker".to_owned()).spawn(work).unwrap();
+        start.recv().unwrap();
 
         tokio::time::sleep(10 * MS).await;
         assert!(is_done.swap(false, SeqCst), "the worker is not done");

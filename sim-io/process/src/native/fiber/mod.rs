@@ -70,6 +70,24 @@ pub(crate) enum Access {
     Pause,
 }
 
+/// The innermost function with a frame at a point.
+#[derive(Copy, Clone)]
+#[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "only x86-64 has points"))]
+pub(crate) struct Caller {
+    /// An address within its current instruction.
+    instruction: u64,
+    stack_pointer: u64,
+}
+
+/// For whom an operation is made.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Origin {
+    /// The test or one of its libraries. Operations have the same `site` if they come from the same place in that code.
+    Program { site: u64 },
+    /// `Arc`, the release of a lock, std's threads, tokio's runtime or the simulator.
+    Infrastructure,
+}
+
 /// Which atomic operations of the executable are points.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Visibility {
@@ -95,7 +113,7 @@ pub(crate) trait Kernel {
 
     /// The fiber, whose [gate](points::set_gate) is open, is about to make an atomic operation.
     #[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "only x86-64 has points"))]
-    fn point(&self, access: Access);
+    fn point(&self, access: Access, caller: Caller);
 
     /// After a point: the operation would use the memory of the free with this [number](super::fresh::watch_frees).
     #[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "only x86-64 has points"))]
@@ -365,7 +383,7 @@ mod tests {
 
         fn note_real_wake(&self, _: u64) {}
 
-        fn point(&self, _: Access) {
+        fn point(&self, _: Access, _: Caller) {
             unreachable!("its gate is closed")
         }
 

@@ -16,7 +16,8 @@ use sim_runtime::time::{Sleep, sleep};
 const LONGEST_NS: u64 = 15_000_000;
 
 /// A seed takes one occasion in so many, or none. A short test has one or two, and one with a ticker has hundreds.
-const RARITIES: [Option<u64>; 8] = [None, None, Some(1), Some(1), Some(2), Some(4), Some(16), Some(64)];
+/// The number of the seed chooses, so that a short search has early delays. Seeds 1, 9, 17 and so on have no switches, and no delay.
+const RARITIES: [Option<u64>; 8] = [Some(16), None, None, Some(1), Some(64), Some(2), Some(1), Some(4)];
 
 /// The delay of a run.
 #[derive(Copy, Clone, Debug)]
@@ -51,9 +52,10 @@ pub(super) struct Lateness {
 }
 
 impl Lateness {
-    pub(super) fn new(seed: u64, is_enabled: bool) -> Self {
+    /// `number` is that of the run's seed, and `seed` is a hash of it.
+    pub(super) fn new(number: u64, seed: u64, is_enabled: bool) -> Self {
         let bits = mix(seed, hash_name("lateness"));
-        let rarity = RARITIES[(bits % RARITIES.len() as u64) as usize].filter(|_| is_enabled);
+        let rarity = RARITIES[(number % RARITIES.len() as u64) as usize].filter(|_| is_enabled);
         let phase = rarity.map_or(Phase::After, |one_in| Phase::Before { one_in });
         Self { phase, bits, deadlines: Vec::new() }
     }

@@ -64,12 +64,8 @@ use self::wakes::Wakes;
 use super::thread::{TaskThread, Wait};
 pub use crate::native::fiber::Visibility;
 pub use crate::native::fiber::points::install;
-use crate::native::fiber::{Access, Fiber, points};
+use crate::native::fiber::{Access, Caller, Fiber, Origin, points};
 use crate::native::fork::{self, Progress};
-
-/// One seed in so many has no switches at points. It takes tokio's other freedoms instead, so that a failure needs only one kind, and
-/// its report can say which: with both, any change of the one would move the other.
-const CALM_EVERY: u64 = 4;
 
 /// The virtual time of a point, of the start of a poll, and of a wait. They are about as long as in an optimised build, so no timeout is due to them.
 const POINT_NS: u64 = 20;
@@ -100,6 +96,28 @@ pub(super) struct Member {
     pauses: Cell<u32>,
     /// Since the latest skip of time.
     has_run: Cell<bool>,
+}
+
+/// What has made a point.
+#[derive(Copy, Clone)]
+pub(super) enum Source {
+    Atomic(Caller),
+    SystemCall(c_long),
+}
+
+impl Source {
+    #[inline(always)]
+    fn origin(self) -> Origin {
+        match self {
+            Self::Atomic(caller) => points::origin_of(caller),
+            // A new thread makes the first two. The results of the others are of no use to a race.
+            Self::SystemCall(
+                libc::SYS_gettid | libc::SYS_prctl | libc::SYS_clock_gettime | libc::SYS_getrandom,
+            ) => Origin::Infrastructure,
+            // The stack of a trapped call leads through libc, so its number stands for its place.
+            Self::SystemCall(number) => Origin::Program { site: !(number as u64) },
+        }
+    }
 }
 
 /// What each point changes.
@@ -133,17 +151,19 @@ pub(super) struct Threads {
 impl Threads {
     pub(super) fn new(world: &Handle) -> Self {
         let seed = mix(world.seed(), hash_name("threads of a task node"));
-        let has_switches = !seed.is_multiple_of(CALM_EVERY) && world.takes_switches();
+        // A calm seed, which is about one in four, takes tokio's other freedoms instead, or keeps its order. So a failure needs only one
+        // kind, and its report can say which: with both, any change of the one would move the other.
+        let has_switches = world.takes_switches();
         let progress = fork::progress();
         progress.inspect(|progress| progress.has_switches.set(has_switches));
 
         let Inquiry { continuation, stacks } = forks::inquiry();
         freed::watch(seed, stacks);
-        let schedule = Schedule::new(seed, has_switches, continuation);
+        let schedule = Schedule::new(world.seed(), seed, has_switches, continuation);
         let Timing { skips_time, is_punctual } = forks::timing();
         let skips = Skips::new(skips_time);
         // In a calm run, jobs begin late instead. Both delays would add up.
-        let lateness = Lateness::new(seed, has_switches && !is_punctual);
+        let lateness = Lateness::new(world.seed(), seed, has_switches && !is_punctual);
         Self {
             state: RefCell::new(State { schedule, owed_ns: 0, skips, work: 0, uses_of_world: 0 }),
             futexes: Futexes::default(),
@@ -338,7 +358,7 @@ impl Threads {
     }
 
     /// On `thread`, which is about to make an operation.
-    pub(super) fn point(&self, thread: &TaskThread, access: Access) {
+    pub(super) fn point(&self, thread: &TaskThread, access: Access, source: Source) {
         let member = &thread.member;
         let mut state = self.state.borrow_mut();
         if uses_of_world() > state.uses_of_world {
@@ -353,7 +373,9 @@ impl Threads {
             state.owed_ns += POINT_NS;
         }
 
-        let continues = state.schedule.should_continue_at(number, access);
+        let origin =
+            if state.schedule.needs_origin(number) { source.origin() } else { Origin::Infrastructure };
+        let continues = state.schedule.should_continue_at(number, access, origin);
         self.note_progress(&state);
         let must_time_pass = state.owed_ns >= SLICE_NS || state.schedule.steps >= state.skips.due_step;
         if !continues || must_time_pass || state.schedule.steps == self.last_step {

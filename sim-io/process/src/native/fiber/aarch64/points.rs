@@ -1,6 +1,6 @@
 //! The code of AArch64 is not decoded, so its atomic operations are no points. A test with threads runs as a process there.
 
-use super::Visibility;
+use super::{Caller, Origin, Visibility};
 
 /// It always fails.
 pub fn install() -> Result<Visibility, &'static str> {
@@ -8,3 +8,7 @@ pub fn install() -> Result<Visibility, &'static str> {
 }
 
 pub(crate) fn set_gate(_is_open: bool) {}
+
+pub(crate) fn origin_of(_caller: Caller) -> Origin {
+    unreachable!("no operation is a point")
+}

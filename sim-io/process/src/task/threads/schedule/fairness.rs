@@ -1,9 +1,12 @@
 //! Decides when the running thread must let the others run, whatever the policy says.
 //!
-//! Invariant: no thread makes more than [`LONGEST_TURN`] points in a row while another one of its rank is ready.
+//! Invariant: no ready thread is passed over for ever, neither for one other thread nor for several.
 
 /// After so many points in a row, a thread lets the others run.
 pub(super) const LONGEST_TURN: u32 = 10_000;
+/// Threads that take turns never have a long one, and would keep a demoted thread waiting. So all get new ranks after so many steps.
+/// It is a power of two.
+pub(super) const STEPS_OF_RANKS: u64 = 16_384;
 /// A thread that uses one address so often in a row waits for another thread to change it.
 const REPEATS_OF_SPIN: u32 = 16;
 

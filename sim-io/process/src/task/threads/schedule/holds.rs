@@ -2,10 +2,11 @@
 //!
 //! That other thread is then held in its place. So a thread meets a window of one operation, however long the way to it is.
 //!
-//! Invariant: at most one thread is held, and it is ready. It runs when all others wait.
+//! Invariant: at most one thread is held, and it is ready. It also runs when all others wait.
 
-use super::policy::Action;
+use super::policy::{Action, Point};
 use super::queue::RunQueue;
+use super::sites::SiteCounts;
 
 #[derive(Copy, Clone, Default, Debug)]
 struct Hold {
@@ -21,14 +22,12 @@ impl Hold {
         Action::GiveWay
     }
 
-    /// `thread` makes its operation. If that conflicts with the one of the held thread, it ends the hold, except once in `keeps_one_in`.
+    /// `thread` makes its operation. If that conflicts with the one of the held thread, it ends the hold.
     #[inline(always)]
-    fn on_operation(&mut self, queue: &mut RunQueue, thread: usize, keeps_one_in: Option<u64>) {
+    fn on_operation(&mut self, queue: &mut RunQueue, thread: usize) {
         let Some(held) = self.thread else { return };
-        // The held thread runs only when all others wait.
         let is_swap = held != thread;
-        if is_swap && (!queue.conflict(thread, held) || keeps_one_in.is_some_and(|count| queue.one_in(count)))
-        {
+        if is_swap && !queue.conflict(thread, held) {
             return;
         }
         assert!(queue.next_address(held).is_some(), "thread {held} is held, and so cannot wait");
@@ -39,34 +38,55 @@ impl Hold {
     }
 }
 
-/// Holds the running thread at a random point, unless another one is held.
+/// Holds a thread within its work, and most often at the first uses of each place in the program.
+///
+/// At the `n`th use the chance is one in `one_in * n`. So a line that runs once is tried as a loop is, however long the loop is.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct HoldAnywhere {
+pub(super) struct HoldAtNewSite {
     one_in: u64,
+    overlap: Overlap,
     hold: Hold,
 }
 
-impl HoldAnywhere {
-    /// The window may be at a later use of the address than the first.
-    const KEEPS_HOLD_ONE_IN: u64 = 4;
+/// What becomes of a chance to hold a thread while another one is held.
+#[derive(Copy, Clone, Debug)]
+pub(super) enum Overlap {
+    /// It is not taken, so the other threads can do much within one window.
+    KeepsFirst,
+    /// It ends the earlier hold, so several threads can stand in their windows at once.
+    TakesLatest,
+}
 
-    pub(super) fn new(one_in: u64) -> Self {
-        assert!(one_in > 1, "a hold at each point would never get past the first one");
-        Self { one_in, hold: Hold::default() }
+impl HoldAtNewSite {
+    pub(super) fn new(one_in: u64, overlap: Overlap) -> Self {
+        assert!(one_in > 0, "a hold has a chance");
+        Self { one_in, overlap, hold: Hold::default() }
     }
 
     #[inline(always)]
-    pub(super) fn before_operation(&mut self, queue: &mut RunQueue, thread: usize) -> Action {
-        let may_hold = self.hold.thread.is_none() && queue.has_rival();
-        if may_hold && (self.hold.is_swap_due || queue.one_in(self.one_in)) {
-            return self.hold.begin(thread);
+    pub(super) fn before_operation(
+        &mut self,
+        queue: &mut RunQueue,
+        sites: &mut SiteCounts,
+        point: Point,
+    ) -> Action {
+        // A window lies between two operations, so a hold before a thread's first one would only delay it.
+        let is_within_work = std::mem::replace(&mut queue.state(point.thread).has_begun_work, true);
+        if !is_within_work || !queue.has_rival() {
+            return Action::Compete;
+        }
+
+        let uses = sites.count(point.site);
+        let may_hold = matches!((self.overlap, self.hold.thread), (Overlap::TakesLatest, _) | (_, None));
+        if may_hold && (self.hold.is_swap_due || queue.one_in(self.one_in * uses)) {
+            return self.hold.begin(point.thread);
         }
         Action::Compete
     }
 
     #[inline(always)]
     pub(super) fn on_operation(&mut self, queue: &mut RunQueue, thread: usize) {
-        self.hold.on_operation(queue, thread, Some(Self::KEEPS_HOLD_ONE_IN));
+        self.hold.on_operation(queue, thread);
     }
 
     pub(super) fn on_block(&mut self) {
@@ -76,7 +96,7 @@ impl HoldAnywhere {
 
 /// Holds a thread only where it returns to an address that it has read, and whose value it may rely on.
 ///
-/// Such points are few, so each hold replaces the previous one, and the first use of its address ends it.
+/// Such points are few, so each hold replaces the previous one.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct HoldAfterCheck {
     one_in: u64,
@@ -89,14 +109,9 @@ impl HoldAfterCheck {
         Self { one_in, hold: Hold::default() }
     }
 
-    /// `is_repeat`: the thread's previous operation had the same address.
     #[inline(always)]
-    pub(super) fn before_operation(
-        &mut self,
-        queue: &mut RunQueue,
-        thread: usize,
-        is_repeat: bool,
-    ) -> Action {
+    pub(super) fn before_operation(&mut self, queue: &mut RunQueue, point: Point) -> Action {
+        let Point { thread, is_repeat, .. } = point;
         let state = queue.state(thread);
         // A read that is followed at once by a write is mostly a compare-and-swap, which relies on nothing.
         let relies_on_read = state.recent_reads.note(state.address, state.writes) && !is_repeat;
@@ -108,7 +123,7 @@ impl HoldAfterCheck {
 
     #[inline(always)]
     pub(super) fn on_operation(&mut self, queue: &mut RunQueue, thread: usize) {
-        self.hold.on_operation(queue, thread, None);
+        self.hold.on_operation(queue, thread);
     }
 
     pub(super) fn on_block(&mut self) {

@@ -1,30 +1,37 @@
 //! Chooses the thread that runs: always the ready one with the highest rank. A policy only changes ranks.
 //!
-//! No policy finds all races, so each seed draws one. A *step* is a point or a wait, at each of which another thread can be chosen.
+//! No policy finds all races, so the seeds have different ones. A *step* is a point or a wait, at each of which another thread can be chosen.
 //!
 //! | module | contents |
 //! |---|---|
 //! | `queue` | the ready threads and their ranks |
 //! | `fairness` | ends long turns and spins, under every policy |
-//! | `policy` | the list of policies, and how often a seed draws each |
-//! | `sampling` | partial order sampling, a random walk, and priorities |
+//! | `focus` | the points that a policy sees: all, or those of the program |
+//! | `strategy` | which seed has which policy and focus |
+//! | `policy` | the list of policies |
+//! | `sampling` | partial order sampling, a random walk, a round robin, and priorities |
 //! | `holds` | the policies that hold a thread until another uses its address |
+//! | `sites` | counts the uses of each place in the program |
 //!
-//! Invariants: the choices follow from the seed and the steps, and of addresses only from which ones are equal; no ready thread is
+//! Invariants: the choices follow from the seed and the steps, and of addresses and sites only from which ones are equal; no ready thread is
 //! passed over for ever. Every point comes here, in users' builds without optimisation, so the loops are plain.
 
 mod queue;
 mod fairness;
+mod focus;
+mod strategy;
 mod policy;
 mod sampling;
 mod holds;
+mod sites;
 
-use sim_runtime::rng::mix;
-
-use self::fairness::{LONG_SPIN, ROUNDS_OF_YIELD, Turn};
-use self::policy::{Action, Policy};
+use self::fairness::{LONG_SPIN, ROUNDS_OF_YIELD, STEPS_OF_RANKS, Turn};
+use self::focus::Focus;
+use self::policy::{Action, Point, Policy};
 use self::queue::RunQueue;
-use crate::native::fiber::Access;
+use self::sites::SiteCounts;
+use self::strategy::{POINTS_OF_OPENING, Strategy};
+use crate::native::fiber::{Access, Origin};
 
 /// Another way to go on. See `certainty` in crate `sim-runner`.
 #[derive(Copy, Clone, Debug)]
@@ -38,9 +45,10 @@ pub struct Continuation {
 pub(super) struct Schedule {
     queue: RunQueue,
     policy: Policy,
-    /// Whether threads that are between polls run first, and without switches. Their way to a task has more operations than most tasks
-    /// do, so those would otherwise seldom overlap. Not every seed does that, since a runtime also calls wakers there.
-    hurries_runtime: bool,
+    focus: Focus,
+    /// The points until another strategy follows, or 0.
+    opening_left: u32,
+    sites: SiteCounts,
     turn: Turn,
     /// The rounds after which a thread that spins gives way.
     longest_spin: u32,
@@ -49,17 +57,30 @@ pub(super) struct Schedule {
 }
 
 impl Schedule {
-    pub(super) fn new(seed: u64, has_switches: bool, continuation: Option<Continuation>) -> Self {
-        let spins_long = has_switches && mix(seed, u64::MAX - 1).is_multiple_of(2);
-        Self {
+    /// `number` is that of the run's seed, and `seed` is a hash of it.
+    pub(super) fn new(
+        number: u64,
+        seed: u64,
+        has_switches: bool,
+        continuation: Option<Continuation>,
+    ) -> Self {
+        let mut schedule = Self {
             queue: RunQueue::new(seed),
-            policy: if has_switches { Policy::drawn(mix(seed, 0)) } else { Policy::NoSwitches },
-            hurries_runtime: has_switches && !mix(seed, u64::MAX).is_multiple_of(4),
+            policy: Policy::NoSwitches,
+            focus: Focus::NONE,
+            opening_left: 0,
+            sites: SiteCounts::new(),
             turn: Turn::default(),
-            longest_spin: if spins_long { LONG_SPIN } else { 0 },
+            longest_spin: 0,
             continuation,
             steps: 0,
+        };
+        if has_switches {
+            let bits = schedule.queue.draw();
+            schedule.follow(Strategy::of_seed(number, bits));
+            schedule.longest_spin = if schedule.queue.one_in(2) { LONG_SPIN } else { 0 };
         }
+        schedule
     }
 
     #[inline(always)]
@@ -69,11 +90,8 @@ impl Schedule {
 
     pub(super) fn end_switches(&mut self) {
         self.policy = Policy::NoSwitches;
-        self.hurries_runtime = false;
+        self.set_focus(Focus::NONE);
         self.longest_spin = 0;
-        for thread in 0..self.queue.thread_count() {
-            self.queue.state(thread).is_hurried = false;
-        }
     }
 
     /// Returns the number of a new thread, which is ready.
@@ -94,7 +112,10 @@ impl Schedule {
     }
 
     pub(super) fn wake(&mut self, thread: usize) {
-        self.queue.wake(thread);
+        if self.queue.wake(thread) {
+            let is_hurried = self.focus.hurries_on_wake(self.queue.state(thread).is_between_polls);
+            self.queue.set_hurried(thread, is_hurried);
+        }
     }
 
     /// All threads so far belong to a runtime.
@@ -106,7 +127,7 @@ impl Schedule {
 
     /// Returns the former value.
     pub(super) fn set_between_polls(&mut self, thread: usize, is_between_polls: bool) -> bool {
-        self.queue.set_hurried(thread, is_between_polls && self.hurries_runtime);
+        self.queue.set_hurried(thread, self.focus.hurries_between_polls(is_between_polls));
         std::mem::replace(&mut self.queue.state(thread).is_between_polls, is_between_polls)
     }
 
@@ -115,9 +136,6 @@ impl Schedule {
         self.step();
         self.queue.block(thread);
         self.policy.on_block(&mut self.queue, thread);
-
-        let is_between_polls = self.queue.state(thread).is_between_polls;
-        self.set_between_polls(thread, is_between_polls);
         self.turn = Turn::default();
     }
 
@@ -128,8 +146,16 @@ impl Schedule {
         self.block(thread);
     }
 
+    /// Whether the origin of the next point of `thread` matters. It takes time to find.
+    #[inline(always)]
+    pub(super) fn needs_origin(&mut self, thread: usize) -> bool {
+        // A continuation can change the focus at that very point.
+        let may_focus = self.focus.needs_origins() || matches!(self.continuation, Some(Continuation { .. }));
+        may_focus && !self.queue.state(thread).is_between_polls
+    }
+
     /// The running `thread` is about to make an operation. Returns whether it still runs.
-    pub(super) fn should_continue_at(&mut self, thread: usize, access: Access) -> bool {
+    pub(super) fn should_continue_at(&mut self, thread: usize, access: Access, origin: Origin) -> bool {
         self.step();
         let (address, writes) = match access {
             Access::Read(address) => (address, false),
@@ -137,21 +163,29 @@ impl Schedule {
             Access::Pause => return self.should_continue_spin(thread, 1),
         };
         let state = self.queue.state(thread);
-        self.turn.count_point(state.address == address);
+        let is_repeat = state.address == address;
         state.address = address;
         state.writes = writes;
-        let is_hurried = state.is_hurried;
+        self.turn.count_point(is_repeat);
+        if !self.has_switches() {
+            return !self.turn.is_too_long() || self.should_continue(thread, Action::GiveWay);
+        }
 
-        let action = if self.turn.is_too_long() {
+        let is_seen = self.focus.sees(&mut self.queue, thread, origin, is_repeat);
+        let is_spin = self.turn.is_spin(writes);
+        // A loop of writes may also be work, such as counting, with a window in any round.
+        let may_have_window = writes || !is_spin;
+        let action = if self.turn.is_too_long() || is_spin && self.turn.count_spin(1) > self.longest_spin {
             Action::GiveWay
-        } else if !self.has_switches() {
-            return true;
-        } else if self.turn.is_spin(writes) {
-            return self.should_continue_spin(thread, 1);
-        } else if is_hurried {
-            Action::Compete
+        } else if is_seen && may_have_window {
+            if self.opening_left > 0 {
+                self.advance_opening();
+            }
+            let site = if let Origin::Program { site } = origin { site } else { 0 };
+            let point = Point { thread, site, is_repeat: self.turn.is_repeat() };
+            self.policy.before_operation(&mut self.queue, &mut self.sites, point)
         } else {
-            self.policy.before_operation(&mut self.queue, thread, self.turn.is_repeat())
+            Action::Compete
         };
         self.should_continue(thread, action)
     }
@@ -198,109 +232,48 @@ impl Schedule {
             self.begin_continuation(number);
         }
         self.steps += 1;
+        if self.steps & (STEPS_OF_RANKS - 1) == 0 && self.has_switches() {
+            self.queue.redraw_ready();
+        }
     }
 
     fn begin_continuation(&mut self, number: u64) {
         self.queue.reseed(number);
-        self.policy = Policy::drawn(self.queue.draw());
+        let number = self.queue.draw();
+        let bits = self.queue.draw();
+        self.follow(Strategy::of_seed(number, bits));
         for thread in 0..self.queue.thread_count() {
             self.queue.redraw(thread);
         }
     }
+
+    /// Counts a point that an opening sees.
+    fn advance_opening(&mut self) {
+        // What a test prepares on one thread is not part of it.
+        self.opening_left -= u32::from(self.queue.has_rival());
+        if self.opening_left == 0 {
+            let bits = self.queue.draw();
+            self.follow(Strategy::after_opening(bits));
+            // The opening has left them all demoted.
+            self.queue.redraw_ready();
+        }
+    }
+
+    fn follow(&mut self, Strategy { policy, scope, is_opening }: Strategy) {
+        self.policy = policy;
+        self.opening_left = if is_opening { POINTS_OF_OPENING } else { 0 };
+        let focus = Focus::new(scope, self.queue.draw());
+        self.set_focus(focus);
+    }
+
+    fn set_focus(&mut self, focus: Focus) {
+        for thread in 0..self.queue.thread_count() {
+            let state = self.queue.state(thread);
+            state.is_hurried = focus.hurries_between_polls(state.is_between_polls);
+        }
+        self.focus = focus;
+    }
 }
 
 #[cfg(test)]
-mod tests {
-    use sim_ordered::OrderedSet;
-
-    use super::fairness::LONGEST_TURN;
-    use super::holds::HoldAfterCheck;
-    use super::*;
-
-    /// The threads in the order in which they make their operations. Each has so many, on the addresses from `address`.
-    fn order(mut schedule: Schedule, lengths: &[u64], address: fn(u64) -> u64) -> Vec<usize> {
-        let mut left = lengths.to_vec();
-        let mut stands = vec![false; left.len()];
-        lengths.iter().for_each(|_| _ = schedule.add());
-
-        let mut order = Vec::new();
-        while let Some(thread) = schedule.best() {
-            loop {
-                if std::mem::take(&mut stands[thread]) {
-                    schedule.note_operation(thread);
-                    order.push(thread);
-                    left[thread] -= 1;
-                }
-                if left[thread] == 0 {
-                    schedule.block(thread);
-                    break;
-                }
-                stands[thread] = true;
-                if !schedule.should_continue_at(thread, Access::Write(address(left[thread]))) {
-                    break;
-                }
-            }
-        }
-        order
-    }
-
-    #[test]
-    fn the_seeds_reach_every_order_of_a_few_operations_and_calm_ones_only_whole_threads() {
-        let orders = |has_switches| {
-            let of_seed = |seed| order(Schedule::new(seed, has_switches, None), &[3, 3], |_| 8);
-            OrderedSet::from_iter((0..2_000).map(of_seed))
-        };
-        assert_eq!(orders(true).len(), 20);
-        assert_eq!(Vec::from_iter(orders(false)), [[0, 0, 0, 1, 1, 1], [1, 1, 1, 0, 0, 0]]);
-    }
-
-    #[test]
-    fn some_seeds_hold_a_thread_only_where_it_relies_on_a_read() {
-        let is_held = |seed, last| {
-            let mut schedule = Schedule::new(seed, true, None);
-            schedule.policy = Policy::HoldAfterCheck(HoldAfterCheck::new(2));
-            (0..2).for_each(|_| _ = schedule.add());
-            let thread = schedule.best().unwrap();
-            let accesses = [Access::Read(8), Access::Write(16), Access::Read(24), last];
-            !accesses.into_iter().all(|access| schedule.should_continue_at(thread, access))
-        };
-        assert!((0..50).any(|seed| is_held(seed, Access::Write(8))));
-        assert!(!(0..50).any(|seed| is_held(seed, Access::Write(16)) || is_held(seed, Access::Write(24))));
-    }
-
-    #[test]
-    fn no_policy_passes_a_thread_over_for_ever() {
-        for (seed, has_switches) in (0..24).map(|seed| (seed, seed > 0)) {
-            let order = order(Schedule::new(seed, has_switches, None), &[30_000, 30_000], |left| 8 * left);
-            let longest = order.chunk_by(|a, b| a == b).rev().skip(1).map(<[_]>::len).max().unwrap();
-            assert!(longest <= LONGEST_TURN as usize + 1, "seed {seed}: {longest}");
-        }
-    }
-
-    #[test]
-    fn most_seeds_let_a_runtime_reach_its_next_poll_without_a_switch() {
-        let reaches_poll = |seed| {
-            let mut schedule = Schedule::new(seed, true, None);
-            let (_, worker) = (schedule.add(), schedule.add());
-            schedule.set_between_polls(worker, true);
-            schedule.best() == Some(worker)
-                && (1..500).all(|word| schedule.should_continue_at(worker, Access::Write(8 * word)))
-        };
-        let count = (0..200).filter(|seed| reaches_poll(*seed)).count();
-        assert!((135..175).contains(&count), "{count}");
-    }
-
-    #[test]
-    fn a_continuation_shares_its_steps_with_the_run() {
-        for seed in 0..50 {
-            let run =
-                |continuation| order(Schedule::new(seed, true, continuation), &[40, 40, 40], |it| 8 * it);
-            let (plain, continued) =
-                (run(None), [0, 1, 2, 3, 4, 5].map(|number| run(Some(Continuation { steps: 30, number }))));
-
-            // Each thread stands before one operation, whose step has been made.
-            assert!(continued.iter().all(|order| order[..27] == plain[..27]), "seed {seed}");
-            assert!(continued.iter().any(|order| *order != plain), "seed {seed}");
-        }
-    }
-}
+mod tests;

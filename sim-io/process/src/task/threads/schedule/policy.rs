@@ -1,10 +1,22 @@
-//! The policies, and how often a seed draws each.
+//! The list of policies, and what each is told.
 //!
 //! They form an enum, and not a boxed trait: a continuation draws a policy at a point, which may lie within the program's allocator.
 
-use super::holds::{HoldAfterCheck, HoldAnywhere};
+use super::holds::{HoldAfterCheck, HoldAtNewSite};
 use super::queue::RunQueue;
-use super::sampling::{PartialOrder, Priorities, RandomWalk};
+use super::sampling::{PartialOrder, Priorities, RandomWalk, RoundRobin};
+use super::sites::SiteCounts;
+
+/// A point that a policy sees.
+#[derive(Copy, Clone)]
+pub(super) struct Point {
+    /// The running thread.
+    pub(super) thread: usize,
+    /// Its place in the program. It is 0 for all others, and if the policy sees every point.
+    pub(super) site: u64,
+    /// The thread's previous operation had the same address.
+    pub(super) is_repeat: bool,
+}
 
 /// What the running thread does before its operation.
 #[derive(Copy, Clone)]
@@ -21,41 +33,28 @@ pub(super) enum Policy {
     NoSwitches,
     PartialOrder(PartialOrder),
     RandomWalk(RandomWalk),
+    RoundRobin(RoundRobin),
     Priorities(Priorities),
-    HoldAnywhere(HoldAnywhere),
+    HoldAtNewSite(HoldAtNewSite),
     HoldAfterCheck(HoldAfterCheck),
 }
 
 impl Policy {
-    pub(super) fn drawn(bits: u64) -> Self {
-        // Sixteenths, by how often each has found public races.
-        let rest = bits / 16;
-        match bits % 16 {
-            0..=3 => Self::PartialOrder(PartialOrder { redraws_conflicts: true }),
-            4 => Self::PartialOrder(PartialOrder { redraws_conflicts: false }),
-            5..=6 => Self::RandomWalk(RandomWalk::new(2 << (rest % 8))),
-            // The length of a run is not known in advance, so these span runs of some dozen to ten thousand points.
-            7..=9 => Self::Priorities(Priorities::new(8 << (rest % 9))),
-            10..=12 => Self::HoldAnywhere(HoldAnywhere::new(4 << (rest % 4))),
-            _ => Self::HoldAfterCheck(HoldAfterCheck::new(2 << (rest % 2))),
-        }
-    }
-
-    /// The running `thread` has come to a point. `is_repeat`: its previous operation had the same address.
     #[inline(always)]
     pub(super) fn before_operation(
         &mut self,
         queue: &mut RunQueue,
-        thread: usize,
-        is_repeat: bool,
+        sites: &mut SiteCounts,
+        point: Point,
     ) -> Action {
         match self {
             Self::NoSwitches => Action::Compete,
-            Self::PartialOrder(policy) => policy.before_operation(queue, thread),
+            Self::PartialOrder(policy) => policy.before_operation(queue, point.thread),
             Self::RandomWalk(policy) => policy.before_operation(queue),
+            Self::RoundRobin(policy) => policy.before_operation(queue),
             Self::Priorities(policy) => policy.before_operation(queue),
-            Self::HoldAnywhere(policy) => policy.before_operation(queue, thread),
-            Self::HoldAfterCheck(policy) => policy.before_operation(queue, thread, is_repeat),
+            Self::HoldAtNewSite(policy) => policy.before_operation(queue, sites, point),
+            Self::HoldAfterCheck(policy) => policy.before_operation(queue, point),
         }
     }
 
@@ -64,9 +63,9 @@ impl Policy {
     pub(super) fn on_operation(&mut self, queue: &mut RunQueue, thread: usize) {
         match self {
             Self::PartialOrder(policy) => policy.on_operation(queue, thread),
-            Self::HoldAnywhere(policy) => policy.on_operation(queue, thread),
+            Self::HoldAtNewSite(policy) => policy.on_operation(queue, thread),
             Self::HoldAfterCheck(policy) => policy.on_operation(queue, thread),
-            Self::NoSwitches | Self::RandomWalk(_) | Self::Priorities(_) => {}
+            Self::NoSwitches | Self::RandomWalk(_) | Self::RoundRobin(_) | Self::Priorities(_) => {}
         }
     }
 
@@ -74,9 +73,9 @@ impl Policy {
     pub(super) fn on_block(&mut self, queue: &mut RunQueue, thread: usize) {
         match self {
             Self::Priorities(_) => return,
-            Self::HoldAnywhere(policy) => policy.on_block(),
+            Self::HoldAtNewSite(policy) => policy.on_block(),
             Self::HoldAfterCheck(policy) => policy.on_block(),
-            Self::NoSwitches | Self::PartialOrder(_) | Self::RandomWalk(_) => {}
+            Self::NoSwitches | Self::PartialOrder(_) | Self::RandomWalk(_) | Self::RoundRobin(_) => {}
         }
         queue.redraw(thread);
     }

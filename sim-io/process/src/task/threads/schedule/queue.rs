@@ -26,6 +26,10 @@ pub(super) struct ThreadState {
     /// That of its latest operation, which it is about to make if another thread runs. 0 if it has waited since.
     pub(super) address: u64,
     pub(super) writes: bool,
+    /// That operation is a read of the program.
+    pub(super) has_just_checked: bool,
+    /// The policy has seen one of its points since it has waited.
+    pub(super) has_begun_work: bool,
     pub(super) recent_reads: RecentReads,
 }
 
@@ -76,11 +80,14 @@ impl RunQueue {
         is_ready.then_some(address)
     }
 
-    pub(super) fn wake(&mut self, thread: usize) {
-        if !std::mem::replace(&mut self.state(thread).is_ready, true) {
+    /// Returns whether `thread` has waited.
+    pub(super) fn wake(&mut self, thread: usize) -> bool {
+        let has_waited = !std::mem::replace(&mut self.state(thread).is_ready, true);
+        if has_waited {
             self.ready.push(thread);
             self.has_changed = true;
         }
+        has_waited
     }
 
     /// Takes `thread` out of the queue, and forgets its operations.

@@ -48,6 +48,20 @@ impl RandomWalk {
     }
 }
 
+/// The threads take turns at nearly every operation. Threads that run the same code then pass each of its windows together.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct RoundRobin;
+
+impl RoundRobin {
+    /// Otherwise all its seeds would have the same few orders, and the threads the same distance throughout.
+    const KEEPS_TURN_ONE_IN: u64 = 16;
+
+    #[inline(always)]
+    pub(super) fn before_operation(self, queue: &mut RunQueue) -> Action {
+        if queue.one_in(Self::KEEPS_TURN_ONE_IN) { Action::Compete } else { Action::GiveWay }
+    }
+}
+
 /// As in PCT (Burckhardt and others, 2010): at random points, the running thread falls behind all others, and it keeps its rank when it
 /// waits. It finds races in which one thread is late for a long time.
 #[derive(Copy, Clone, Debug)]
@@ -57,7 +71,7 @@ pub(super) struct Priorities {
 
 impl Priorities {
     pub(super) fn new(one_in: u64) -> Self {
-        assert!(one_in > 1, "a demotion at each point would only make the threads take turns");
+        assert!(one_in > 1, "a demotion at each point is a round robin");
         Self { one_in }
     }
 

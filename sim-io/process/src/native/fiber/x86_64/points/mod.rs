@@ -11,6 +11,7 @@
 //! | `sites` | finds the operations |
 //! | `trampolines` | writes the jumps, and the code to which they lead |
 //! | `statics` | the variables whose operations are no points |
+//! | `origins` | tells the program's operations from those of `Arc`, std's threads, tokio's runtime and the simulator |
 //!
 //! Invariant: a thread whose gate is closed computes the same as without the jumps. It is open only on the fibers of a node with
 //! threads, and not within a point.
@@ -18,6 +19,7 @@
 mod sites;
 mod trampolines;
 mod statics;
+mod origins;
 
 use std::arch::{asm, global_asm};
 use std::cell::Cell;
@@ -29,7 +31,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use sim_binary::Elf;
 use sim_guard::watch::if_watched;
 
-use super::{Access, CURRENT, Visibility};
+pub(crate) use self::origins::origin_of;
+use super::{Access, CURRENT, Caller, Visibility};
 use crate::native::fresh::freed;
 
 /// A trampoline sets this bit of the address if its operation only reads. No address of a program has it.
@@ -65,6 +68,10 @@ global_asm!(
     "    .cfi_offset 6, -160",
     "    push rax; push rsi; push rdx; push rcx; push r8; push r9",
     "    and rsp, -16",
+    // The function has no frame yet, so its caller stands for it.
+    "    mov rsi, [rbp + 160]",
+    "    dec rsi",
+    "    lea rdx, [rbp + 168]",
     "    call {point}",
     "    lea rsp, [rbp - 48]",
     "    pop r9; pop r8; pop rcx; pop rdx; pop rsi; pop rax",
@@ -107,6 +114,8 @@ global_asm!(
     "    .endr",
     "    mov eax, {vectors}",
     "    xsave64 [rsp]",
+    "    mov rsi, [rbp + 24]",
+    "    lea rdx, [rbp + 168]",
     "    call {point}",
     "    xor edx, edx",
     "    mov eax, {vectors}",
@@ -140,8 +149,8 @@ thread_local! {
     static COUNTED: Cell<u32> = const { Cell::new(0) };
 }
 
-/// `operand` is 0 for the instruction `pause`.
-extern "C" fn point(operand: u64) {
+/// `operand` is 0 for the instruction `pause`. The other two are those of [`Caller`].
+extern "C" fn point(operand: u64, instruction: u64, stack_pointer: u64) {
     let address = operand & !(READS | IS_GUESS);
     if statics::is_ignored(address) {
         return;
@@ -156,7 +165,7 @@ extern "C" fn point(operand: u64) {
     // SAFETY: see `CURRENT`.
     let kernel = unsafe { &*kernel };
     if_watched(|| {
-        kernel.point(access);
+        kernel.point(access, Caller { instruction, stack_pointer });
         // Only now, since another thread may have freed the memory while this one stood at the point.
         let free = freed::free_at(address);
         if free != 0 && operand & IS_GUESS == 0 {
@@ -214,7 +223,10 @@ fn patch_executable() -> Option<()> {
     statics::find(&symbols, base);
     let stubs = [sim_point_at_entry as *const () as u64, sim_point_within as *const () as u64];
     // SAFETY: the symbols are those of this process, whose code is at `text`.
-    unsafe { trampolines::write(&sites::find(&symbols, base, &text), &text, stubs) }
+    unsafe {
+        origins::find(&symbols, base, &text);
+        trampolines::write(&sites::find(&symbols, base, &text), &text, stubs)
+    }
 }
 
 /// A compiler could give its functions for atomics other names, and an optimised build has none for loads and stores.

@@ -360,7 +360,9 @@ impl Threads {
     /// On `thread`, which is about to make an operation.
     pub(super) fn point(&self, thread: &TaskThread, access: Access, source: Source) {
         let member = &thread.member;
-        let mut state = self.state.borrow_mut();
+        let mut borrowed = self.state.borrow_mut();
+        // Without optimisation, each use of the guard is a call.
+        let state = &mut *borrowed;
         if uses_of_world() > state.uses_of_world {
             return;
         }
@@ -376,15 +378,15 @@ impl Threads {
         let origin =
             if state.schedule.needs_origin(number) { source.origin() } else { Origin::Infrastructure };
         let continues = state.schedule.should_continue_at(number, access, origin);
-        self.note_progress(&state);
+        self.note_progress(state);
         let must_time_pass = state.owed_ns >= SLICE_NS || state.schedule.steps >= state.skips.due_step;
         if !continues || must_time_pass || state.schedule.steps == self.last_step {
-            drop(state);
+            drop(borrowed);
             self.suspend_ready();
-            state = self.state.borrow_mut();
+            borrowed = self.state.borrow_mut();
         }
-        state.schedule.note_operation(number);
-        drop(state);
+        borrowed.schedule.note_operation(number);
+        drop(borrowed);
 
         match access {
             Access::Pause if member.pauses.get() >= PAUSES_OF_SPIN => {

@@ -9,7 +9,7 @@
 //! | `focus` | the points that a policy sees: all, or those of the program |
 //! | `strategy` | which seed has which policy and focus |
 //! | `policy` | the list of policies |
-//! | `sampling` | partial order sampling, a random walk, a round robin, and priorities |
+//! | `sampling` | the policies that change ranks by chance, by turns, or at a wake |
 //! | `holds` | the policies that hold a thread until another uses its address |
 //! | `sites` | counts the uses of each place in the program |
 //!
@@ -30,7 +30,7 @@ use self::focus::Focus;
 use self::policy::{Action, Point, Policy};
 use self::queue::RunQueue;
 use self::sites::SiteCounts;
-use self::strategy::{POINTS_OF_OPENING, Strategy};
+use self::strategy::Strategy;
 use crate::native::fiber::{Access, Origin};
 
 /// Another way to go on. See `certainty` in crate `sim-runner`.
@@ -113,6 +113,7 @@ impl Schedule {
 
     pub(super) fn wake(&mut self, thread: usize) {
         if self.queue.wake(thread) {
+            self.policy.on_wake();
             let is_hurried = self.focus.hurries_on_wake(self.queue.state(thread).is_between_polls);
             self.queue.set_hurried(thread, is_hurried);
         }
@@ -202,6 +203,7 @@ impl Schedule {
     }
 
     /// `thread` makes the operation before which it has stood.
+    #[inline(always)]
     pub(super) fn note_operation(&mut self, thread: usize) {
         self.policy.on_operation(&mut self.queue, thread);
     }
@@ -259,9 +261,9 @@ impl Schedule {
         }
     }
 
-    fn follow(&mut self, Strategy { policy, scope, is_opening }: Strategy) {
+    fn follow(&mut self, Strategy { policy, scope, opening_points }: Strategy) {
         self.policy = policy;
-        self.opening_left = if is_opening { POINTS_OF_OPENING } else { 0 };
+        self.opening_left = opening_points;
         let focus = Focus::new(scope, self.queue.draw());
         self.set_focus(focus);
     }

@@ -4,7 +4,7 @@
 
 use super::holds::{HoldAfterCheck, HoldAtNewSite};
 use super::queue::RunQueue;
-use super::sampling::{PartialOrder, Priorities, RandomWalk, RoundRobin};
+use super::sampling::{PartialOrder, Priorities, RandomWalk, RoundRobin, WokenFirst};
 use super::sites::SiteCounts;
 
 /// A point that a policy sees.
@@ -34,13 +34,13 @@ pub(super) enum Policy {
     PartialOrder(PartialOrder),
     RandomWalk(RandomWalk),
     RoundRobin(RoundRobin),
+    WokenFirst(WokenFirst),
     Priorities(Priorities),
     HoldAtNewSite(HoldAtNewSite),
     HoldAfterCheck(HoldAfterCheck),
 }
 
 impl Policy {
-    #[inline(always)]
     pub(super) fn before_operation(
         &mut self,
         queue: &mut RunQueue,
@@ -52,6 +52,7 @@ impl Policy {
             Self::PartialOrder(policy) => policy.before_operation(queue, point.thread),
             Self::RandomWalk(policy) => policy.before_operation(queue),
             Self::RoundRobin(policy) => policy.before_operation(queue),
+            Self::WokenFirst(policy) => policy.before_operation(queue),
             Self::Priorities(policy) => policy.before_operation(queue),
             Self::HoldAtNewSite(policy) => policy.before_operation(queue, sites, point),
             Self::HoldAfterCheck(policy) => policy.before_operation(queue, point),
@@ -65,7 +66,18 @@ impl Policy {
             Self::PartialOrder(policy) => policy.on_operation(queue, thread),
             Self::HoldAtNewSite(policy) => policy.on_operation(queue, thread),
             Self::HoldAfterCheck(policy) => policy.on_operation(queue, thread),
-            Self::NoSwitches | Self::RandomWalk(_) | Self::RoundRobin(_) | Self::Priorities(_) => {}
+            Self::NoSwitches
+            | Self::RandomWalk(_)
+            | Self::RoundRobin(_)
+            | Self::WokenFirst(_)
+            | Self::Priorities(_) => {}
+        }
+    }
+
+    /// A thread has started, or has ended its wait.
+    pub(super) fn on_wake(&mut self) {
+        if let Self::WokenFirst(policy) = self {
+            policy.on_wake();
         }
     }
 
@@ -73,6 +85,7 @@ impl Policy {
     pub(super) fn on_block(&mut self, queue: &mut RunQueue, thread: usize) {
         match self {
             Self::Priorities(_) => return,
+            Self::WokenFirst(policy) => policy.on_block(),
             Self::HoldAtNewSite(policy) => policy.on_block(),
             Self::HoldAfterCheck(policy) => policy.on_block(),
             Self::NoSwitches | Self::PartialOrder(_) | Self::RandomWalk(_) | Self::RoundRobin(_) => {}

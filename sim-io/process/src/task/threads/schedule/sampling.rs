@@ -1,4 +1,4 @@
-//! The policies that draw ranks without regard to what a thread relies on.
+//! The policies that change ranks without regard to what a thread relies on.
 
 use super::policy::Action;
 use super::queue::RunQueue;
@@ -27,7 +27,8 @@ impl PartialOrder {
     }
 }
 
-/// At random points, any ready thread runs next. It finds races that need several switches close together.
+/// At random points, any ready thread runs next. It needs no common address, so it also finds a window in which another thread
+/// must do much.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct RandomWalk {
     one_in: u64,
@@ -59,6 +60,37 @@ impl RoundRobin {
     #[inline(always)]
     pub(super) fn before_operation(self, queue: &mut RunQueue) -> Action {
         if queue.one_in(Self::KEEPS_TURN_ONE_IN) { Action::Compete } else { Action::GiveWay }
+    }
+}
+
+/// A thread that has woken another often falls behind it. It finds a signal that is sent before the work which it announces is done.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct WokenFirst {
+    one_in: u64,
+    /// A thread has woken since the latest point.
+    has_woken: bool,
+}
+
+impl WokenFirst {
+    pub(super) fn new(one_in: u64) -> Self {
+        assert!(one_in > 0, "a wake has a chance");
+        Self { one_in, has_woken: false }
+    }
+
+    #[inline(always)]
+    pub(super) fn before_operation(&mut self, queue: &mut RunQueue) -> Action {
+        let gives_way = self.has_woken && queue.one_in(self.one_in);
+        self.has_woken = false;
+        if gives_way { Action::GiveWay } else { Action::Compete }
+    }
+
+    pub(super) fn on_wake(&mut self) {
+        self.has_woken = true;
+    }
+
+    /// The wakes so far were not those of the next thread that runs.
+    pub(super) fn on_block(&mut self) {
+        self.has_woken = false;
     }
 }
 

@@ -6,7 +6,8 @@ use sim_runtime::rng::mix;
 use super::fairness::LONGEST_TURN;
 use super::focus::{MOST_SKIPPED, Scope};
 use super::holds::{HoldAfterCheck, HoldAtNewSite, Overlap};
-use super::sampling::{PartialOrder, RoundRobin};
+use super::sampling::{PartialOrder, RoundRobin, WokenFirst};
+use super::strategy::SHORT_OPENING;
 use super::*;
 
 type Operation = (Access, Origin);
@@ -95,7 +96,7 @@ fn the_first_seed_with_switches_takes_turns_for_its_opening_and_not_for_ever() {
     let order = order(of_seed(2, true, None), &[&thread, &thread]);
     let switches = |part: &[usize]| part.chunk_by(|a, b| a == b).count();
 
-    let (opening, rest) = order.split_at(POINTS_OF_OPENING as usize);
+    let (opening, rest) = order.split_at(SHORT_OPENING as usize);
     assert!(switches(opening) > opening.len() * 3 / 4, "{opening:?}");
     assert!(switches(rest) < rest.len() / 2, "{rest:?}");
 }
@@ -131,9 +132,21 @@ fn a_change_of_a_count_that_the_program_has_just_read_is_a_point_of_the_program(
 }
 
 #[test]
+fn a_thread_falls_behind_one_that_it_has_woken_and_only_then() {
+    let mut schedule = with_policy(1, Policy::WokenFirst(WokenFirst::new(1)), Scope::Everything);
+    let (sleeper, waker) = (schedule.add(), schedule.add());
+    schedule.block(sleeper);
+    assert!(schedule.should_continue_at(waker, Access::Write(8), OF_PROGRAM));
+
+    schedule.wake(sleeper);
+    assert!(!schedule.should_continue_at(waker, Access::Write(16), OF_PROGRAM));
+    assert!(schedule.should_continue_at(sleeper, Access::Write(16), OF_PROGRAM));
+}
+
+#[test]
 fn no_policy_passes_a_thread_over_for_ever() {
     let thread = writes(30_000, |it| 8 * it, OF_PROGRAM);
-    for (seed, has_switches) in (0..16).map(|seed| (seed, seed > 0)) {
+    for (seed, has_switches) in (0..18).map(|seed| (seed, seed > 0)) {
         let order = order(of_seed(seed, has_switches, None), &[&thread, &thread]);
         let longest = order.chunk_by(|a, b| a == b).rev().skip(1).map(<[_]>::len).max().unwrap();
         assert!(longest <= LONGEST_TURN as usize + 1, "seed {seed}: {longest}");

@@ -13,7 +13,7 @@ use crate::check::{Check, Need, Reason, State, Why};
 use crate::decision::{Decision, TakenFreedom};
 use crate::device::Coverage;
 use crate::export::interned;
-use crate::freedom::{Freedom, Offer, Subject};
+use crate::freedom::{Freedom, Offer, Subject, TAKEN};
 use crate::node::{NodeId, Owner};
 use crate::observer::RunContext;
 use crate::query::StackFrame;
@@ -120,7 +120,14 @@ impl ForkedReport {
             ([key, Freedom::Switches.value(0), 0], Subject::Process, owner.node)
         };
         let freedoms = Vec::from_iter(switching.map(freedom));
-        Self { numbers: [seed, 0, 0, 0, 0, 0, 0], failures: vec![failure], freedoms, ..Self::default() }
+
+        // A test asks which freedoms its failure needs only if a run has counted one, and this may be its first run with switches.
+        let mut coverage = Coverage::default();
+        if switching.is_some() {
+            coverage.add(TAKEN, 1);
+        }
+        let numbers = [seed, 0, 0, 0, 0, 0, 0];
+        Self { numbers, coverage, failures: vec![failure], freedoms, ..Self::default() }
     }
 
     /// In the parent, for which the fork has made the run in `context`.

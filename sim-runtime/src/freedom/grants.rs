@@ -18,7 +18,7 @@ use crate::device::Coverage;
 use crate::handle::Handle;
 use crate::query::{self, StackFrame, Topic};
 
-const TAKEN: &str = "unusual choices of tokio";
+pub(crate) const TAKEN: &str = "unusual choices of tokio";
 crate::declare_counters!(Nodes: TAKEN);
 
 /// An explanation names fewer decisions than this. Stacks of a process are dear, so a timeline with more gets none.

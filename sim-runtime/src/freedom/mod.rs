@@ -30,7 +30,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::controls::{draw_anew, forbid_empty_budgets};
 pub use self::grants::{Grant, is_taken_in, may_want_stacks, note_stack, take};
-pub(crate) use self::grants::{Grants, Reply, Request};
+pub(crate) use self::grants::{Grants, Reply, Request, TAKEN};
 pub use self::occurrence::Occurrence;
 pub use self::offer::Offer;
 use crate::decision::Decision;

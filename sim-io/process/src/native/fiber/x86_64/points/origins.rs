@@ -195,7 +195,7 @@ pub(crate) fn origin_of(caller: Caller) -> Origin {
         if instruction < start || (instruction - start) / CELL_BYTES >= cells.len() as u64 {
             return Origin::Infrastructure;
         }
-        site = (site << 7 | site >> 57) ^ (instruction - start);
+        site = site.rotate_left(7) ^ (instruction - start);
         match cells[((instruction - start) / CELL_BYTES) as usize] {
             PROGRAM => break,
             INFRASTRUCTURE => return Origin::Infrastructure,

@@ -187,7 +187,7 @@ pub(crate) fn origin_of(caller: Caller) -> Origin {
     // SAFETY: see the static.
     let (start, cells) = unsafe { (TABLE.start, TABLE.cells) };
     let Caller { mut instruction, mut stack_pointer } = caller;
-    let mut site = 0;
+    let mut site = 0_u64;
 
     let mut frames = 0;
     while frames < MOST_FRAMES {

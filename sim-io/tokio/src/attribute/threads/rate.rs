@@ -10,6 +10,7 @@ use super::Forked;
 const VARIABLE: &str = "SIM_RATE_OF_SEEDS";
 
 /// `None` for a search.
+#[expect(clippy::disallowed_methods, reason = "the variable is read before any run")]
 pub(super) fn wanted_seeds() -> Option<Range<u64>> {
     let text = env::var(VARIABLE).ok().filter(|text| !text.is_empty())?;
     let seeds = text.split_once("..").and_then(|(first, end)| Some(first.parse().ok()?..end.parse().ok()?));

@@ -1,4 +1,3 @@
-use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -82,7 +81,7 @@ fn managed_with_resize() {
         let size = object.choose("size", 1..=2);
         object.limit_holders(3);
         // A check that fails is run again, and by then its own loans have repaired the pool.
-        let has_failed = Cell::new(false);
+        let has_failed = AtomicBool::new(false);
         managed_pool(object, size).op("resize", async |pool, call| pool.resize(call.choose(1..=3))).check(
             "lends exactly max_size",
             async move |pool| {
@@ -91,8 +90,8 @@ fn managed_with_resize() {
                 while let Ok(pooled) = pool.timeout_get(&Timeouts::wait_millis(0)).await {
                     lent.push(pooled);
                 }
-                has_failed.set(has_failed.get() || lent.len() != pool.status().max_size);
-                !has_failed.get()
+                has_failed.fetch_or(lent.len() != pool.status().max_size, Ordering::Relaxed);
+                !has_failed.load(Ordering::Relaxed)
             },
         );
     };

@@ -229,7 +229,7 @@ fn sink_adapters() {
     let declaration = async |object: &mut Object| {
         let (sender, receiver) = mpsc::channel(object.choose("capacity", 1..=2));
         let (sink, stream) = Loopback { sender: PollSender::new(sender), receiver }.split();
-        let sink: Pin<Box<dyn Sink<Token, Error = PollSendError<Token>>>> =
+        let sink: Pin<Box<dyn Sink<Token, Error = PollSendError<Token>> + Send>> =
             match object.choose("adapter", ["split", "buffer 0", "buffer 1", "with", "with_flat_map"]) {
                 "split" => Box::pin(sink),
                 "buffer 0" => Box::pin(sink.buffer(0)),

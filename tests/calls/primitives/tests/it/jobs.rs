@@ -72,7 +72,7 @@ pub enum Order {
 }
 
 /// Adds `next`, which must yield each token once, and `None` only when none is owed.
-pub fn with_next<S: Stream<Item = Token> + Unpin + 'static>(
+pub fn with_next<S: Stream<Item = Token> + Unpin + Send + 'static>(
     operations: Operations<'_, Tracked<S>>,
     order: Order,
 ) -> Operations<'_, Tracked<S>> {

@@ -1,6 +1,7 @@
-use std::cell::Cell;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::SeqCst;
 
 use maitake_sync::semaphore::TryAcquireError;
 use maitake_sync::{Mutex, RwLock, Semaphore, WaitCell, WaitMap, WaitQueue};
@@ -88,7 +89,7 @@ fn semaphore() {
 fn wait_queue() {
     let declaration = async |object: &mut Object| {
         object
-            .handle("queue", (Arc::new(WaitQueue::new()), Cell::new(false)))
+            .handle("queue", (Arc::new(WaitQueue::new()), AtomicBool::new(false)))
             .op("wait", async |(queue, _), _| queue.wait().await)
             .op("wait_owned", async |(queue, _), _| queue.wait_owned().await)
             .op("subscribe and wait", async |(queue, _), call| {
@@ -97,9 +98,9 @@ fn wait_queue() {
                 call.hold(()).await;
                 wait.await
             })
-            .op("wait_for", async |(queue, flag), _| queue.wait_for(|| flag.get()).await)
+            .op("wait_for", async |(queue, flag), _| queue.wait_for(|| flag.load(SeqCst)).await)
             .op("set and wake_all", async |(queue, flag), _| {
-                flag.set(true);
+                flag.store(true, SeqCst);
                 queue.wake_all();
             })
             .op("wake", async |(queue, _), _| queue.wake())
@@ -112,7 +113,7 @@ fn wait_queue() {
 #[test]
 fn wait_cell() {
     let declaration = async |object: &mut Object| {
-        let cell = std::rc::Rc::new((WaitCell::new(), Cell::new(false)));
+        let cell = Arc::new((WaitCell::new(), AtomicBool::new(false)));
         // The cell is for one waiting task.
         object
             .handle("waiter", cell.clone())
@@ -122,12 +123,12 @@ fn wait_cell() {
                 call.hold(()).await;
                 wait.await
             })
-            .op_mut("wait_for", async |cell, _| cell.0.wait_for(|| cell.1.get()).await);
+            .op_mut("wait_for", async |cell, _| cell.0.wait_for(|| cell.1.load(SeqCst)).await);
         object
             .handle("waker", cell)
             .op("wake", async |cell, _| cell.0.wake())
             .op("set and wake", async |cell, _| {
-                cell.1.set(true);
+                cell.1.store(true, SeqCst);
                 cell.0.wake()
             })
             .op("close", async |cell, _| cell.0.close());

@@ -363,8 +363,8 @@ fn oneshot() {
             .op("is_closed", async |sender, _| sender.is_closed());
         object
             .handle("receiver", receiver)
-            .op("try_recv", async |receiver, _| receiver.try_recv())
-            .op("has_message", async |receiver, _| receiver.has_message())
+            .op_mut("try_recv", async |receiver, _| receiver.try_recv())
+            .op_mut("has_message", async |receiver, _| receiver.has_message())
             .op_once("await", async |receiver, _| receiver.await);
     };
     Search::new(declaration).run();

@@ -40,7 +40,7 @@ pub fn buffer(call: &Call) -> Vec<u8> {
     vec![0; call.choose(LENGTHS).into()]
 }
 
-pub fn add_writer<T: AsyncWrite + Unpin + 'static>(
+pub fn add_writer<T: AsyncWrite + Unpin + Send + 'static>(
     object: &mut Object,
     writer: T,
 ) -> Operations<'_, Counted<T>> {
@@ -54,7 +54,7 @@ pub fn add_writer<T: AsyncWrite + Unpin + 'static>(
         .op_mut("close", async |writer, _| writer.end.close().await)
 }
 
-pub fn add_reader<T: AsyncRead + Unpin + 'static>(
+pub fn add_reader<T: AsyncRead + Unpin + Send + 'static>(
     object: &mut Object,
     reader: T,
 ) -> Operations<'_, Counted<T>> {

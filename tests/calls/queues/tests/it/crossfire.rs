@@ -127,7 +127,7 @@ fn oneshot() {
             .op_once("recv_async_with_timer", async |rx, _| rx.recv_async_with_timer(deadline()).await)
             .must_end()
             .op_mut("try_recv", async |rx, _| rx.try_recv())
-            .op("is_empty", async |rx, _| rx.is_empty());
+            .op_mut("is_empty", async |rx, _| rx.is_empty());
     };
     Search::new(declaration).run();
 }
@@ -138,8 +138,8 @@ fn wait_group() {
         let threshold = object.choose("threshold", 0..=1);
         object
             .handle("group", WaitGroup::new((), threshold))
-            .op("add_guard", async |group, call| call.keep("guard", group.add_guard()))
-            .op("try_wait", async |group, _| group.try_wait())
+            .op_mut("add_guard", async |group, call| call.keep("guard", group.add_guard()))
+            .op_mut("try_wait", async |group, _| group.try_wait())
             .op_mut("wait_async", async |group, _| group.wait_async().await)
             .op_mut("wait_async_with_timer", async |group, _| group.wait_async_with_timer(deadline()).await)
             .must_end();

@@ -29,9 +29,9 @@ fn channel() {
             .op("receive", async |rx, _| rx.receive().await)
             .op("try_receive", async |rx, _| rx.try_receive())
             .op("close", async |rx, _| rx.close())
-            .op("into_stream", async |rx, call| call.keep("stream", rx.clone().into_stream().boxed_local()));
+            .op("into_stream", async |rx, call| call.keep("stream", rx.clone().into_stream().boxed()));
         object
-            .kind::<Pin<Box<dyn Stream<Item = Token>>>>("stream")
+            .kind::<Pin<Box<dyn Stream<Item = Token> + Send>>>("stream")
             .op_mut("next", async |stream, _| stream.next().await);
     };
     Search::new(declaration).run();

@@ -12,13 +12,13 @@ fn channel() {
         object
             .handle("rx", rx)
             .op_once("await", async |rx, _| rx.await)
-            .op("try_recv", async |rx, _| rx.try_recv())
-            .op("state", async |rx, _| (rx.is_closed(), rx.has_message()))
+            .op_mut("try_recv", async |rx, _| rx.try_recv())
+            .op_mut("state", async |rx, _| (rx.is_closed(), rx.has_message()))
             .op_once("into_future", async |rx, call| call.keep("future", rx.into_future()));
         object
             .kind::<AsyncReceiver<Token>>("future")
             .op_mut("await", async |future, _| if future.is_closed() { None } else { future.await.ok() })
-            .op("state", async |future, _| (future.is_closed(), future.has_message()));
+            .op_mut("state", async |future, _| (future.is_closed(), future.has_message()));
         object.require_sequential_order();
     };
     Search::new(declaration).run();

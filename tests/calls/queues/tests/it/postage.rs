@@ -7,14 +7,20 @@ use sim_calls::{Object, Operations, Search, Token};
 
 use crate::finds;
 
-fn add_sender<T: Sink<Item = Token> + Unpin + 'static>(object: &mut Object, tx: T) -> Operations<'_, T> {
+fn add_sender<T: Sink<Item = Token> + Unpin + Send + 'static>(
+    object: &mut Object,
+    tx: T,
+) -> Operations<'_, T> {
     object
         .handle("tx", tx)
         .op_mut("send", async |tx, call| tx.send(call.token()).await)
         .op_mut("try_send", async |tx, call| tx.try_send(call.token()))
 }
 
-fn add_receiver<T: Stream<Item: Debug> + Unpin + 'static>(object: &mut Object, rx: T) -> Operations<'_, T> {
+fn add_receiver<T: Stream<Item: Debug> + Unpin + Send + 'static>(
+    object: &mut Object,
+    rx: T,
+) -> Operations<'_, T> {
     object
         .handle("rx", rx)
         .op_mut("recv", async |rx, _| rx.recv().await)

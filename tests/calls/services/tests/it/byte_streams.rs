@@ -5,9 +5,9 @@ use std::io;
 use sim_calls::{Call, Object};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadHalf, WriteHalf};
 
-pub trait Duplex: AsyncRead + AsyncWrite + 'static {}
+pub trait Duplex: AsyncRead + AsyncWrite + Send + 'static {}
 
-impl<T: AsyncRead + AsyncWrite + 'static> Duplex for T {}
+impl<T: AsyncRead + AsyncWrite + Send + 'static> Duplex for T {}
 
 /// Declares the kinds `reader` and `writer`. A write of `window` bytes uses up the credit of a stream.
 pub fn declare_halves<T: Duplex>(object: &mut Object, window: usize) {

@@ -1,5 +1,5 @@
-use std::cell::Cell;
-use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use mobc::Pool;
@@ -60,13 +60,13 @@ fn pool() {
 fn resized_pool() {
     let declaration = async |object: &mut Object| {
         let size = object.choose("max_open", 1..=3);
-        let limit = Rc::new(Cell::new(size));
+        let limit = Arc::new(AtomicU64::new(size));
         let checked_limit = limit.clone();
         declare_pool(object, size)
             .op("set_max_open_conns", async move |pool, call| {
                 let size = call.choose(1..=3);
                 pool.set_max_open_conns(size).await;
-                limit.set(size);
+                limit.store(size, Ordering::Relaxed);
             })
             .must_end()
             .op("set_max_idle_conns", async |pool, call| pool.set_max_idle_conns(call.choose(0..=2)).await)
@@ -77,7 +77,7 @@ fn resized_pool() {
             .must_end()
             .check("lends max_open connections", async move |pool| {
                 let mut connections = Vec::new();
-                while connections.len() as u64 != checked_limit.get() {
+                while connections.len() as u64 != checked_limit.load(Ordering::Relaxed) {
                     connections.extend(pool.get().await);
                 }
                 true

@@ -38,7 +38,7 @@ impl Handler<Job> for Worker {
     }
 }
 
-type JobSink = Pin<Box<dyn Sink<Job, Error = xtra::Error>>>;
+type JobSink = Pin<Box<dyn Sink<Job, Error = xtra::Error> + Send>>;
 
 fn sending<Count: RefCounter>(
     address: Operations<'_, Address<Worker, Count>>,

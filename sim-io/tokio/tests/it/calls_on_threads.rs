@@ -324,6 +324,16 @@ fn a_lost_update_is_found() {
 }
 
 #[test]
+fn a_seed_with_its_log_is_the_same_run() {
+    let found = output_of("counter", &[], false);
+    let seed = found.split_once("SIM_SEED=").and_then(|(_, rest)| rest.split(' ').next()).expect(&found);
+
+    let logged = output_of("counter", &[("SIM_SEED", seed), ("SIM_LOGS", "1")], false);
+    assert_has(&logged, &["failure: check: has the sum\n"]);
+    assert_lacks(&logged, &["a new sequence:"]);
+}
+
+#[test]
 fn a_value_that_is_delivered_twice_is_found() {
     assert_finds("queue", "a value is delivered twice");
 }

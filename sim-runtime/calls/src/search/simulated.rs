@@ -81,7 +81,9 @@ async fn run(search: &Search) -> Result<Report, String> {
         if has_threads { (Some(Rc::default()), SEQUENCES_ON_THREADS) } else { (None, SEQUENCES) };
 
     let known = if stories.is_empty() { &search.options.known } else { &[][..] };
-    let mut campaign = Campaign::new(Runner::Node(&search.setup, listener(), crew), known, true);
+    // Each printed line is a step at which threads can switch, so with a log the seed would give another run.
+    let listener = if has_threads { None } else { listener() };
+    let mut campaign = Campaign::new(Runner::Node(&search.setup, listener, crew), known, true);
     let mut report = if stories.is_empty() {
         search_seed(&mut campaign, search.options.sequences.unwrap_or(sequences)).await?
     } else {

@@ -23,9 +23,7 @@ pub fn race<A, B: Send>(
     there: impl Fn(&mut B) + Sync,
     is_faulty: impl Fn(A, B) -> bool,
 ) {
-    if thread::available_parallelism().is_ok_and(|cores| cores.get() < 2) {
-        return eprintln!("warning: not covered: a race needs two cores");
-    }
+    assert!(thread::available_parallelism().unwrap().get() >= 2, "a race needs two cores");
 
     // Other tests would take the second core.
     static TURN: Mutex<()> = Mutex::new(());

@@ -19,6 +19,8 @@ pub enum Oracle {
     Panic,
     /// No [`Token`](crate::Token) is dropped twice, leaked, or destroyed by the cancellation of another call.
     Tokens,
+    /// No call waits for ever because bytes lie in a [`Pipe`](crate::Pipe) without a flush.
+    Flush,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -36,6 +38,11 @@ pub enum Rule {
     Limit,
     Check,
     Order,
+    Unflushed,
+    Undelivered,
+    DeliveredTwice,
+    OutOfOrder,
+    WrongBytes,
     Creation,
     DoesNotOpen,
     CallFails,
@@ -47,7 +54,7 @@ pub enum Rule {
 }
 
 /// Each rule with its name, which users' patterns match, and the oracle that switches it off.
-const RULES: [(Rule, &str, Option<Oracle>); 20] = [
+const RULES: [(Rule, &str, Option<Oracle>); 25] = [
     (Rule::LostWakeUp, "lost wake-up", Some(Oracle::LostWakeUp)),
     (Rule::SecondCall, "second call", Some(Oracle::SecondCall)),
     (Rule::NoRest, "no rest", Some(Oracle::Rest)),
@@ -61,6 +68,11 @@ const RULES: [(Rule, &str, Option<Oracle>); 20] = [
     (Rule::Limit, "too many holders", None),
     (Rule::Check, "check", None),
     (Rule::Order, "no sequential order", None),
+    (Rule::Unflushed, "not flushed", Some(Oracle::Flush)),
+    (Rule::Undelivered, "not delivered", None),
+    (Rule::DeliveredTwice, "delivered twice", None),
+    (Rule::OutOfOrder, "out of order", None),
+    (Rule::WrongBytes, "wrong bytes", None),
     (Rule::Creation, "crash during creation", None),
     (Rule::DoesNotOpen, "does not open", None),
     (Rule::CallFails, "call fails", None),
@@ -86,6 +98,7 @@ impl Rule {
     /// Whether it says that something never happens, which another thread or a real timer could still disprove.
     pub(crate) fn needs_rest(self) -> bool {
         matches!(self, Self::LostWakeUp | Self::SecondCall | Self::NeverEnds | Self::Check | Self::Leaked)
+            || matches!(self, Self::Unflushed | Self::Undelivered)
     }
 
     /// Whether it is a rule of a store's crash test.

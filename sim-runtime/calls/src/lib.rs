@@ -32,6 +32,7 @@
 // | module | contents |
 // |---|---|
 // | `declare` | what a user writes |
+// | `pipe` | a connection in memory, which steps disturb |
 // | `step`, `story` | the steps of a sequence, their text, and what came of them |
 // | `sequence` | runs and judges one sequence |
 // | `alarm`, `counts` | its results |
@@ -40,6 +41,7 @@
 // | `text`, `random`, `park` | small tools, since this crate needs no other |
 
 mod declare;
+mod pipe;
 #[allow(missing_docs, reason = "only `parts` exports its items")]
 mod step;
 #[allow(missing_docs, reason = "only `parts` exports its items")]
@@ -64,4 +66,5 @@ pub use self::declare::object::Object;
 pub use self::declare::operations::Operations;
 pub use self::declare::thread_operations::ThreadOperations;
 pub use self::declare::token::Token;
+pub use self::pipe::Pipe;
 pub use self::search::Search;

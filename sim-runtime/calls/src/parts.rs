@@ -1,7 +1,7 @@
 //! What the crash tests of `sim-tokio` share with generated calls: steps, stories, shrinking and reports. Its attribute also takes
 //! the totals of searches. It is not a stable interface.
 
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 use std::rc::Rc;
 
 pub use crate::alarm::{Alarm, Rule};
@@ -40,6 +40,7 @@ pub fn new_call(step: &CallStep, draws: Option<Draws>, on_choice: impl Fn(&str) 
         random: draws.map(|draws| Random::new(draws.seed ^ u64::from(step.id.0) << 32)).into(),
         ledger: Ledger::for_new_object(),
         checks_names: true,
+        contents: OnceCell::new(),
     };
     let state = CallState::new(Rc::new(shared), step.id, line, step.arguments.clone());
     state.size_bytes.set(draws.and_then(|draws| draws.size_bytes));

@@ -6,6 +6,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use crate::pipe::step::PipeStep;
 use crate::text::{Name, excerpt};
 
 /// What follows it on a line is no part of the step.
@@ -86,6 +87,7 @@ pub enum Step {
     OnThread(Thread),
     /// The steps that follow run on this thread, and overlap those of its neighbours of this form.
     InParallel(Thread),
+    Pipe(PipeStep),
     /// A store is closed.
     Close,
     /// The program of a store ends within the step before this, or right after it, and starts again.
@@ -174,6 +176,8 @@ impl Step {
             (time <= LONGEST_WAIT).then_some(Self::Wait(time))
         } else if let Some(number) = text.strip_prefix("fail write or sync ") {
             number.parse().ok().filter(|number| *number > 0).map(Self::DiskError)
+        } else if let Some(step) = PipeStep::parse(text) {
+            Some(Self::Pipe(step))
         } else {
             let of_stores = [Stop::Exit, Stop::Kill, Stop::PowerLoss].map(Self::Stop);
             let of_threads =
@@ -277,6 +281,7 @@ impl fmt::Display for Step {
             Self::Wait(time) => write!(f, "wait {} ms", time.as_millis()),
             Self::OnThread(thread) => write!(f, "on thread {thread}:"),
             Self::InParallel(thread) => write!(f, "in parallel, on thread {thread}:"),
+            Self::Pipe(step) => step.fmt(f),
             Self::Close => f.write_str("close"),
             Self::Stop(Stop::Exit) => f.write_str("start again"),
             Self::Stop(Stop::Kill) => f.write_str("kill"),
@@ -306,6 +311,13 @@ wait 10 s
 wait 1 ms
 on thread A:
 in parallel, on thread C:
+stall the flushes of client
+stall the reads of client after 1 byte
+resume client
+shorten the reads of a.b to 7 bytes
+shorten the writes of client to 0 bytes after 21 bytes
+fail the writes of client
+close the reads of client after 2 bytes
 fail write or sync 2
 close
 start again
@@ -329,6 +341,9 @@ lose power"#;
         for (text, error) in [
             ("", "has no step"),
             ("call 1: send", "`call 1: send`: expected"),
+            ("close the writes of a", "expected"),
+            ("shorten the reads of a to 0 bytes", "expected"),
+            ("stall the flushes of a after 1 byte", "expected"),
             ("cancel call 2", "no earlier line starts call 2"),
             ("drop tx@2", "no earlier line starts call 2"),
             ("call 1: a.b()\ncall 1: a.b()", "starts call 1 too"),

@@ -107,18 +107,32 @@ impl Call {
 
     /// Returns a new value of 20 to 5,000 letters, which begins with the number of the call. Stories show its size as an argument.
     ///
-    /// In most seeds of a store, all values have one size. A new record then ends where a lost one did.
+    /// In most seeds of a store, all values have one size. A new record then ends where a lost one did. With
+    /// [`Object::require_delivery`](crate::Object::require_delivery), a value is a message, and begins with a letter or digit of its own.
     pub fn text(&self) -> String {
         let sizes =
             SIZES_BYTES.into_iter().filter(|size| self.0.size_bytes.get().is_none_or(|only| only == *size));
         let Size(size) = self.choose(sizes.map(Size));
         let earlier = self.0.tokens.replace(self.0.tokens.get() + 1);
-        value::text(&format!("value{}", Origin { call: self.0.id, earlier }), size)
+        let origin = Origin { call: self.0.id, earlier };
+        match self.0.shared.contents.get() {
+            Some(contents) => contents.lock().new_value(origin, size),
+            None => value::text(&format!("value{origin}"), size),
+        }
     }
 
     /// The same as [`text`](Self::text), as bytes.
     pub fn bytes(&self) -> Vec<u8> {
         self.text().into_bytes()
+    }
+
+    /// Tells the [oracle of delivery](crate::Object::require_delivery) that this call has received these `bytes`. Returns their number.
+    pub fn received(&self, bytes: impl AsRef<[u8]>) -> usize {
+        let bytes = bytes.as_ref();
+        if let Some(contents) = self.0.shared.contents.get() {
+            contents.lock().received.push((self.0.id, bytes.to_vec()));
+        }
+        bytes.len()
     }
 
     /// Makes `value` a new handle of the kind `name`. Later steps call the operations of that kind on it, and may drop it.

@@ -8,6 +8,7 @@
 //! | `call` | [`Call`], the argument of an operation |
 //! | `token` | [`Token`], a value that counts its copies |
 //! | `value` | values of several sizes, which tell their call |
+//! | `contents` | the bytes that calls send and receive, for the oracle of delivery |
 //! | `shared` | the handles, the story and the random numbers, which all of these change |
 //! | `choice` | chooses a value, by the seed or by the text of a sequence |
 
@@ -17,5 +18,6 @@ pub(crate) mod thread_operations;
 pub(crate) mod call;
 pub(crate) mod token;
 pub(crate) mod value;
+pub(crate) mod contents;
 pub(crate) mod shared;
 mod choice;

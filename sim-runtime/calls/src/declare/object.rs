@@ -3,11 +3,13 @@
 use std::cell::RefCell;
 use std::fmt::Debug;
 use std::rc::Rc;
+use std::sync::Arc;
 
 use super::choice;
 use super::operations::{Operation, Operations};
 use super::shared::{Shared, check_name};
 use crate::alarm::Alarm;
+use crate::pipe::connection::Connection;
 use crate::step::{CallId, HandleName, Step};
 use crate::story::Line;
 use crate::text::Name;
@@ -20,6 +22,7 @@ pub struct Object {
     pub(crate) operations: Vec<Operation>,
     pub(crate) most_units: Option<usize>,
     pub(crate) is_sequential: bool,
+    pub(crate) pipes: Vec<Arc<Connection>>,
     /// The choices of a replay that the declaration has not yet made.
     pub(crate) wanted: RefCell<Vec<(Name, String)>>,
     handles: Vec<HandleName>,
@@ -32,6 +35,7 @@ impl Object {
             operations: Vec::new(),
             most_units: None,
             is_sequential: false,
+            pipes: Vec::new(),
             wanted: RefCell::new(wanted),
             handles: Vec::new(),
         }
@@ -46,8 +50,25 @@ impl Object {
         let (value, text) = choice::choose(values, wanted.as_deref().unwrap_or_default(), random.as_mut());
         self.shared.random.replace(random);
 
-        self.note_choice(name, wanted, text);
+        self.note_choice(name.into(), wanted, text);
         value
+    }
+
+    /// A choice that one seed in so many makes. The stories of the others have no line for it.
+    pub(crate) fn choose_rarely<T: Debug + Copy>(
+        &self,
+        name: String,
+        values: &[T],
+        seeds: usize,
+    ) -> Option<T> {
+        let wanted = self.take_wanted(&name);
+        let mut random = self.shared.random.borrow_mut();
+        if wanted.is_none() && random.as_mut().is_none_or(|random| random.below(seeds) > 0) {
+            return None;
+        }
+        let (value, text) = choice::choose(values, wanted.as_deref().unwrap_or_default(), random.as_mut());
+        self.note_choice(name.into(), wanted, text);
+        Some(*value)
     }
 
     fn take_wanted(&self, name: &str) -> Option<String> {
@@ -59,11 +80,11 @@ impl Object {
         Some(wanted.remove(index).1)
     }
 
-    fn note_choice(&self, name: &'static str, wanted: Option<String>, value: String) {
+    fn note_choice(&self, name: Name, wanted: Option<String>, value: String) {
         if let Some(wanted) = wanted.filter(|wanted| *wanted != value) {
             Alarm::invalid(format!("the choice `{name}` has no value `{wanted}`")).raise();
         }
-        let step = Step::Choose { name: name.into(), value };
+        let step = Step::Choose { name, value };
         self.shared.story.borrow_mut().add(Line { step: Some(step), ..Line::default() });
     }
 
@@ -93,5 +114,17 @@ impl Object {
     /// This suits locks and semaphores. Use it only if each operation is atomic, and prints the same result on each new object.
     pub fn require_sequential_order(&mut self) {
         self.is_sequential = true;
+    }
+
+    /// Fails a sequence unless each message that was sent and flushed arrives, once and in the order of its sender.
+    ///
+    /// A message is a [token](crate::Call::token), or a value of [`Call::bytes`](crate::Call::bytes) or `text`. It is *sent* if its call
+    /// returns `Ok(..)`, `Some(..)`, `()` or `true`; `Ok(7)` sends the first 7 bytes of a value. A token *arrives* when another call
+    /// returns it, and bytes when a call passes them to [`Call::received`](crate::Call::received). See also [`Operations::flushes`] and
+    /// [`Operations::receives`].
+    ///
+    /// A message may get lost if its call fails or is cancelled, if a pipe fails, or if a receiver is dropped or closed.
+    pub fn require_delivery(&mut self) {
+        self.shared.contents.get_or_init(Default::default);
     }
 }

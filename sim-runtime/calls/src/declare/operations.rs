@@ -17,7 +17,7 @@ use super::thread_operations::StartOnThread;
 use crate::alarm::Alarm;
 use crate::counts::Calls;
 
-pub(super) const CLONE: &str = "clone";
+pub(crate) const CLONE: &str = "clone";
 
 pub(super) const HAS_TYPE: &str = "a kind has one type, and a call starts only on a handle that is there";
 
@@ -48,6 +48,8 @@ pub(crate) struct Operation {
     pub(crate) place: &'static Location<'static>,
     pub(crate) access: Access,
     pub(crate) role: Role,
+    pub(crate) flushes: bool,
+    pub(crate) receives: bool,
     pub(crate) start: Box<dyn Fn(Slot, Call) -> CallFuture>,
     pub(crate) start_on_thread: Option<StartOnThread>,
     pub(crate) calls: Calls,
@@ -132,12 +134,29 @@ impl<'a, T: 'static> Operations<'a, T> {
     ///
     /// That holds for `lock` or for a request to an actor, but not for `recv`, which may wait for a message that nobody sends.
     pub fn must_end(self) -> Self {
+        self.mark_last("must_end", |last| last.role = Role::MustEnd)
+    }
+
+    /// Says that a success of the operation before this flushes the messages of its call, and those that its handle has sent before.
+    ///
+    /// In a kind with such an operation, only flushed messages [must arrive](Object::require_delivery). In others, all that are sent must.
+    pub fn flushes(self) -> Self {
+        self.mark_last("flushes", |last| last.flushes = true)
+    }
+
+    /// Says that the operation before this receives messages. The [oracle of delivery](Object::require_delivery) calls it for those
+    /// that are missing. Mark all such operations, or none: the oracle then knows only those that have received one in the sequence.
+    pub fn receives(self) -> Self {
+        self.mark_last("receives", |last| last.receives = true)
+    }
+
+    fn mark_last(self, method: &str, mark: fn(&mut Operation)) -> Self {
         match self.object.operations.last_mut() {
             Some(last) if last.kind == self.kind && last.role != Role::Check && last.name != CLONE => {
-                last.role = Role::MustEnd
+                mark(last)
             }
             _ => Alarm::invalid(format!(
-                "`must_end` follows no operation of `{}` that can wait",
+                "`{method}` follows no operation of `{}` that can wait",
                 self.kind_name
             ))
             .raise(),
@@ -170,6 +189,8 @@ impl<'a, T: 'static> Operations<'a, T> {
             place,
             access,
             role: Role::MayWait,
+            flushes: false,
+            receives: false,
             start,
             start_on_thread: None,
             calls,

@@ -3,9 +3,10 @@
 //! Invariant: no borrow of it lasts while the user's code runs.
 
 use std::any::{Any, TypeId, type_name};
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 use std::rc::Rc;
 
+use super::contents::SharedContents;
 use super::thread_operations::{Share, ThreadSlot};
 use super::token::Ledger;
 use crate::alarm::Alarm;
@@ -55,6 +56,8 @@ pub(crate) struct Shared {
     pub(crate) ledger: &'static Ledger,
     /// Only a replay needs valid names. Each search makes one before its seeds, which so save a tenth of their time.
     pub(crate) checks_names: bool,
+    /// Only if the declaration requires delivery.
+    pub(crate) contents: OnceCell<SharedContents>,
 }
 
 impl Shared {

@@ -125,6 +125,16 @@ impl<'a, T: Send + Sync + 'static> ThreadOperations<'a, T> {
         Self(self.0.must_end())
     }
 
+    /// See [`Operations::flushes`].
+    pub fn flushes(self) -> Self {
+        Self(self.0.flushes())
+    }
+
+    /// See [`Operations::receives`].
+    pub fn receives(self) -> Self {
+        Self(self.0.receives())
+    }
+
     /// See [`Operations::check`].
     #[track_caller]
     pub fn check(self, name: &'static str, holds: impl AsyncFn(&T) -> bool + Send + Sync + 'static) -> Self {

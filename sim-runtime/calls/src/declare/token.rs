@@ -13,7 +13,7 @@ use crate::step::Origin;
 /// A message, key or other value for the object under test, from [`Call::token`](crate::Call::token).
 ///
 /// A sequence fails if a token is dropped twice, is leaked, or is destroyed by the cancellation of another call than its own. An
-/// object may drop it otherwise, so assert in your operations what must arrive. A token
+/// object may drop it otherwise, unless you [require delivery](crate::Object::require_delivery). A token
 /// equals only its clones. Stories show the token of call 3 as `token@3`.
 pub struct Token {
     ledger: &'static Ledger,
@@ -67,6 +67,10 @@ impl Ledger {
 impl Accounts {
     pub(crate) fn has_tokens(&self) -> bool {
         !self.tokens.is_empty()
+    }
+
+    pub(crate) fn origins(&self) -> Vec<Origin> {
+        self.tokens.iter().map(|account| account.origin).collect()
     }
 
     pub(crate) fn living_token(&self) -> Option<Origin> {

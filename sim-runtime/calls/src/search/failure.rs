@@ -31,6 +31,8 @@ pub(super) enum Trigger {
     Released(Name),
     Dropped(Name),
     Called(Name),
+    /// A fault of a pipe, in words.
+    Pipe(String),
 }
 
 pub(super) struct Failure {
@@ -113,6 +115,7 @@ impl Trigger {
             Step::Cancel(id) => operation_of(id).map(Self::Cancelled),
             Step::Release(id) => operation_of(id).map(Self::Released),
             Step::Drop(handle) => Some(Self::Dropped(handle.kind.clone())),
+            Step::Pipe(step) => step.trigger().map(Self::Pipe),
             Step::Call(call) => Some(Self::Called(call.operation.clone())),
             _ => None,
         }
@@ -130,7 +133,8 @@ fn trigger(story: &[Line], alarm: &Alarm) -> Option<Trigger> {
 
     let new_waker = triggers.iter().find(|trigger| **trigger == Trigger::NewWaker);
     let cancellation = triggers.iter().find(|trigger| matches!(trigger, Trigger::Cancelled(_)));
-    new_waker.or(cancellation).or(triggers.last()).cloned()
+    let fault = triggers.iter().rfind(|trigger| matches!(trigger, Trigger::Pipe(_)));
+    new_waker.or(cancellation).or(fault).or(triggers.last()).cloned()
 }
 
 impl fmt::Display for Trigger {
@@ -141,6 +145,7 @@ impl fmt::Display for Trigger {
             Self::Released(operation) => write!(f, "a released {operation}"),
             Self::Dropped(kind) => write!(f, "a dropped {kind}"),
             Self::Called(operation) => f.write_str(operation),
+            Self::Pipe(fault) => f.write_str(fault),
         }
     }
 }

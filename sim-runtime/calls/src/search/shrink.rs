@@ -214,6 +214,7 @@ fn plainer_forms(step: &Step) -> Vec<Option<Step>> {
             vec![Some(Step::Call(CallStep { arguments: String::new(), ..call.clone() }))]
         }
         Step::PollWithNewWaker(id) => vec![Some(Step::Poll(*id))],
+        Step::Pipe(step) => step.earlier_forms().into_iter().map(Step::Pipe).map(Some).collect(),
         Step::RunTasks => vec![Some(Step::RunAll)],
         Step::Wait(time) => {
             let shorter = [1, 100, 1_000].map(Duration::from_millis).into_iter().filter(|it| it < time);

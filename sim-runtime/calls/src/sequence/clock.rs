@@ -53,6 +53,19 @@ pub(crate) fn within_runtime(code: impl FnOnce() + Send) -> impl FnOnce() + Send
     }
 }
 
+pub(crate) struct Stopwatch(Instant);
+
+impl Stopwatch {
+    pub(crate) fn start() -> Self {
+        Self(Instant::now())
+    }
+
+    /// Whether a timer can have fired since its start.
+    pub(crate) fn has_ticked(&self) -> bool {
+        self.0.elapsed() >= Duration::from_millis(1)
+    }
+}
+
 pub(crate) async fn run_tasks() {
     tokio::task::yield_now().await;
 }

@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use super::clock;
+use super::pipes::PipeMix;
 use super::world::{World, allows};
 use crate::alarm::Alarm;
 use crate::declare::operations::{Access, Role};
@@ -107,9 +108,11 @@ pub(super) async fn apply_steps(world: &mut World<'_>) -> Result<(), Alarm> {
     let mut random =
         Random::new(shared.random.borrow_mut().as_mut().map_or(0, |it| it.below(usize::MAX) as u64));
     let mix = Mix::draw(world, &mut random);
+    let pipe_mix = PipeMix::draw(world, &mut random);
 
     let mut are_tasks_idle = false;
     for _ in 0..mix.steps {
+        are_tasks_idle &= !pipe_mix.disturb(world, &mut random)?;
         let Some(step) =
             (0..MOST_FAILED_DRAWS).find_map(|_| draw_step(world, &mix, are_tasks_idle, &mut random))
         else {

@@ -13,6 +13,8 @@
 //! | `generate` | draws steps |
 //! | `oracles` | judges it after the last step |
 //! | `order` | looks for a sequential order of its calls |
+//! | `pipes` | draws and applies the steps on pipes, and looks for a missing flush |
+//! | `delivery` | checks that what was sent arrives |
 //! | `threads` | runs its calls on threads, under `multi_thread` |
 //! | `panics` | notices the panics of calls and tasks |
 
@@ -24,6 +26,8 @@ mod rest;
 mod generate;
 mod oracles;
 mod order;
+mod pipes;
+mod delivery;
 pub(crate) mod threads;
 pub(crate) mod panics;
 
@@ -183,6 +187,9 @@ impl Sequence<'_> {
         {
             alarm.note_shortened_rest(waited);
         }
+        if alarm.as_ref().is_some_and(|alarm| alarm.rule.needs_rest() && alarm.rule != Rule::Unflushed) {
+            world.note_unflushed_bytes();
+        }
         let checks = std::mem::take(&mut world.checks);
         let World { is_suspicion, could_replace_calls, .. } = *world;
 
@@ -216,6 +223,7 @@ fn new_shared(plan: Plan<'_>, listener: Option<Listener>) -> Rc<Shared> {
         checks_names: random.is_none(),
         random: random.into(),
         ledger: Ledger::for_new_object(),
+        contents: Default::default(),
     })
 }
 

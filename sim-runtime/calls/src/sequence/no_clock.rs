@@ -23,6 +23,18 @@ pub(crate) fn within_runtime(code: impl FnOnce() + Send) -> impl FnOnce() + Send
     code
 }
 
+pub(crate) struct Stopwatch;
+
+impl Stopwatch {
+    pub(crate) fn start() -> Self {
+        Self
+    }
+
+    pub(crate) fn has_ticked(&self) -> bool {
+        false
+    }
+}
+
 pub(crate) async fn run_tasks() {}
 
 pub(crate) async fn sleep(time: Duration, _: &mut dyn FnMut(&mut Context<'_>) -> bool) -> Duration {

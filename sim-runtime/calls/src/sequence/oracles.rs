@@ -4,8 +4,9 @@
 //! |---|---|
 //! | at each rest | one more poll ends no call |
 //! | while guards are held | the same call anew ends no sooner than one that waits |
-//! | the guards are released | calls that must end do, and the user's checks hold |
+//! | the guards are released | no flush is missing, calls that must end do, and the user's checks hold |
 //! | again | the same call anew |
+//! | the receivers are emptied | what was sent and flushed has arrived |
 //! | everything is dropped | no token is left |
 //! | on new objects | a sequential order has the same results |
 //!
@@ -15,7 +16,7 @@
 use super::rest::Quiet;
 use super::threads::wake_ups;
 use super::world::{Polled, World, allows};
-use super::{Care, clock, order};
+use super::{Care, clock, delivery, order, pipes};
 use crate::alarm::{Alarm, Rule};
 use crate::counts::{CheckRow, Counts};
 use crate::declare::operations::{Access, Operation, Role};
@@ -28,6 +29,7 @@ const MOST_RELEASES: usize = 200;
 pub(super) async fn judge(world: &mut World<'_>, counts: &mut Counts) -> Result<(), Alarm> {
     world.is_judging = true;
     world.shared.story.borrow_mut().note("The object comes to rest, and the oracles begin.");
+    world.resume_pipes()?;
     rest_and_poll(world, Quiet::SECOND).await?;
     let history = world.history.take().map(|history| history.with_steps(&world.shared.story.borrow().lines));
 
@@ -35,9 +37,11 @@ pub(super) async fn judge(world: &mut World<'_>, counts: &mut Counts) -> Result<
         call_anew(world).await?;
     }
     release_guards(world).await?;
+    pipes::expect_flushes(world).await?;
     expect_ends(world).await?;
     run_checks(world).await?;
     call_anew(world).await?;
+    delivery::expect_delivery(world).await?;
 
     if world.object.most_units.is_some() {
         count(world, "the limit on holders".into(), true, world.has_had_holder);
@@ -59,7 +63,7 @@ pub(super) async fn judge(world: &mut World<'_>, counts: &mut Counts) -> Result<
     Ok(())
 }
 
-fn count(world: &mut World<'_>, name: Name, is_asked_for: bool, is_judged: bool) {
+pub(super) fn count(world: &mut World<'_>, name: Name, is_asked_for: bool, is_judged: bool) {
     world.checks.push(CheckRow { name, is_asked_for, judged: is_judged.into() });
 }
 
@@ -127,7 +131,7 @@ fn endless_guards() -> Alarm {
 }
 
 /// Lets all timers run out. The calls that they end may take guards.
-async fn rest_without_guards(world: &mut World<'_>) -> Result<(), Alarm> {
+pub(super) async fn rest_without_guards(world: &mut World<'_>) -> Result<(), Alarm> {
     for _ in 0..MOST_RELEASES {
         rest_and_poll(world, Quiet::HOUR).await?;
         if first_holder(world).is_none() {

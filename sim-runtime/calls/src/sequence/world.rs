@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use super::delivery::log::Log;
 use super::order::History;
 use super::rest::Quiet;
 use super::threads::parts::Threads;
@@ -21,6 +22,7 @@ use crate::declare::call::{Call, CallState};
 use crate::declare::object::Object;
 use crate::declare::operations::{Access, CallFuture, Operation, Role};
 use crate::declare::shared::{Handle, Shared};
+use crate::pipe::connection::{Acting, State};
 use crate::step::{CallId, CallStep, HandleName, Step, Thread};
 use crate::story::{Change, Line};
 use crate::text::start_of;
@@ -73,6 +75,8 @@ pub(super) struct World<'a> {
     pub(super) sleeper: Arc<Sleeper>,
     /// Only if the object is to have a sequential order.
     pub(super) history: Option<History>,
+    /// Only if the declaration requires delivery.
+    pub(super) delivery: Option<Log>,
     /// The result of the latest check.
     pub(super) has_check_held: bool,
     /// The steps that follow are no part of the sequence.
@@ -117,6 +121,7 @@ impl<'a> World<'a> {
             last_call: CallId::DECLARATION,
             sleeper: Arc::default(),
             history: None,
+            delivery: None,
             has_check_held: false,
             is_judging: false,
             failed_call: None,
@@ -138,6 +143,8 @@ impl<'a> World<'a> {
         if let Some((name, _)) = self.object.wanted.get_mut().first() {
             return Err(Alarm::invalid(format!("the declaration has no choice `{name}`")));
         }
+        self.object.pipes.iter().for_each(|pipe| pipe.with(State::forget_declaration));
+        self.delivery = self.shared.contents.get().cloned().map(Log::new);
         if self.threads.is_some() {
             self.share_handles()?;
         } else if self.object.is_sequential {
@@ -163,6 +170,7 @@ impl<'a> World<'a> {
             Step::Cancel(id) => self.cancel(*id)?,
             Step::Release(id) => self.release(*id),
             Step::Drop(handle) => self.drop_handle(handle)?,
+            Step::Pipe(step) => self.apply_to_pipe(step)?,
             Step::RunTasks => {
                 self.tell(step.clone(), TASKS);
                 self.run_tasks().await;
@@ -231,6 +239,9 @@ impl<'a> World<'a> {
         if let Some(history) = &mut self.history {
             history.begin(id, line, has_rival);
         }
+        if let Some(log) = &mut self.delivery {
+            log.begin(id, operation, step.handle.clone());
+        }
 
         let state = CallState::new(self.shared.clone(), id, line, step.arguments.clone());
         let home = home(&self.object.operations[operation], Call(state.clone()));
@@ -294,6 +305,7 @@ impl<'a> World<'a> {
         let poll = match call.home {
             Home::Here(ref mut future) => {
                 call.waker.clear();
+                let _acting = Acting::begin(call.id);
                 future.as_mut().poll(&mut Context::from_waker(&call.waker.waker))
             }
             Home::Thread(thread) => self.poll_on(thread, index),
@@ -348,6 +360,9 @@ impl<'a> World<'a> {
         match &polled {
             Polled::Returns(result) => {
                 let call = self.calls.remove(index);
+                if let Some(log) = &mut self.delivery {
+                    log.end(id, result, !call.state.kept.borrow().is_empty());
+                }
                 if self.object.operations[call.operation].role == Role::Check {
                     self.has_check_held = result == "true";
                 }
@@ -391,6 +406,9 @@ impl<'a> World<'a> {
     pub(super) fn remove_cancelled(&mut self, index: usize) -> OpenCall {
         let call = self.calls.remove(index);
         self.object.operations[call.operation].calls.cancelled += u64::from(!call.is_added);
+        if let Some(log) = &mut self.delivery {
+            log.cancel(call.id);
+        }
         call
     }
 
@@ -432,6 +450,9 @@ impl<'a> World<'a> {
         if let Some(history) = &mut self.history {
             history.note_drop(line);
         }
+        if let Some(log) = &mut self.delivery {
+            log.note_drop(name);
+        }
         drop(handle);
         Ok(true)
     }
@@ -454,6 +475,9 @@ impl<'a> World<'a> {
 
     /// The rules that hold after every poll.
     pub(super) fn check_invariants(&self) -> Result<(), Alarm> {
+        if let Some(alarm) = self.object.pipes.iter().find_map(|pipe| pipe.endless_loop()) {
+            return Err(alarm);
+        }
         if let Some(panic) = panics::take()
             && self.setup.checks(Rule::Panic)
         {

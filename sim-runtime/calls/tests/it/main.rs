@@ -4,12 +4,15 @@ mod semaphore;
 mod locks;
 mod fairness;
 mod tokens;
+mod delivery;
 mod deaths;
 mod replays;
 mod reports;
 mod tokio_sync;
 #[cfg(feature = "tokio")]
 mod tasks;
+#[cfg(feature = "tokio")]
+mod pipes;
 #[cfg(feature = "tokio")]
 mod tutorial;
 

@@ -3,6 +3,7 @@
 //! Nothing follows those, since a later step could cure what a race has left behind. A story is not shrunk either, so it must be short.
 
 use super::super::generate::{Mix, draw_step};
+use super::super::pipes::PipeMix;
 use super::super::world::{World, allows};
 use super::parts::Part;
 use crate::alarm::Alarm;
@@ -25,12 +26,14 @@ pub(in crate::sequence) async fn apply_steps(world: &mut World<'_>) -> Result<()
     let shared = world.shared.clone();
     let mut random = shared.random.borrow_mut().as_mut().expect("it has a seed").split();
     let mix = Mix::draw(world, &mut random);
+    let pipe_mix = PipeMix::draw(world, &mut random);
     let threads = &Thread::ALL[..THREADS[random.below(THREADS.len())]];
 
     let most_steps = world.setup.most_steps.unwrap_or(MOST_FIRST_STEPS);
     // Short ones are likelier: they cost less, and leave fewer calls whose ends could cure a lost wake-up.
     let longest = 1 + random.below(most_steps);
     for _ in 0..random.below(longest + 1) {
+        pipe_mix.disturb(world, &mut random)?;
         let Some(step) = (0..MOST_FAILED_DRAWS).find_map(|_| draw_step(world, &mix, false, &mut random))
         else {
             break;

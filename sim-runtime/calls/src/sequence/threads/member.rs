@@ -1,6 +1,6 @@
 //! A thread that runs calls. It owns their futures, which need not be `Send`.
 
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -8,9 +8,11 @@ use std::task::{Context, Poll};
 use super::super::wakers::CallWaker;
 use crate::alarm::Alarm;
 use crate::declare::call::{Call, CallState, Chosen};
+use crate::declare::contents::SharedContents;
 use crate::declare::shared::{Description, Kind, Shared};
 use crate::declare::thread_operations::{StartOnThread, ThreadFuture, ThreadSlot};
 use crate::declare::token::Ledger;
+use crate::pipe::connection::Acting;
 use crate::random::Random;
 use crate::step::{CallId, CallStep, HandleName, Step};
 use crate::story::{Line, Story};
@@ -51,6 +53,7 @@ pub(super) struct Start {
     pub(super) random: Option<Random>,
     pub(super) kinds: Arc<[Description]>,
     pub(super) ledger: &'static Ledger,
+    pub(super) contents: OnceCell<SharedContents>,
 }
 
 pub(super) enum Outcome {
@@ -130,6 +133,7 @@ impl Member {
     fn poll(&mut self, index: usize) -> Option<Outcome> {
         let call = &mut self.calls[index];
         call.waker.clear();
+        let _acting = Acting::begin(call.state.id);
         let poll = call.future.as_mut().poll(&mut Context::from_waker(&call.waker.waker));
 
         let (held_units, arguments, kept) =
@@ -147,7 +151,7 @@ impl Member {
 
 impl OwnCall {
     fn new(start: Start) -> Self {
-        let Start { mut step, operation, slot, waker, chosen, random, kinds, ledger } = start;
+        let Start { mut step, operation, slot, waker, chosen, random, kinds, ledger, contents } = start;
         let id = step.id;
         let wanted = std::mem::take(&mut step.arguments);
         let mut story = Story::default();
@@ -159,6 +163,7 @@ impl OwnCall {
             random: random.into(),
             ledger,
             checks_names: true,
+            contents,
         });
         let state = CallState::new(shared.clone(), id, line, wanted);
         state.chosen.get_or_init(|| chosen);

@@ -209,6 +209,9 @@ impl World<'_> {
             if is_parallel {
                 self.tell(Step::InParallel(thread), "");
             }
+            if let Some(log) = &mut self.delivery {
+                log.thread = is_parallel.then_some(thread);
+            }
             let Some(Answer { outcomes, panic }) = answer else {
                 ordered
                     .into_iter()
@@ -226,6 +229,10 @@ impl World<'_> {
                 self.tell_unfinished(it, "panics");
             }
             first_panic = first_panic.or(panic);
+        }
+
+        if let Some(log) = &mut self.delivery {
+            log.thread = None;
         }
 
         // A thread may be blocked only because another has panicked.
@@ -266,6 +273,7 @@ impl World<'_> {
             random,
             kinds: self.threads().kinds.clone(),
             ledger: self.shared.ledger,
+            contents: self.shared.contents.clone(),
         }))
     }
 
@@ -287,6 +295,9 @@ impl World<'_> {
             Outcome::Dropped => {
                 if let Some(index) = index {
                     self.remove_cancelled(index);
+                }
+                if let (Step::Drop(handle), Some(log)) = (&step, &mut self.delivery) {
+                    log.note_drop(handle);
                 }
                 self.tell(step, "");
                 return;

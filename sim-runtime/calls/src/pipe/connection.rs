@@ -179,6 +179,12 @@ impl End {
     pub(crate) fn has_stall(&self) -> bool {
         self.gates.iter().any(|gate| gate.bytes_until_stall.is_some())
     }
+
+    /// Whether a stall has had an effect, so that its end would have one too.
+    pub(crate) fn is_held_up(&self) -> bool {
+        let is_waiting = |io: Io| if io == Io::Read { self.reader.is_some() } else { self.writer.is_some() };
+        Io::ALL.into_iter().any(|io| self.gates[io as usize].is_stalled() && is_waiting(io))
+    }
 }
 
 /// The steps.

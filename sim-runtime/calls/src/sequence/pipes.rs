@@ -12,7 +12,7 @@ use crate::random::Random;
 use crate::step::{CallId, Step};
 use crate::text::counted;
 
-/// One draw takes one entry. A stall has two, since most bugs need one.
+/// One draw takes one entry. Most bugs need a stalled write or flush.
 const FAULTS: [(Io, Fault); 14] = [
     (Io::Read, Fault::Stall),
     (Io::Write, Fault::Stall),
@@ -66,8 +66,9 @@ impl PipeMix {
         let pipe = &world.object.pipes[random.below(world.object.pipes.len())];
         let side = random.below(2);
         let end = pipe.names[side].into();
-        let (has_stall, is_breakable) = pipe.with(|state| (state.ends[side].has_stall(), state.is_breakable));
-        if has_stall && random.below(3) > 0 {
+        let (is_held_up, is_breakable) =
+            pipe.with(|state| (state.ends[side].is_held_up(), state.is_breakable));
+        if is_held_up && random.below(3) > 0 {
             return Some(PipeStep::Resume(end));
         }
 

@@ -166,7 +166,7 @@ macro_rules! styles {
 
             #[test]
             fn bytes_that_are_written_again_are_found() {
-                finds($style, Defect::RestartsAfterStall, 200, ["delivered twice", "a stalled write"]);
+                finds($style, Defect::RestartsAfterStall, 500, ["delivered twice", "a stalled write"]);
             }
 
             #[test]

@@ -5,13 +5,16 @@ use std::time::Duration;
 
 use crate::step::CallId;
 
+/// The subject of an alarm that comes before the first step.
+pub(crate) const DECLARATION: &str = "the declaration";
+
 /// A check that needs no model, and is on by default. [`Search::without`](crate::Search::without) switches one off.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Oracle {
     /// At rest, one more poll ends no call that nobody has woken.
     LostWakeUp,
-    /// If a call waits for ever, the same call anew waits too, or ends together with it.
+    /// If a call waits for ever, the same call anew waits too, ends together with it, or is refused.
     SecondCall,
     /// Each poll returns, and calls and tasks stop waking each other.
     Rest,
@@ -142,6 +145,10 @@ impl Alarm {
         self.is_hasty = true;
         self.evidence +=
             &format!(" (beside a periodic task, the oracle has waited only {} s)", waited.as_secs());
+    }
+
+    pub(crate) fn is_hung_declaration(&self) -> bool {
+        self.rule == Rule::Hung && self.subject == DECLARATION
     }
 
     pub fn is_like(&self, other: &Self) -> bool {

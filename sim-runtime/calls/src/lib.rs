@@ -36,6 +36,7 @@
 // | `step`, `story` | the steps of a sequence, their text, and what came of them |
 // | `sequence` | runs and judges one sequence |
 // | `alarm`, `counts` | its results |
+// | `panics` | notices the panics of calls and tasks |
 // | `search` | runs many, shrinks their failures, and reports |
 // | `parts` | what the crash tests of `sim-tokio` use of all this |
 // | `text`, `random`, `park` | small tools, since this crate needs no other |
@@ -51,6 +52,7 @@ mod sequence;
 #[allow(missing_docs, reason = "only `parts` exports most of its items")]
 mod alarm;
 mod counts;
+mod panics;
 mod search;
 #[cfg(feature = "stores")]
 #[doc(hidden)]

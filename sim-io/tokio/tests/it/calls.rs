@@ -99,6 +99,19 @@ mod bodies {
         Search::new(async |object| ticking_actor(object, true).await).await;
     }
 
+    #[sim_tokio::test(seeds = 1)]
+    #[ignore = "it fails"]
+    async fn handshake() {
+        let declaration = async |object: &mut Object| {
+            let (_greeting, greeted) = oneshot::channel::<()>();
+            if object.choose("buffered", [false, true]) {
+                greeted.await.unwrap(); // the handshake waits
+            }
+            object.handle("it", ()).op("call", async |(), _| ());
+        };
+        Search::new(declaration).await;
+    }
+
     #[sim_tokio::test(seeds = 2)]
     #[ignore = "it fails"]
     async fn abort() {
@@ -165,6 +178,14 @@ fn a_call_that_never_ends_has_the_lines_of_the_waits() {
 fn a_periodic_task_does_not_turn_that_failure_into_a_stuck_seed() {
     let output = output_of("deadlock_beside_a_periodic_task", &[], false);
     assert!(output.contains("failure: never ends: ask") && !output.contains("replays pass"), "{output}");
+}
+
+#[test]
+fn a_declaration_that_waits_for_ever_has_its_choice_and_its_line() {
+    let output = output_of("handshake", &[], false);
+    for part in ["the declaration waits for ever", "choose buffered = true", &line("the handshake waits")] {
+        assert!(output.contains(part), "{output}");
+    }
 }
 
 #[test]

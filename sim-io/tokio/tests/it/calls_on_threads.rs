@@ -496,6 +496,20 @@ async fn the_panic_of_a_task_is_told_in_place_of_the_thread_that_it_blocks() {
     Search::new(declaration).await;
 }
 
+#[sim_tokio::test(flavor = "multi_thread", worker_threads = 2, seeds = 3)]
+async fn a_call_that_panics_on_purpose_ends() {
+    let declaration = async |object: &mut Object| {
+        tokio::spawn(tokio::task::yield_now()).await.unwrap();
+        object
+            .handle("it", ())
+            .on_threads()
+            .op_mut("load", async |(), _| -> () { std::panic::resume_unwind(Box::new("the loader fails")) })
+            .must_end()
+            .check("is usable", async |()| true);
+    };
+    Search::new(declaration).await;
+}
+
 /// Six steps, and three of each thread, stay below its limit.
 async fn limited(object: &mut Object) {
     let count = async |calls: &AtomicUsize, _| assert!(calls.fetch_add(1, SeqCst) < 15, "a sixteenth call");

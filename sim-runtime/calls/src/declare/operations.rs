@@ -7,7 +7,7 @@
 use std::fmt::Debug;
 use std::marker::PhantomData;
 use std::panic::Location;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::rc::Rc;
 
 use super::call::Call;
@@ -16,6 +16,7 @@ use super::shared::{Slot, check_name};
 use super::thread_operations::StartOnThread;
 use crate::alarm::Alarm;
 use crate::counts::Calls;
+use crate::panics::result_of;
 
 pub(crate) const CLONE: &str = "clone";
 
@@ -79,7 +80,7 @@ impl<'a, T: 'static> Operations<'a, T> {
             Box::pin(async move {
                 let value = slot.borrow();
                 let handle = value.as_ref().and_then(|value| value.downcast_ref()).expect(HAS_TYPE);
-                format!("{:?}", operation(handle, call).await)
+                result_of(pin!(async { format!("{:?}", operation(handle, call).await) })).await
             })
         };
         self.add(name, Access::Shared, Box::new(start))
@@ -98,7 +99,7 @@ impl<'a, T: 'static> Operations<'a, T> {
             Box::pin(async move {
                 let mut value = slot.borrow_mut();
                 let handle = value.as_mut().and_then(|value| value.downcast_mut()).expect(HAS_TYPE);
-                format!("{:?}", operation(handle, call).await)
+                result_of(pin!(async { format!("{:?}", operation(handle, call).await) })).await
             })
         };
         self.add(name, Access::Exclusive, Box::new(start))
@@ -115,7 +116,9 @@ impl<'a, T: 'static> Operations<'a, T> {
         let start = move |slot: Slot, call| -> CallFuture {
             let operation = operation.clone();
             let handle = slot.take().and_then(|value| value.downcast().ok()).expect(HAS_TYPE);
-            Box::pin(async move { format!("{:?}", operation(*handle, call).await) })
+            Box::pin(async move {
+                result_of(pin!(async { format!("{:?}", operation(*handle, call).await) })).await
+            })
         };
         self.add(name, Access::Consuming, Box::new(start))
     }

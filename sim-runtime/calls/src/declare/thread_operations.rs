@@ -8,11 +8,12 @@
 
 use std::any::Any;
 use std::fmt::Debug;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::{Arc, RwLock};
 
 use super::call::Call;
 use super::operations::{CLONE, HAS_TYPE, Operations};
+use crate::panics::result_of;
 
 /// The value of a handle under `multi_thread`. Nobody waits for its lock: a step that cannot have it is not possible.
 pub(crate) type ThreadSlot = Arc<RwLock<Option<Box<dyn Any + Send + Sync>>>>;
@@ -85,7 +86,7 @@ impl<'a, T: Send + Sync + 'static> ThreadOperations<'a, T> {
             Box::pin(async move {
                 let mut value = slot.try_write().ok()?;
                 let handle = value.as_mut()?.downcast_mut().expect(HAS_TYPE);
-                Some(format!("{:?}", operation(handle, call).await))
+                Some(result_of(pin!(async { format!("{:?}", operation(handle, call).await) })).await)
             })
         });
         Self::with_start(self.0.op_mut(name, async move |handle, call| operation(handle, call).await), start)
@@ -104,7 +105,7 @@ impl<'a, T: Send + Sync + 'static> ThreadOperations<'a, T> {
             let operation = of_threads.clone();
             Box::pin(async move {
                 let handle = slot.try_write().ok()?.take()?.downcast().expect(HAS_TYPE);
-                Some(format!("{:?}", operation(*handle, call).await))
+                Some(result_of(pin!(async { format!("{:?}", operation(*handle, call).await) })).await)
             })
         });
         Self::with_start(self.0.op_once(name, async move |handle, call| operation(handle, call).await), start)
@@ -156,7 +157,7 @@ fn start_shared<T: 'static, R: Debug>(
         Box::pin(async move {
             let value = slot.try_read().ok()?;
             let handle = value.as_ref()?.downcast_ref().expect(HAS_TYPE);
-            Some(format!("{:?}", operation(handle, call).await))
+            Some(result_of(pin!(async { format!("{:?}", operation(handle, call).await) })).await)
         })
     })
 }

@@ -1,14 +1,17 @@
 //! Runs the seeds of a search or its replay, and shrinks, confirms and groups their failures.
 //!
 //! Invariant: a failing sequence counts as known only if it has the steps of a known story and passes without its trigger, or has
-//! been shrunk to a known kind. On threads nothing is shrunk, and a kind has no trigger.
+//! been shrunk to a known kind, or if a pattern accepts each kind of its panic. On threads nothing is shrunk, and a kind has no trigger.
 
 use std::ops::RangeInclusive;
 use std::time::{Duration, Instant};
 
-use super::failure::{Certainty, Failure, Trigger};
+use super::failure::{Certainty, Failure, Trigger, accepts_each_kind};
+use super::first_failure::FirstFailure;
+use super::report::Test;
 use super::runner::{Budget, Runner};
 use super::shrink::{MOST_TRIES, Shrinker};
+use super::time_limit::TimeLimit;
 use crate::alarm::{Alarm, Rule};
 use crate::counts::Counts;
 use crate::sequence::{Attempt, Care, Plan};
@@ -37,16 +40,36 @@ pub(super) struct Campaign<'a> {
     pub(super) failures: Vec<Failure>,
     /// One for each sequence that was shrunk.
     shrunk: Vec<Alarm>,
+    /// A node has neither: its clock is simulated, and its first failure ends it.
+    limit: Option<TimeLimit>,
+    first_failure: Option<FirstFailure<'a>>,
+    has_reached_limit: bool,
 }
 
 impl<'a> Campaign<'a> {
     pub(super) fn new(runner: Runner<'a>, known: &'a [String], checks_hangs: bool) -> Self {
         let counts = Counts::default();
-        Self { runner, known, checks_hangs, counts, failures: Vec::new(), shrunk: Vec::new() }
+        Self {
+            runner,
+            known,
+            checks_hangs,
+            counts,
+            failures: Vec::new(),
+            shrunk: Vec::new(),
+            limit: None,
+            first_failure: None,
+            has_reached_limit: false,
+        }
     }
 
-    fn pattern_of(&self, failure: &Failure) -> Option<&'a str> {
-        self.known.iter().map(String::as_str).find(|pattern| failure.matches(pattern))
+    pub(super) fn use_real_time(&mut self, limit: TimeLimit, test: &'a Test) {
+        self.limit = Some(limit);
+        self.first_failure = Some(FirstFailure::new(test, matches!(self.runner, Runner::Workers(_))));
+    }
+
+    /// The limit, if it has left seeds untried.
+    pub(super) fn reached_limit(&self) -> Option<TimeLimit> {
+        self.limit.filter(|_| self.has_reached_limit)
     }
 
     pub(super) fn known(&self) -> &'a [String] {
@@ -68,7 +91,7 @@ impl<'a> Campaign<'a> {
     }
 
     pub(super) fn new_failures(&self) -> impl Iterator<Item = &Failure> {
-        self.failures.iter().filter(|failure| self.pattern_of(failure).is_none())
+        self.failures.iter().filter(|failure| is_new(failure, self.known))
     }
 
     /// The error is that of a wrong declaration.
@@ -79,22 +102,43 @@ impl<'a> Campaign<'a> {
 
         let mut latest_line = Instant::now();
         while !seeds.is_empty() && self.can_go_on() {
+            if self.counts.sequences > 0 && self.limit.is_some_and(|limit| limit.is_reached()) {
+                self.has_reached_limit = true;
+                break;
+            }
+            self.print_first_failure();
             if !self.runner.is_simulated() && latest_line.elapsed() > PROGRESS {
                 latest_line = Instant::now();
                 let failed: u64 = self.failures.iter().map(|failure| failure.sequences).sum();
                 eprintln!("note: {}, {failed} failed", counted(self.counts.sequences, "sequence"));
             }
             for (seed, attempt) in self.runner.search(&mut seeds, &mut self.counts).await {
+                self.print_first_failure();
                 self.add(seed, attempt).await?;
+                if self
+                    .new_failures()
+                    .any(|it| it.certainty == Certainty::NotShrunk || it.alarm.is_hung_declaration())
+                {
+                    return Ok(());
+                }
             }
 
             let spent: u64 = self.new_failures().map(|it| it.sequences * expense(it.alarm.rule)).sum();
+            // A report must not depend on the speed of the machine.
+            let has_spent_all = spent >= MOST_EXPENSE && !self.runner.is_within_batch();
             // The sequences of a simulated seed share their runtime, which a failure may have left with tasks that panic or spin.
-            if spent >= MOST_EXPENSE || (spent > 0 && matches!(self.runner, Runner::Node(..))) {
+            if has_spent_all || (spent > 0 && matches!(self.runner, Runner::Node(..))) {
                 break;
             }
         }
         Ok(())
+    }
+
+    fn print_first_failure(&mut self) {
+        let failure = self.failures.iter().find(|failure| is_new(failure, self.known));
+        if let Some((first_failure, failure)) = self.first_failure.as_mut().zip(failure) {
+            first_failure.print(failure);
+        }
     }
 
     /// Returns the first run.
@@ -148,7 +192,8 @@ impl<'a> Campaign<'a> {
             }
 
             let failure = self.shrink(seed, attempt, &alarm).await;
-            let was_only_slow = alarm.rule == Rule::Hung && failure.certainty != Certainty::Confirmed;
+            let was_only_slow = alarm.rule == Rule::Hung
+                && !matches!(failure.certainty, Certainty::Confirmed | Certainty::NotShrunk);
             if was_only_slow && self.runner.allow_more_time() {
                 attempt = self.runner.run(Plan::Seed(seed), &mut Counts::default()).await;
                 continue;
@@ -168,8 +213,27 @@ impl<'a> Campaign<'a> {
 
     /// The failure under which `attempt` is counted without shrinking. Otherwise, `attempt` loses the triggers that it does not need.
     async fn failure_for(&mut self, attempt: &mut Attempt, alarm: &Alarm) -> Option<usize> {
+        let has_shrunk_enough =
+            self.shrunk.iter().filter(|it| it.is_like(alarm)).count() >= MOST_SHRUNK_OF_ALARM;
+        // Its kinds matter only for the warning that a pattern covers several.
+        if has_shrunk_enough && self.known.iter().any(|pattern| accepts_each_kind(pattern, alarm)) {
+            let is_alike = |it: &Failure| it.alarm.is_like(alarm) && !is_new(it, self.known);
+            if let Some(index) = self.failures.iter().position(is_alike) {
+                return Some(index);
+            }
+        }
+
         let mut without_trigger = None;
         for (index, failure) in self.failures.iter().enumerate().filter(|(_, it)| it.alarm.is_like(alarm)) {
+            if failure.is_alone {
+                let story = &attempt.story;
+                let own = story.iter().filter(|line| failure.needs(line, story)).filter_map(Line::own_step);
+                let own = Vec::from_iter(own.cloned());
+                if failure.is_within(story) && self.runner.replay(&own).await.fails_like(alarm) {
+                    return Some(index);
+                }
+                continue;
+            }
             let Some(trigger) = &failure.trigger else {
                 without_trigger = Some(index);
                 continue;
@@ -194,15 +258,35 @@ impl<'a> Campaign<'a> {
             }
         }
 
-        let is_new = |failure: &Failure| failure.alarm.is_like(alarm) && self.pattern_of(failure).is_none();
-        let has_shrunk_enough =
-            self.shrunk.iter().filter(|it| it.is_like(alarm)).count() >= MOST_SHRUNK_OF_ALARM;
-        without_trigger.or(if has_shrunk_enough { self.failures.iter().position(is_new) } else { None })
+        let is_alike = |failure: &Failure| failure.alarm.is_like(alarm) && is_new(failure, self.known);
+        without_trigger.or(if has_shrunk_enough { self.failures.iter().position(is_alike) } else { None })
     }
 
     async fn shrink(&mut self, seed: u64, attempt: Attempt, alarm: &Alarm) -> Failure {
         self.shrunk.push(alarm.clone());
-        let (shrunk, has_repeated) = Shrinker::shrink(&mut self.runner, attempt, alarm).await;
+        let limit = self.limit.map(|limit| limit.of_shrinking());
+        let mut has_run_out = false;
+
+        let known = self.known;
+        let earlier = self.failures.iter().find(|failure| is_new(failure, known));
+        let so_far = |best: &Attempt| {
+            let failure = Failure::new(Some(seed), best.clone(), Certainty::BeingShrunk);
+            // A step that seems to hang may only be slow.
+            let may_pass = alarm.rule == Rule::Hung || known.iter().any(|pattern| failure.may_match(pattern));
+            (!may_pass).then_some(failure)
+        };
+        self.first_failure.iter_mut().for_each(FirstFailure::begin_shrinking);
+        let mut has_time = |best: &Attempt| {
+            match (&mut self.first_failure, earlier) {
+                (Some(first_failure), Some(earlier)) => first_failure.print(earlier),
+                (Some(first_failure), None) => first_failure.print_while_shrinking(|| so_far(best)),
+                (None, _) => {}
+            }
+            has_run_out = limit.is_some_and(|limit| limit.is_reached());
+            !has_run_out
+        };
+
+        let (shrunk, has_repeated) = Shrinker::shrink(&mut self.runner, attempt, alarm, &mut has_time).await;
         if !has_repeated {
             let is_doubtful = alarm.rule.needs_rest() && !self.runner.is_simulated();
             return Failure::new(
@@ -213,12 +297,13 @@ impl<'a> Campaign<'a> {
         }
 
         // Only a story that will be shown is worth a new process and real time.
-        let failure = Failure::new(Some(seed), shrunk, Certainty::Confirmed);
+        let at_best = if has_run_out { Certainty::NotShrunk } else { Certainty::Confirmed };
+        let failure = Failure::new(Some(seed), shrunk, at_best);
         if self.failures.iter().any(|old| old.kind == failure.kind && old.rank() <= failure.rank()) {
             return failure;
         }
         let (confirmed, certainty) = self.confirm(failure.attempt, alarm).await;
-        Failure::new(Some(seed), confirmed, certainty)
+        Failure::new(Some(seed), confirmed, certainty.max(at_best))
     }
 
     async fn confirm(&mut self, attempt: Attempt, alarm: &Alarm) -> (Attempt, Certainty) {
@@ -243,6 +328,10 @@ impl<'a> Campaign<'a> {
         }
         (attempt, if alarm.rule.needs_rest() { Certainty::Doubtful } else { Certainty::NotRepeated })
     }
+}
+
+fn is_new(failure: &Failure, known: &[String]) -> bool {
+    !known.iter().any(|pattern| failure.matches(pattern))
 }
 
 /// A failing sequence is replayed once or twice. One without rest takes longer, and one that ends its process much longer.

@@ -25,7 +25,7 @@ pub(super) struct Job {
 }
 
 pub(super) enum Work {
-    /// The worker tells only the stories of the seeds that fail.
+    /// The worker tells only the stories of the seeds that fail. It stops early if they are slow, or after one that hangs.
     Batch {
         first: u64,
         last: u64,

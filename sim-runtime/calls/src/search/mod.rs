@@ -16,6 +16,8 @@
 //! | `parent`, `worker`, `messages` | the process in which it runs in a plain test |
 //! | `shrink` | makes a failing sequence shorter |
 //! | `failure` | the kind of a failure |
+//! | `time_limit` | ends a search and its shrinking |
+//! | `first_failure` | prints it while the search goes on |
 //! | `report` | the words for the user |
 
 mod variables;
@@ -33,11 +35,14 @@ mod worker;
 mod messages;
 mod shrink;
 mod failure;
+mod time_limit;
+mod first_failure;
 mod report;
 
 use std::panic::Location;
 use std::sync::Arc;
 use std::thread;
+use std::time::Duration;
 
 use self::campaign::Campaign;
 use self::report::Report;
@@ -62,6 +67,7 @@ pub struct Search {
 
 struct Options {
     sequences: Option<u64>,
+    time_limit: Option<Duration>,
     known: Vec<String>,
     stories: Vec<String>,
     /// The declaration is a closure with values, so that another run of the test could make another object.
@@ -83,11 +89,13 @@ impl Search {
             without: Vec::new(),
             most_steps: None,
             most_parks: MOST_PARKS,
+            time_for_threads: || variables::HUNG_AFTER,
         };
         Self {
             setup,
             options: Options {
                 sequences: None,
+                time_limit: None,
                 known: Vec::new(),
                 stories: Vec::new(),
                 has_captures,
@@ -100,6 +108,15 @@ impl Search {
     /// or 10 with `multi_thread`.
     pub fn sequences(mut self, count: u64) -> Self {
         self.options.sequences = Some(count);
+        self
+    }
+
+    /// Sets the real time after which a plain test begins no further sequence. Shrinking can take as long again.
+    ///
+    /// The default is 30 s, but a search whose number of sequences is set runs all of them. `SIM_SEARCH_TIME` takes precedence. A pass
+    /// warns if the limit has ended it, and needs 100 sequences then. Under `#[sim_tokio::test]`, the simulator limits the work instead.
+    pub fn time_limit(mut self, time: Duration) -> Self {
+        self.options.time_limit = Some(time);
         self
     }
 
@@ -148,6 +165,9 @@ impl Search {
     fn check(&self) -> Result<Vec<Vec<Step>>, String> {
         if self.options.sequences == Some(0) || self.setup.most_steps == Some(0) {
             return Err("invalid number of sequences or steps: must be greater than zero".to_owned());
+        }
+        if self.options.time_limit == Some(Duration::ZERO) {
+            return Err("invalid time limit: must be greater than zero".to_owned());
         }
         parse_stories(&self.options.stories, &self.options.known)
     }

@@ -5,6 +5,7 @@ use std::panic::Location;
 use super::campaign::Campaign;
 use super::report::{Report, Test};
 use super::runner::{Runner, Sequences};
+use super::time_limit::{self, TimeLimit};
 use super::variables::Variables;
 use super::{parse_stories, plain};
 use crate::park::block_on;
@@ -68,6 +69,8 @@ impl StoreSearch {
         let known = if variables.seed.is_some() || !stories.is_empty() { &[][..] } else { &self.known };
 
         let mut campaign = Campaign::new(Runner::Store(sequences), known, true);
+        let limit = TimeLimit::begin(time_limit::OF_STORE, variables.search_time, self.names_seeds());
+        campaign.use_real_time(limit, test);
         if !stories.is_empty() {
             return super::replay(&mut campaign, &stories).await;
         }

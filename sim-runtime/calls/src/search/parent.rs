@@ -36,6 +36,8 @@ pub(super) struct Workers {
     /// The batch in which a worker has died, unless one of its seeds has since ended a worker by itself.
     lost_batch: Option<(RangeInclusive<u64>, Attempt)>,
     uses_batches: bool,
+    /// The last seed of a batch whose job has stopped early.
+    open_batch: Option<u64>,
 }
 
 struct Worker {
@@ -65,6 +67,7 @@ impl Workers {
             time_limit: FIRST_TIME_LIMIT,
             lost_batch: None,
             uses_batches: true,
+            open_batch: None,
         })
     }
 
@@ -75,10 +78,13 @@ impl Workers {
     ) -> Vec<(u64, Attempt)> {
         let first = *seeds.start();
         if self.uses_batches {
-            let last = first.saturating_add(BATCH - 1).min(*seeds.end());
+            let last = self.open_batch.take().unwrap_or(first.saturating_add(BATCH - 1)).min(*seeds.end());
+            let before = counts.sequences;
             let reply = self.ask(Work::Batch { first, last }, self.time_limit, counts);
             if !reply.has_died {
-                seeds.nth((last - first) as usize);
+                let further = counts.sequences - before - 1;
+                seeds.nth(further as usize);
+                self.open_batch = (first + further < last).then_some(last);
                 return reply.failed;
             }
             self.uses_batches = false;
@@ -106,6 +112,10 @@ impl Workers {
             failed.push((*batch.start(), crash));
         }
         failed
+    }
+
+    pub(super) fn is_within_batch(&self) -> bool {
+        self.open_batch.is_some()
     }
 
     pub(super) fn run(&mut self, plan: Plan<'_>, counts: &mut Counts) -> Attempt {

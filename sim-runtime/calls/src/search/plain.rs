@@ -12,6 +12,7 @@ use super::campaign::Campaign;
 use super::parent::{WORKER_OF, Workers};
 use super::report::{Report, Test};
 use super::runner::Runner;
+use super::time_limit::{self, TimeLimit};
 use super::variables::Variables;
 use super::{Search, search_thread, worker};
 use crate::alarm::Rule;
@@ -79,19 +80,28 @@ async fn run_with(
     identity: &str,
 ) -> Result<Report, String> {
     let seeds = variables.seed.map(|seed| seed..=seed).or(variables.seeds.clone());
+    let names_seeds = seeds.is_some() || search.options.sequences.is_some();
+    let time = variables.search_time.or(search.options.time_limit);
     let seeds = seeds.unwrap_or(1..=search.options.sequences.unwrap_or(SEQUENCES));
     let stories = search.check()?;
     // One seed or story is run to look at its failure, even if that is known.
     let known = if variables.seed.is_some() || !stories.is_empty() { &[][..] } else { &search.options.known };
     let run = async |runner| {
         let mut campaign = Campaign::new(runner, known, search.setup.checks(Rule::Hung));
+        campaign.use_real_time(TimeLimit::begin(time_limit::OF_OBJECT, time, names_seeds), test);
         let report = if stories.is_empty() {
             campaign.search(seeds.clone()).await?;
             Report::of(&campaign, Some(test))
         } else {
             super::replay(&mut campaign, &stories).await?
         };
-        Ok::<_, String>((report, campaign.may_be_fatal()))
+        // The sample runs twice, and must not take longer than the search was allowed to.
+        let sample = if campaign.reached_limit().is_some() {
+            SAMPLE.min(campaign.counts.sequences / 4)
+        } else {
+            SAMPLE
+        };
+        Ok::<_, String>((report, campaign.may_be_fatal(), sample.max(1)))
     };
     let run_here = async |reason: &str| {
         println!(
@@ -107,7 +117,7 @@ async fn run_with(
     let Some(workers) = start() else {
         return run_here("a second run of the test does not reach this search").await;
     };
-    let (report, may_be_fatal) = run(workers).await?;
+    let (report, may_be_fatal, sample) = run(workers).await?;
     if report.error.is_some() || may_be_fatal || !search.options.has_captures {
         return Ok(report);
     }
@@ -116,7 +126,7 @@ async fn run_with(
     if !stories.is_empty() {
         return Ok(run(Runner::Here(&search.setup)).await?.0);
     }
-    let sample = *seeds.start()..=seeds.start().saturating_add(SAMPLE - 1).min(*seeds.end());
+    let sample = *seeds.start()..=seeds.start().saturating_add(sample - 1).min(*seeds.end());
     if let Some(workers) = start()
         && results_of(workers, sample.clone()).await == results_of(Runner::Here(&search.setup), sample).await
     {

@@ -1,6 +1,7 @@
 //! The words of a search: its failures, or what it has done.
 
 use std::fmt::Write;
+use std::io::{self, Write as _};
 use std::panic::Location;
 use std::{env, thread};
 
@@ -121,6 +122,17 @@ impl Report {
                 grouped(cut_short)
             ));
         }
+        if let Some(limit) = campaign.reached_limit() {
+            let noun = if campaign.counts_calls() { "sequence" } else { "seed" };
+            let (seconds, done) = (limit.time.as_secs_f32(), counted(counts.sequences, noun));
+            let text = format!("the time limit of {seconds} s has ended the search after {done}");
+            let cure = "set SIM_SEARCH_TIME to more seconds";
+            if counts.sequences < limit.fewest_seeds {
+                gaps.push(format!("{text}, and a pass needs {}: {cure}", limit.fewest_seeds));
+            } else {
+                warnings.push(format!("warning: {text}: to run all, {cure}"));
+            }
+        }
         for row in counts.checks.iter().filter(|row| is_gap(row, counts)) {
             gaps.push(format!("{} has judged no sequence", row.name));
         }
@@ -178,12 +190,7 @@ fn with_each_alarm_first<'a>(failures: &[&'a Failure]) -> Vec<&'a Failure> {
 fn failures(new: &[&Failure], counts: &Counts, test: Option<&Test>) -> String {
     let mut text = String::new();
     for (index, failure) in new.iter().enumerate() {
-        let start = match (failure.certainty, failure.seed.filter(|_| test.is_some())) {
-            (Certainty::Doubtful, _) => "not a pass".to_owned(),
-            (_, Some(seed)) => format!("seed {seed}"),
-            (_, None) => "failure".to_owned(),
-        };
-        let _ = write!(text, "{start}: {}", failure.kind);
+        text.push_str(&heading(failure, test));
         if counts.sequences > 1 && test.is_some() {
             let _ = write!(
                 text,
@@ -209,6 +216,24 @@ fn failures(new: &[&Failure], counts: &Counts, test: Option<&Test>) -> String {
     text.trim_end().to_owned()
 }
 
+fn heading(failure: &Failure, test: Option<&Test>) -> String {
+    let start = match (failure.certainty, failure.seed.filter(|_| test.is_some())) {
+        (Certainty::Doubtful, _) => "not a pass".to_owned(),
+        (_, Some(seed)) => format!("seed {seed}"),
+        (_, None) => "failure".to_owned(),
+    };
+    format!("{start}: {}", failure.kind)
+}
+
+/// Prints `failure` also if the test harness captures the output. `next` is what the test goes on to do.
+pub(super) fn print_early(failure: &Failure, test: &Test, next: &str) {
+    let name = test.name.as_deref().unwrap_or("search");
+    let mut text =
+        format!("\nnote: `{name}` has a first failure, and {next}\n{}\n", heading(failure, Some(test)));
+    write_failure(&mut text, failure, Some(test));
+    let _ = io::stderr().write_all(text.as_bytes());
+}
+
 fn write_failure(text: &mut String, failure: &Failure, test: Option<&Test>) {
     let Failure { alarm, attempt, .. } = failure;
     let _ = writeln!(text, "  rule: {}", alarm.evidence);
@@ -218,7 +243,11 @@ fn write_failure(text: &mut String, failure: &Failure, test: Option<&Test>) {
     }
 
     match failure.certainty {
-        Certainty::Confirmed | Certainty::NotReplayed => {}
+        Certainty::Confirmed | Certainty::NotReplayed | Certainty::BeingShrunk => {}
+        Certainty::NotShrunk => text.push_str(concat!(
+            "  note: the time limit has ended the shrinking, so the story may be long, and its kind incomplete\n",
+            "  help: set SIM_SEARCH_TIME to more seconds\n"
+        )),
         Certainty::NotRepeated => {
             text.push_str("  note: replays pass, so chance or an earlier sequence has a part in it\n")
         }

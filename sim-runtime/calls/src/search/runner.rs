@@ -108,6 +108,11 @@ impl Runner<'_> {
         !matches!(self, Self::Workers(_) | Self::Here(_))
     }
 
+    /// Whether the speed of the machine has decided where the latest [`search`](Self::search) has stopped.
+    pub(super) fn is_within_batch(&self) -> bool {
+        matches!(self, Self::Workers(workers) if workers.is_within_batch())
+    }
+
     pub(super) fn has_threads(&self) -> bool {
         matches!(self, Self::Node(.., Some(_)))
     }

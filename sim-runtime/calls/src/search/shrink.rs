@@ -19,6 +19,7 @@ const MOST_STEPS_FOR_PAIRS: usize = 14;
 pub(super) struct Shrinker<'a, 'r> {
     runner: &'a mut Runner<'r>,
     alarm: &'a Alarm,
+    has_time: &'a mut dyn FnMut(&Attempt) -> bool,
     best: Attempt,
     steps: Vec<Step>,
     /// For each candidate.
@@ -28,12 +29,18 @@ pub(super) struct Shrinker<'a, 'r> {
 }
 
 impl Shrinker<'_, '_> {
-    /// Returns the shortest failure, and false if its replays have passed.
-    pub(super) async fn shrink(runner: &mut Runner<'_>, failed: Attempt, alarm: &Alarm) -> (Attempt, bool) {
+    /// Returns the shortest failure, and false if its replays have passed. Before each replay, `has_time` gets the shortest so far.
+    pub(super) async fn shrink(
+        runner: &mut Runner<'_>,
+        failed: Attempt,
+        alarm: &Alarm,
+        has_time: &mut dyn FnMut(&Attempt) -> bool,
+    ) -> (Attempt, bool) {
         let steps = failed.steps();
         let mut this = Shrinker {
             runner,
             alarm,
+            has_time,
             best: failed,
             steps: steps.clone(),
             tries: 1,
@@ -45,7 +52,7 @@ impl Shrinker<'_, '_> {
             if !this.accepts(&steps).await {
                 this.tries = 3 * MOST_TRIES;
                 if !this.accepts(&steps).await {
-                    let was_not_tried = !this.runner.may_shrink(alarm);
+                    let was_not_tried = !this.may_go_on();
                     return (this.best, was_not_tried);
                 }
                 this.tries = MOST_TRIES;
@@ -105,9 +112,13 @@ impl Shrinker<'_, '_> {
         length(&self.steps)
     }
 
+    fn may_go_on(&mut self) -> bool {
+        self.runner.may_shrink(self.alarm) && (self.has_time)(&self.best)
+    }
+
     async fn accepts(&mut self, candidate: &[Step]) -> bool {
         for _ in 0..self.tries {
-            if !self.runner.may_shrink(self.alarm) {
+            if !self.may_go_on() {
                 break;
             }
             let attempt = self.runner.replay_for(candidate, self.alarm).await;

@@ -7,6 +7,7 @@ use std::env;
 use std::hash::{BuildHasher, RandomState};
 use std::pin::Pin;
 use std::rc::Rc;
+use std::time::Duration;
 
 use tokio::runtime::{Handle, RuntimeFlavor};
 
@@ -62,6 +63,8 @@ impl IntoFuture for Search {
 
             _ = env::var_os(EXACT_TIME);
             self.setup.most_parks = Budget::Shrinking as u64;
+            // They are simulated, so they run whenever time passes.
+            self.setup.time_for_threads = || Duration::ZERO;
             // Each call stands for a task, so they must not share the budget of one.
             let report = tokio::task::unconstrained(Box::pin(run(&self))).await;
             let report = report.unwrap_or_else(|error| Report::of_error(&error));
@@ -139,7 +142,8 @@ async fn search_seed(campaign: &mut Campaign<'_>, sequences: u64) -> Result<Repo
 
 /// Brings an object into the state of `failure`, so that the simulator can tell where its calls and tasks wait.
 async fn wait_as_in(failure: &Failure, search: &Search) {
-    if !matches!(failure.alarm.rule, Rule::NeverEnds | Rule::SecondCall | Rule::Check) {
+    let has_waiting_call = matches!(failure.alarm.rule, Rule::NeverEnds | Rule::SecondCall | Rule::Check);
+    if !has_waiting_call && !failure.alarm.is_hung_declaration() {
         return;
     }
     let steps = failure.attempt.steps();

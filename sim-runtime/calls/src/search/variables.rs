@@ -1,4 +1,4 @@
-//! The environment variables of a search, which have the meaning that they have for the simulator's tests. An empty one is not set.
+//! The environment variables of a search. Those that the simulator's tests read too have the same meaning. An empty one is not set.
 
 use std::env;
 use std::ops::RangeInclusive;
@@ -8,12 +8,15 @@ use std::time::Duration;
 use crate::text::excerpt;
 
 /// A whole sequence takes less than a millisecond, so a poll is hung much sooner than a run of the simulator.
-const HUNG_AFTER: Duration = Duration::from_secs(3);
+pub(super) const HUNG_AFTER: Duration = Duration::from_secs(3);
+
+const SECONDS: &str = "a number of seconds without a unit, 1 or more";
 
 pub(super) struct Variables {
     pub(super) seed: Option<u64>,
     pub(super) seeds: Option<RangeInclusive<u64>>,
     pub(super) hung_after: Duration,
+    pub(super) search_time: Option<Duration>,
     pub(super) summary: Option<PathBuf>,
 }
 
@@ -27,8 +30,8 @@ impl Variables {
                 "a whole number, 1 or more, or a range such as `100..200` whose end is above its start",
                 seeds,
             )?,
-            hung_after: read("SIM_HUNG_AFTER", "a number of seconds without a unit, 1 or more", seconds)?
-                .unwrap_or(HUNG_AFTER),
+            hung_after: read("SIM_HUNG_AFTER", SECONDS, seconds)?.unwrap_or(HUNG_AFTER),
+            search_time: read("SIM_SEARCH_TIME", SECONDS, seconds)?,
             summary: env::var_os("SIM_SUMMARY").filter(|file| !file.is_empty()).map(PathBuf::from),
         })
     }

@@ -3,24 +3,34 @@
 //! One thread runs the jobs, and the test's own thread ends the process if that one stops making progress.
 
 use std::io::{self, BufRead, Write};
+use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
-use std::{process, thread};
+use std::time::{Duration, Instant};
+use std::{fs, process, thread};
 
 use super::messages::{HUNG, Job, MARK, Message, Work};
 use super::runner::run_here;
+use crate::alarm::Rule;
 use crate::counts::Counts;
-use crate::sequence::{Attempt, Plan, Setup, note_progress, panics, progress};
+use crate::panics;
+use crate::sequence::{Attempt, Plan, Setup, note_progress, progress};
 use crate::story::Change;
 
 /// The watchdog counts its own sleeps, and not the time. So a machine that was suspended hangs no poll.
 const TICK_MS: u64 = 20;
 
+/// The parent prints a failure, and looks at its time limit, only between jobs.
+const TIME_OF_BATCH: Duration = Duration::from_millis(250);
+
+/// Those of the test harness, of the test, and of the jobs.
+const OWN_THREADS: usize = 3;
+
 /// Zero between jobs.
 static TIME_LIMIT_MS: AtomicU64 = AtomicU64::new(0);
 
 #[expect(clippy::disallowed_methods, reason = "only real time shows that a poll does not return")]
-pub(super) fn serve(setup: Setup) -> ! {
+pub(super) fn serve(mut setup: Setup) -> ! {
+    setup.time_for_threads = time_for_threads;
     let jobs = super::search_thread().spawn(move || run_jobs(&setup)).expect("a thread can be started");
 
     let mut latest = progress();
@@ -48,14 +58,7 @@ fn run_jobs(setup: &Setup) {
 
         let mut counts = Counts::default();
         match job.work {
-            Work::Batch { first, last } => {
-                for seed in first..=last {
-                    let attempt = run_here(setup, Plan::Seed(seed), &mut counts, None);
-                    if attempt.alarm.is_some() {
-                        send_failure(seed, attempt);
-                    }
-                }
-            }
+            Work::Batch { first, last } => run_batch(setup, first..=last, &mut counts),
             Work::Seed(seed) => run_aloud(setup, Plan::Seed(seed), &mut counts),
             Work::Steps(steps, care) => run_aloud(setup, Plan::Steps(&steps, care), &mut counts),
         }
@@ -67,6 +70,27 @@ fn run_jobs(setup: &Setup) {
         send(&Message::Done { sequences, cut_short });
     }
     process::exit(0)
+}
+
+/// As much as a step has, unless Linux says that there is no other thread.
+fn time_for_threads() -> Duration {
+    let is_alone = fs::read_dir("/proc/self/task").is_ok_and(|threads| threads.count() == OWN_THREADS);
+    Duration::from_millis(if is_alone { 0 } else { TIME_LIMIT_MS.load(Ordering::Relaxed) })
+}
+
+#[expect(clippy::disallowed_methods, reason = "the parent asks for the other seeds next")]
+fn run_batch(setup: &Setup, seeds: RangeInclusive<u64>, counts: &mut Counts) {
+    let start = Instant::now();
+    for seed in seeds {
+        let attempt = run_here(setup, Plan::Seed(seed), counts, None);
+        let rule = attempt.alarm.as_ref().map(|alarm| alarm.rule);
+        if rule.is_some() {
+            send_failure(seed, attempt);
+        }
+        if rule == Some(Rule::Hung) || start.elapsed() >= TIME_OF_BATCH {
+            break;
+        }
+    }
 }
 
 fn run_aloud(setup: &Setup, plan: Plan<'_>, counts: &mut Counts) {

@@ -21,7 +21,7 @@ pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
     // Each call stands for a task, so they must not share the budget of one.
     let output = runtime.block_on(tokio::task::unconstrained(future));
     // The destructors of tasks belong to no sequence.
-    super::panics::ignore(|| runtime.shutdown_background());
+    crate::panics::ignore(|| runtime.shutdown_background());
     output
 }
 

@@ -9,34 +9,36 @@
 //! | `clock` | the runtime's tasks and time, or their absence |
 //! | `wakers` | one waker for each call, which so stands for a task |
 //! | `world` | the object with its open calls; applies steps |
+//! | `declaration` | runs the declaration, which may wait for ever |
 //! | `rest` | runs it until nothing happens |
 //! | `generate` | draws steps |
 //! | `oracles` | judges it after the last step |
+//! | `refusal` | which results refuse a call |
 //! | `order` | looks for a sequential order of its calls |
 //! | `pipes` | draws and applies the steps on pipes, and looks for a missing flush |
 //! | `delivery` | checks that what was sent arrives |
 //! | `threads` | runs its calls on threads, under `multi_thread` |
-//! | `panics` | notices the panics of calls and tasks |
 
 #[cfg_attr(not(feature = "tokio"), path = "no_clock.rs")]
 pub(crate) mod clock;
 mod wakers;
 mod world;
+mod declaration;
 mod rest;
 mod generate;
 mod oracles;
+mod refusal;
 mod order;
 mod pipes;
 mod delivery;
 pub(crate) mod threads;
-pub(crate) mod panics;
 
 use std::mem::ManuallyDrop;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
-use self::panics::WatchOfAll;
 use self::threads::crew::Crew;
 use self::threads::parts::Threads;
 use self::world::World;
@@ -45,6 +47,7 @@ use crate::counts::{CheckRow, Counts};
 use crate::declare::object::Object;
 use crate::declare::shared::Shared;
 use crate::declare::token::Ledger;
+use crate::panics::{self, WatchOfAll};
 use crate::random::Random;
 use crate::step::Step;
 use crate::story::{Line, Listener, Story};
@@ -59,6 +62,8 @@ pub(crate) struct Setup {
     pub(crate) most_steps: Option<usize>,
     /// [`Care::ManyTicks`] waits until the runtime has parked so often.
     pub(crate) most_parks: u64,
+    /// The real time for which a declaration may wait for another thread.
+    pub(crate) time_for_threads: fn() -> Duration,
 }
 
 impl Setup {
@@ -187,7 +192,8 @@ impl Sequence<'_> {
         {
             alarm.note_shortened_rest(waited);
         }
-        if alarm.as_ref().is_some_and(|alarm| alarm.rule.needs_rest() && alarm.rule != Rule::Unflushed) {
+        let waits_for_ever = |alarm: &Alarm| alarm.rule.needs_rest() || alarm.is_hung_declaration();
+        if alarm.as_ref().is_some_and(|alarm| waits_for_ever(alarm) && alarm.rule != Rule::Unflushed) {
             world.note_unflushed_bytes();
         }
         let checks = std::mem::take(&mut world.checks);

@@ -303,16 +303,20 @@ async fn compare_with_twin(world: &mut World<'_>, id: CallId, twin: Twin) -> Res
         let does_second_wait = world.waiting_call(second.id).is_some();
         (does_first_wait != does_second_wait).then_some(if does_first_wait { id } else { second.id })
     };
+    // An object that is full or closes may turn one call away, and still serve the other later.
+    let is_refused = |world: &World<'_>| world.refused.contains(&id) || world.refused.contains(&second.id);
     if clock::has_tasks() || world.care > Care::Quick {
         world.rest(Quiet::SECOND).await?;
     } else {
         world.rest_if_woken().await?;
     }
-    if only_waiting(world).is_some() {
+    if only_waiting(world).is_some() && !is_refused(world) {
         world.rest(Quiet::HOUR).await?;
     }
 
-    if let Some(waiting) = only_waiting(world) {
+    if only_waiting(world).is_some() && is_refused(world) {
+        count(world, format!("a `{name}` that waits while its second call is refused").into(), false, false);
+    } else if let Some(waiting) = only_waiting(world) {
         world.failed_call = Some(waiting);
         world.is_suspicion = true;
         let evidence = if waiting == id {

@@ -11,6 +11,7 @@ use super::{Care, Plan, new_shared};
 use crate::alarm::{Alarm, Rule};
 use crate::step::{CallId, Step};
 use crate::story::Line;
+use crate::text::printable;
 
 /// After so many objects, the sequence is not judged.
 const MOST_OBJECTS: usize = 200;
@@ -37,6 +38,15 @@ struct Event {
 }
 
 impl Event {
+    /// `None` for a drop or a cancelled call, which have none to compare.
+    fn result(&self) -> Option<Polled> {
+        match &self.end {
+            End::Open => Some(Polled::Waits),
+            End::With(polled) if self.call.is_some() => Some(polled.clone()),
+            _ => None,
+        }
+    }
+
     /// Whether an order may leave it out.
     fn is_optional(&self) -> bool {
         match &self.end {
@@ -108,6 +118,66 @@ impl History {
     }
 }
 
+/// How the orders that do not fit differ from a history.
+struct Differences {
+    /// For each event, the other results that it has had.
+    results: Vec<Vec<Polled>>,
+    /// For each event, whether any order has given it its own result.
+    has_fitted: Vec<bool>,
+    /// Of the order in which most events fit: their number, an event that does not, and its result.
+    closest: Option<(usize, usize, Polled)>,
+}
+
+impl Differences {
+    fn new(history: &History) -> Self {
+        let events = history.events.len();
+        Self { results: vec![Vec::new(); events], has_fitted: vec![false; events], closest: None }
+    }
+
+    /// Adds an order with the `results` of the events that it has begun. Unless it `is_stuck`, those that wait might yet end.
+    fn add(&mut self, history: &History, results: &[Option<Polled>], is_stuck: bool) {
+        let mut fitting = 0;
+        let mut different = None;
+        for (index, (event, result)) in history.events.iter().zip(results).enumerate() {
+            let Some((own, result)) = event.result().zip(result.as_ref()) else { continue };
+            if own == *result {
+                self.has_fitted[index] = true;
+                fitting += 1;
+            } else if is_stuck || *result != Polled::Waits {
+                if !self.results[index].contains(result) {
+                    self.results[index].push(result.clone());
+                }
+                different.get_or_insert((index, result));
+            }
+        }
+        if let Some((index, result)) = different
+            && self.closest.as_ref().is_none_or(|closest| closest.0 < fitting)
+        {
+            self.closest = Some((fitting, index, result.clone()));
+        }
+    }
+
+    /// Names a call that no order explains, or else one that the closest order does not.
+    fn explain(&self, history: &History) -> Option<String> {
+        let (_, closest, result) = self.closest.as_ref()?;
+        let never_fits = |index: &usize| !self.has_fitted[*index] && !self.results[*index].is_empty();
+        let (index, results, orders) =
+            match [*closest].into_iter().chain(0..self.results.len()).find(never_fits) {
+                Some(index) => (index, &self.results[index][..], "each sequential order"),
+                None => (*closest, std::slice::from_ref(result), "the sequential order that fits most calls"),
+            };
+
+        let event = &history.events[index];
+        let when = if matches!(history.steps[index], Step::Release(_)) { " after its release" } else { "" };
+        let others = Vec::from_iter(results.iter().map(Polled::remark)).join(" or ");
+        Some(printable(format!(
+            "{} {}{when}, but it {others} in {orders}",
+            event.call?,
+            event.result()?.remark()
+        )))
+    }
+}
+
 /// Returns whether the search has come to a decision.
 pub(super) async fn expect_order(world: &World<'_>, history: &History) -> Result<bool, Alarm> {
     if history.is_sequential() {
@@ -116,16 +186,19 @@ pub(super) async fn expect_order(world: &World<'_>, history: &History) -> Result
     world.enter("the sequential order");
 
     let mut prefixes = vec![Vec::new()];
+    let mut differences = Differences::new(history);
     for _ in 0..MOST_OBJECTS {
         let Some(prefix) = prefixes.pop() else {
-            let evidence =
+            // Users' patterns may match this part.
+            let mut evidence =
                 "a new object gives these results in no order of one call after the other".to_owned();
+            evidence.extend(differences.explain(history).map(|call| format!(": {call}")));
             return Err(Alarm::new(Rule::Order, "", evidence));
         };
 
         let plan = Plan::Steps(&history.choices, Care::Quick);
         let mut model = World::new(world.setup, new_shared(plan, None), plan);
-        let fits = try_order(&mut model, history, prefix, &mut prefixes).await;
+        let fits = try_order(&mut model, history, prefix, &mut prefixes, &mut differences).await;
         model.drop_object();
         match fits {
             Ok(true) => return Ok(true),
@@ -143,6 +216,7 @@ async fn try_order(
     history: &History,
     mut order: Vec<usize>,
     prefixes: &mut Vec<Vec<usize>>,
+    differences: &mut Differences,
 ) -> Result<bool, Alarm> {
     model.declare().await?;
     let events = &history.events;
@@ -158,7 +232,9 @@ async fn try_order(
                 && events[event].end != End::Cancelled
                 && end_in_model(event) != Some(&events[event].end)
         };
+        let results = || Vec::from_iter(twins.iter().map(|twin| of_model.events[(*twin)?].result()));
         if (0..events.len()).any(differs) {
+            differences.add(history, &results(), false);
             return Ok(false);
         }
 
@@ -180,7 +256,10 @@ async fn try_order(
             };
             let mut next = Vec::from_iter((0..events.len()).filter(may_begin));
             next.sort_by_key(|event| events[*event].is_optional());
-            let Some((first, others)) = next.split_first() else { return Ok(false) };
+            let Some((first, others)) = next.split_first() else {
+                differences.add(history, &results(), true);
+                return Ok(false);
+            };
             prefixes.extend(others.iter().rev().map(|other| [&order[..], &[*other]].concat()));
             order.push(*first);
         }

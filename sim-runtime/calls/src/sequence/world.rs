@@ -12,16 +12,18 @@ use std::time::Duration;
 
 use super::delivery::log::Log;
 use super::order::History;
+use super::refusal::is_refusal;
 use super::rest::Quiet;
 use super::threads::parts::Threads;
 use super::wakers::{CallWaker, Sleeper};
-use super::{Care, Plan, Setup, note_progress, panics};
-use crate::alarm::{Alarm, Rule};
+use super::{Care, Plan, Setup, declaration, note_progress};
+use crate::alarm::{Alarm, DECLARATION, Rule};
 use crate::counts::{CheckRow, Counts, OperationRow};
 use crate::declare::call::{Call, CallState};
 use crate::declare::object::Object;
 use crate::declare::operations::{Access, CallFuture, Operation, Role};
 use crate::declare::shared::{Handle, Shared};
+use crate::panics::{self, ON_PURPOSE};
 use crate::pipe::connection::{Acting, State};
 use crate::step::{CallId, CallStep, HandleName, Step, Thread};
 use crate::story::{Change, Line};
@@ -64,6 +66,22 @@ pub(super) enum Polled {
     Returns(String),
 }
 
+impl Polled {
+    /// As a story says it.
+    pub(super) fn remark(&self) -> String {
+        match self {
+            Self::Waits => "waits".to_owned(),
+            Self::Holds => "holds a guard".to_owned(),
+            Self::Returns(result) if result == "()" => "returns".to_owned(),
+            Self::Returns(result) if result == ON_PURPOSE => result.clone(),
+            Self::Returns(result) => {
+                let (start, mark) = start_of(result, MOST_RESULT_LETTERS);
+                format!("returns {start}{mark}")
+            }
+        }
+    }
+}
+
 pub(super) struct World<'a> {
     pub(super) setup: &'a Setup,
     pub(super) care: Care,
@@ -81,6 +99,8 @@ pub(super) struct World<'a> {
     pub(super) has_check_held: bool,
     /// The steps that follow are no part of the sequence.
     pub(super) is_judging: bool,
+    /// The calls that the object has refused since then.
+    pub(super) refused: Vec<CallId>,
     /// The call that waits for ever, according to an alarm.
     pub(super) failed_call: Option<CallId>,
     /// Its alarm counts only with more than [`Care::Quick`].
@@ -124,6 +144,7 @@ impl<'a> World<'a> {
             delivery: None,
             has_check_held: false,
             is_judging: false,
+            refused: Vec::new(),
             failed_call: None,
             is_suspicion: false,
             replaces_calls: false,
@@ -137,8 +158,16 @@ impl<'a> World<'a> {
     }
 
     pub(super) async fn declare(&mut self) -> Result<(), Alarm> {
-        self.enter("the declaration");
-        (self.setup.declaration)(&mut self.object).await;
+        self.enter(DECLARATION);
+        let mut future = (self.setup.declaration)(&mut self.object);
+        let result = declaration::run(future.as_mut(), self.setup, &self.sleeper).await;
+        if result.is_err() {
+            // It stays as it waits, so that the report can tell where, and what lies in its pipes.
+            std::mem::forget(future);
+            // It may wait for a task that has panicked.
+            return self.check_invariants().and(result);
+        }
+        drop(future);
 
         if let Some((name, _)) = self.object.wanted.get_mut().first() {
             return Err(Alarm::invalid(format!("the declaration has no choice `{name}`")));
@@ -334,15 +363,7 @@ impl<'a> World<'a> {
 
         let line = line.unwrap_or_else(|| self.add_implied_poll(id));
         let call = &self.calls[index];
-        let mut remark = match &polled {
-            Polled::Waits => "waits".to_owned(),
-            Polled::Holds => "holds a guard".to_owned(),
-            Polled::Returns(result) if result == "()" => "returns".to_owned(),
-            Polled::Returns(result) => {
-                let (start, mark) = start_of(result, MOST_RESULT_LETTERS);
-                format!("returns {start}{mark}")
-            }
-        };
+        let mut remark = polled.remark();
         for (index, handle) in call.state.kept.borrow()[kept_before..].iter().enumerate() {
             let _ = write!(remark, "{} {handle}", if index == 0 { ", keeps" } else { " and" });
         }
@@ -365,6 +386,9 @@ impl<'a> World<'a> {
                 }
                 if self.object.operations[call.operation].role == Role::Check {
                     self.has_check_held = result == "true";
+                }
+                if self.is_judging && is_refusal(result) {
+                    self.refused.push(id);
                 }
             }
             _ => self.has_had_holder = true,

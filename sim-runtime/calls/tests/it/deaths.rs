@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use sim_calls::{Object, Oracle, Search};
 
-use crate::{kinds, report, run_test, steps};
+use crate::{kinds, last_report, report, run_test, steps};
 
 const STORY: [&str; 2] = ["call 1: it.arm()", "call 2: it.fire(true)"];
 
@@ -86,7 +86,7 @@ fn spins() {
 #[test]
 fn a_spin() {
     let (passes, output) = run_test("deaths::spins", &[("SIM_HUNG_AFTER", "1")]);
-    let report = &output[output.find("seed ").expect(&output)..];
+    let report = last_report(&output);
     assert!(!passes);
     assert_eq!(kinds(report), ["hung: fire"]);
     assert_eq!(steps(report), STORY);

@@ -1,6 +1,6 @@
 //! Each oracle finds its defect in each style of a semaphore, and is silent on the correct ones.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 
 use sim_calls::{Object, Oracle, Search};
 
@@ -96,6 +96,7 @@ in_each_style! {
         };
         let report = report(Search::new(declaration).sequences(SEQUENCES));
         assert_eq!(kinds(&report), ["no sequential order, after a cancelled acquire"]);
+        assert!(report.contains(", but it holds a guard in each sequential order"), "{report}");
     }
 }
 
@@ -110,6 +111,32 @@ fn correct_semaphores_pass_all_oracles() {
         Search::new(declaration).sequences(SEQUENCES).run();
         with_add(style, &[]).run();
     }
+}
+
+#[test]
+fn the_rule_names_the_call_that_no_order_explains() {
+    let declaration = async |object: &mut Object| {
+        object.require_sequential_order();
+        // The cancellation of a call that waits opens the gate again.
+        struct Waiter<'a>(&'a Cell<bool>);
+        impl Drop for Waiter<'_> {
+            fn drop(&mut self) {
+                self.0.set(false);
+            }
+        }
+        object
+            .handle("gate", Cell::new(false))
+            .op("wait", async |is_closed, _| {
+                let _waiter = Waiter(is_closed);
+                std::future::pending::<()>().await;
+            })
+            .op("enter", async |is_closed, _| (!is_closed.get()).ok_or("closed"))
+            .op("close", async |is_closed, _| is_closed.set(true));
+    };
+    let story = "call 1: gate.wait()\n call 2: gate.close()\n cancel call 1\n call 3: gate.enter()";
+    let report = report(Search::new(declaration).replay(story));
+    let rule = r#"call 3 returns Ok(()), but it returns Err("closed") in each sequential order"#;
+    assert!(report.contains(rule), "{report}");
 }
 
 #[test]

@@ -3,11 +3,15 @@
 mod semaphore;
 mod locks;
 mod fairness;
+mod refusals;
 mod tokens;
 mod delivery;
+mod panics;
+mod declarations;
 mod deaths;
 mod replays;
 mod reports;
+mod long_searches;
 mod tokio_sync;
 #[cfg(feature = "tokio")]
 mod tasks;
@@ -40,6 +44,13 @@ fn steps(report: &str) -> Vec<&str> {
     story.map(|line| line.split("//").next().unwrap().trim()).filter(|step| !step.is_empty()).collect()
 }
 
+/// The report in the `output` of a test. A slow search prints its first failure before that.
+fn last_report(output: &str) -> &str {
+    let early = output.rfind("has a first failure");
+    let rest = early.map_or(output, |start| output[start..].split_once("\n\n").expect(output).1);
+    &rest[rest.find("seed ").expect(output)..]
+}
+
 /// Runs an ignored test of this executable. Returns whether it passes, and all that it prints.
 fn run_test(name: &str, variables: &[(&str, &str)]) -> (bool, String) {
     let mut command = Command::new(std::env::current_exe().unwrap());
@@ -47,6 +58,7 @@ fn run_test(name: &str, variables: &[(&str, &str)]) -> (bool, String) {
     let output = command
         .env_remove("SIM_SEED")
         .env_remove("SIM_SEEDS")
+        .env_remove("SIM_SEARCH_TIME")
         .envs(variables.iter().copied())
         .output()
         .unwrap();

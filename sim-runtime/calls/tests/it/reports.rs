@@ -5,7 +5,7 @@ use std::future::pending;
 use sim_calls::{Object, Search};
 
 use crate::semaphore::{Defect, Style, declare_with_add};
-use crate::{kinds, report, run_test, steps};
+use crate::{kinds, last_report, report, run_test, steps};
 
 #[test]
 #[ignore = "other tests run it"]
@@ -66,7 +66,7 @@ fn variables_choose_the_seeds() {
 
 #[test]
 fn an_invalid_variable_is_an_error() {
-    for variable in ["SIM_SEED", "SIM_SEEDS", "SIM_HUNG_AFTER"] {
+    for variable in ["SIM_SEED", "SIM_SEEDS", "SIM_HUNG_AFTER", "SIM_SEARCH_TIME"] {
         let (passes, output) = run_test("reports::passes", &[(variable, "5..5")]);
         assert!(
             !passes && output.contains(&format!("error: invalid {variable} `5..5`: expected")),
@@ -77,7 +77,7 @@ fn an_invalid_variable_is_an_error() {
 
 #[test]
 fn the_command_of_a_failure_gives_the_same_story() {
-    let of_report = |output: &str| output[output.find("seed ").expect(output)..].to_owned();
+    let of_report = |output: &str| last_report(output).to_owned();
     let first = of_report(&run_test("reports::fails", &[]).1);
     let command = first.lines().find_map(|line| line.strip_prefix("  reproduce: SIM_SEED=")).expect(&first);
     let (seed, rest) = command.split_once(' ').unwrap();

@@ -7,7 +7,6 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::task::Poll;
 
-use super::super::panics;
 use super::super::wakers::CallWaker;
 use super::super::world::{Home, Polled, World};
 use super::crew::{Answer, BLOCKED_AFTER, Crew};
@@ -16,6 +15,7 @@ use crate::alarm::{Alarm, Rule};
 use crate::declare::call::Chosen;
 use crate::declare::shared::{Description, Handle};
 use crate::declare::thread_operations::ThreadSlot;
+use crate::panics;
 use crate::random::Random;
 use crate::step::{CallId, CallStep, HandleName, Step, Thread};
 use crate::story::Line;

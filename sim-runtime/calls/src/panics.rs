@@ -1,10 +1,12 @@
 //! Notices the panics of the threads that run a sequence. A runtime catches those of its tasks, so only the hook sees them.
 //!
-//! Invariant: outside sequences, the hook does what the previous one did.
+//! Invariant: outside sequences, the hook calls the previous one.
 
+use std::any::Any;
 use std::cell::{Cell, RefCell};
+use std::collections::VecDeque;
 use std::future::poll_fn;
-use std::panic::{self, AssertUnwindSafe, PanicHookInfo, catch_unwind};
+use std::panic::{self, AssertUnwindSafe, PanicHookInfo, catch_unwind, resume_unwind};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, Once, PoisonError};
@@ -12,6 +14,11 @@ use std::task::Poll;
 
 use crate::alarm::{Alarm, Rule};
 use crate::text::excerpt;
+
+/// The result of a call that has panicked without the hook.
+pub(crate) const ON_PURPOSE: &str = "panics on purpose";
+
+const MOST_OF_OTHER_THREADS: usize = 64;
 
 thread_local! {
     static IS_WATCHED: Cell<bool> = const { Cell::new(false) };
@@ -23,6 +30,9 @@ static WATCHES_ALL: AtomicBool = AtomicBool::new(false);
 /// It takes the place of `FIRST` while all threads are watched.
 static FIRST_OF_ALL: Mutex<Option<Alarm>> = Mutex::new(None);
 
+/// The latest panics of the threads that are not watched, with their messages. A call can pass one on, as from `spawn_blocking`.
+static OF_OTHER_THREADS: Mutex<VecDeque<(String, Alarm)>> = Mutex::new(VecDeque::new());
+
 static PRINTS_ALL: AtomicBool = AtomicBool::new(false);
 
 /// For a worker, whose output is shown with a story. The unwinding of a panic can hang or abort before that panic becomes an alarm.
@@ -31,10 +41,10 @@ pub(crate) fn print_all() {
 }
 
 /// Watches all threads for as long as it lives. That is for `multi_thread`, where the process has no other test.
-pub(super) struct WatchOfAll(());
+pub(crate) struct WatchOfAll(());
 
 impl WatchOfAll {
-    pub(super) fn begin() -> Self {
+    pub(crate) fn begin() -> Self {
         WATCHES_ALL.store(true, Ordering::Relaxed);
         Self(())
     }
@@ -68,6 +78,7 @@ impl Watch {
                 if IS_WATCHED.get() || WATCHES_ALL.load(Ordering::Relaxed) {
                     note(info)
                 } else {
+                    note_of_other_thread(info);
                     previous(info)
                 }
             }));
@@ -82,13 +93,35 @@ impl Drop for Watch {
     }
 }
 
-fn note(info: &PanicHookInfo<'_>) {
-    let payload = info.payload();
+fn message_of(payload: &(dyn Any + Send)) -> String {
     let text = payload.downcast_ref::<String>().map(String::as_str);
-    let message = text.or(payload.downcast_ref::<&str>().copied()).unwrap_or("a value that is no text");
+    excerpt(text.or(payload.downcast_ref::<&str>().copied()).unwrap_or("a value that is no text"), 400)
+}
+
+fn alarm_of(info: &PanicHookInfo<'_>) -> Alarm {
     let (file, line) = info.location().map_or(("an unknown file", 0), |place| (place.file(), place.line()));
     let place = format!("{}:{line}", short_path(file));
-    let evidence = format!("panicked at {place}: {}", excerpt(message, 400));
+    Alarm::new(Rule::Panic, &place, format!("panicked at {place}: {}", message_of(info.payload())))
+}
+
+fn note_of_other_thread(info: &PanicHookInfo<'_>) {
+    let mut latest = OF_OTHER_THREADS.lock().unwrap_or_else(PoisonError::into_inner);
+    latest.truncate(MOST_OF_OTHER_THREADS - 1);
+    latest.push_front((message_of(info.payload()), alarm_of(info)));
+}
+
+/// The panic of another thread from which `payload` comes.
+fn passed_on(payload: &(dyn Any + Send)) -> Option<Alarm> {
+    let message = message_of(payload);
+    let mut latest = OF_OTHER_THREADS.lock().unwrap_or_else(PoisonError::into_inner);
+    let index = latest.iter().position(|entry| entry.0 == message)?;
+    latest.remove(index).map(|entry| entry.1)
+}
+
+fn note(info: &PanicHookInfo<'_>) {
+    let alarm = alarm_of(info);
+    let evidence = &alarm.evidence;
+    let file = info.location().map_or("", |place| place.file());
 
     // std ends the process after a panic of its own, such as that for a panic within a destructor.
     let ends_process = cfg!(panic = "abort") || file.replace('\\', "/").ends_with("core/src/panicking.rs");
@@ -99,7 +132,7 @@ fn note(info: &PanicHookInfo<'_>) {
             first.iter().for_each(|alarm| eprintln!("{}", alarm.evidence));
             eprintln!("{evidence}");
         }
-        first.get_or_insert(Alarm::new(Rule::Panic, &place, evidence));
+        first.get_or_insert_with(|| alarm.clone());
     };
     match first_of_all() {
         Some(mut first) => keep(&mut first),
@@ -114,14 +147,32 @@ fn short_path(file: &str) -> String {
     excerpt(of_registry.map_or(&file, |(_, rest)| rest), 200)
 }
 
-pub(super) fn take() -> Option<Alarm> {
+pub(crate) fn take() -> Option<Alarm> {
     first_of_all().map_or_else(|| FIRST.take(), |mut first| first.take())
 }
 
-pub(super) fn ignore(code: impl FnOnce()) {
+pub(crate) fn ignore(code: impl FnOnce()) {
     let _watch = Watch::begin();
     let _ = catch_unwind(AssertUnwindSafe(code));
     take();
+}
+
+/// The result of `call`. If that unwinds although no hook has seen a panic, it has called `resume_unwind` on purpose, and so ends.
+pub(crate) async fn result_of(mut call: Pin<&mut (dyn Future<Output = String> + '_)>) -> String {
+    poll_fn(|cx| {
+        catch_unwind(AssertUnwindSafe(|| call.as_mut().poll(cx))).unwrap_or_else(|payload| {
+            let is_noted =
+                first_of_all().map_or_else(|| FIRST.with_borrow(Option::is_some), |first| first.is_some());
+            if is_noted || payload.is::<Alarm>() {
+                resume_unwind(payload);
+            }
+            if let Some(alarm) = passed_on(&*payload) {
+                alarm.raise();
+            }
+            Poll::Ready(ON_PURPOSE.to_owned())
+        })
+    })
+    .await
 }
 
 /// Turns a panic of `future` into an alarm.

@@ -200,7 +200,7 @@ mod tests {
             (share(|c| c.network.loss_per_million == 0), 15),
             (share(|c| c.network.loss_per_million >= 80_000), 15),
             (share(|c| c.disk.fsync_max_us < 1_000), 5),
-            (share(|c| c.faults.kinds.len() == 1), 3),
+            (share(|c| c.faults.kinds.len() == 1 + crate::plan::HARSH_KINDS.len()), 3),
             (share(|c| c.faults.kinds.len() == PlanConfig::all().kinds.len()), 15),
             (share(|c| c.faults.aimed_per_million == 900_000), 30),
             (share(|c| matches!(c.schedule, Schedule::Pct { .. })), 20),

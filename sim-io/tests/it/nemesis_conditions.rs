@@ -16,6 +16,7 @@ use sim_runtime::verdict::RunReport;
 use sim_runtime::{Handle, NodeId, Options, World, node};
 use sim_world::nemesis;
 use sim_world::net::LinkFault;
+use sim_world::plan::HARSH_KINDS;
 
 use crate::errors::errno;
 
@@ -157,6 +158,21 @@ fn a_duplication_burst_delivers_twice() {
     let times = |at: u64| arrivals.iter().filter(|(sent, _)| *sent == at).count();
     assert!((0..100).chain(200..390).all(|at| times(at) == 1) && (100..200).all(|at| times(at) == 2));
     assert_eq!(count(&report, "datagrams duplicated in a burst"), Some(100));
+}
+
+#[test]
+fn a_jitter_burst_delays_each_datagram_by_its_own_time() {
+    let burst = JitterBurst { links: n1_to_n2(), per_million: 1_000_000, max_us: 50_000 };
+    let (arrivals, report) = telling_the_time(1, between(1, burst));
+    for (sent, arrived) in &arrivals {
+        assert!(
+            arrived - sent <= if (100..200).contains(sent) { 53 } else { 3 },
+            "sent at {sent}: {arrived}"
+        );
+    }
+    assert!((0..390).all(|at| arrivals.iter().filter(|(sent, _)| *sent == at).count() == 1));
+    assert!(count(&report, "datagrams overtaken") > Some(50));
+    assert_eq!(count(&report, "datagrams delayed by jitter"), Some(100));
 }
 
 /// "Packets arriving during the pause are lost beyond a small ring."
@@ -446,7 +462,8 @@ fn a_kind_with_its_own_sequence_moves_no_other() {
     for kind in &beside {
         let both = Plan::derive(7, &kinds(kind)).faults;
         let of_kind: Vec<_> = both.iter().filter(|fault| fault.action.kind() == Some(*kind)).collect();
-        assert!((15..40).contains(&of_kind.len()), "{kind:?}: {} in 6 s", of_kind.len());
+        let expected = if HARSH_KINDS.contains(kind) { 3..10 } else { 15..40 };
+        assert!(expected.contains(&of_kind.len()), "{kind:?}: {} in 6 s", of_kind.len());
         assert_eq!(
             both.iter().filter(|f| f.action.kind() == Some(FaultKind::Kill)).collect::<Vec<_>>(),
             kills.iter().collect::<Vec<_>>()
@@ -494,8 +511,10 @@ fn whatever_a_plan_does_is_undone_and_every_kind_does_something() {
         seen.merge(&report.coverage);
     }
     for name in FaultKind::ALL.into_iter().flat_map(|kind| kind.counters().iter().chain(kind.effects())) {
+        let needs_streams =
+            [FaultKind::ShortWrites, FaultKind::ShortReads].iter().any(|kind| kind.effects().contains(name));
         assert!(
-            seen.get(name) > 0 || *name == "datagrams lost by a frozen machine",
+            seen.get(name) > 0 || needs_streams || *name == "datagrams lost by a frozen machine",
             "{name} was never reached"
         );
     }

@@ -25,6 +25,7 @@ use sim_runtime::assert::{Assertions, Duty};
 use sim_runtime::check::CheckTable;
 use sim_runtime::device::Coverage;
 use sim_runtime::verdict::Category;
+use sim_world::plan::HARSH_KINDS;
 
 use super::checked::{checked, not_checked};
 use super::corpus::CorpusOutcome;
@@ -345,8 +346,14 @@ impl Outcome {
 
     /// Whether faults were enabled, and neither the seeds nor the corpus had one.
     pub(crate) fn none_struck(&self) -> bool {
-        let (counts, in_corpus) =
+        let (mut counts, in_corpus) =
             (self.fault_counts(), self.corpus.as_ref().map_or(0, |corpus| corpus.faults));
+        // Harsh links begin at once, and would hide that the runs end before any other fault.
+        let is_harsh = |name: &str| HARSH_KINDS.iter().any(|kind| kind.total_name() == name);
+        if !counts.iter().all(|(name, _)| is_harsh(name)) {
+            counts.retain(|(name, _)| !is_harsh(name));
+        }
+
         self.runs > 0 && in_corpus == 0 && !counts.is_empty() && counts.iter().all(|(_, count)| *count == 0)
     }
 

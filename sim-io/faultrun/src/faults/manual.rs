@@ -4,6 +4,7 @@
 use std::{env, fs};
 
 use sim_io::{FaultKind, Incident, PlanConfig};
+use sim_world::plan::HARSH_KINDS;
 
 use crate::file::{self, ClusterFlags};
 use crate::model::faults::{DEFAULT, Fault, FaultSet, GROUPS};
@@ -105,6 +106,26 @@ fn kind_text(kind: FaultKind) -> (Section, &'static str, &'static str) {
             "The open TCP connections on some links are reset when the fault begins and again when it ends, as by a load \
              balancer that fails over and back. New connections work.",
             "a client library reconnects, and silently repeats a write that had already taken effect.",
+        ),
+        JitterBurst => (
+            Network,
+            "Between a tenth and all of the datagrams on some links are late, each by its own time, so that they overtake each \
+             other. The longest delay of a burst is between 4 and 250 ms. TCP is not affected. Only seeds with \
+             [harsh links](#harsh-links) have this fault.",
+            "a protocol assumes that acknowledgements arrive in the order of its packets.",
+        ),
+        ShortWrites => (
+            Network,
+            "The send buffers of TCP connections on some links fill early. A write that does not block then takes only a part of \
+             its bytes, or meets `WouldBlock`. The socket becomes writable again when its bytes are acknowledged. Only seeds with \
+             [harsh links](#harsh-links) have this fault.",
+            "a library ignores that the write of a small reply was refused, and never sends it.",
+        ),
+        ShortReads => (
+            Network,
+            "The bytes of one write to a TCP connection arrive in two or three pieces, so that a read can end anywhere in a \
+             message. Only seeds with [harsh links](#harsh-links) have this fault.",
+            "a parser assumes that one read returns a whole header.",
         ),
         WallStep => (
             Clocks,
@@ -349,7 +370,7 @@ fn each_example_enables_its_fault_in_a_cluster_file() {
     };
     for kind in FaultKind::ALL {
         let is_enabled = plan_of(kind_entry(kind)).is_some_and(|plan| plan.kinds.contains_key(&kind));
-        assert_eq!(is_enabled, kind != FaultKind::StartTwice, "{kind:?}");
+        assert_eq!(is_enabled, kind != FaultKind::StartTwice && !HARSH_KINDS.contains(&kind), "{kind:?}");
     }
     assert_eq!(
         plan_of(incident_entry(Incident::RollingDeploy)).unwrap().incidents,

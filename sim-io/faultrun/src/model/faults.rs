@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use sim_io::FaultKind::{self, *};
 use sim_io::{Incident, PlanConfig};
+use sim_world::plan::HARSH_KINDS;
 
 use super::cluster::ServiceId;
 
@@ -47,8 +48,9 @@ pub(crate) type FaultSet = BTreeSet<Fault>;
 impl Fault {
     /// All that a file can name without defining them.
     pub(crate) fn built_in() -> impl Iterator<Item = Self> {
-        // A second copy of a server would not know its health and restart policy.
-        let kinds = FaultKind::ALL.into_iter().filter(|kind| *kind != StartTwice).map(Self::Kind);
+        // A second copy of a server would not know its health and restart policy. Harsh links are only for Rust tests.
+        let is_offered = |kind: &FaultKind| *kind != StartTwice && !HARSH_KINDS.contains(kind);
+        let kinds = FaultKind::ALL.into_iter().filter(is_offered).map(Self::Kind);
         use Fault::*;
         kinds.chain([RollingDeploy, KillProcess, HoldThreads, PauseClient, LongOutage, LostDisk, LostHost])
     }

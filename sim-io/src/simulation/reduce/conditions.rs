@@ -27,7 +27,7 @@ pub(super) fn active(timeline: &CoreTimeline) -> Vec<&'static str> {
         (SLOWNESS, network.slow_per_million > 0 || is_worsened(SLOWNESS)),
         (LOSS, network.loss_per_million > 0 || is_worsened(LOSS)),
         (DUPLICATION, network.duplicate_per_million > 0 || is_worsened(DUPLICATION)),
-        (REORDERING, network.reorder_per_million > 0),
+        (REORDERING, network.reorder_per_million > 0 || is_worsened(REORDERING)),
         (LATENCY, network.latency_min_us < network.latency_max_us || network.tail_per_million > 0),
         (WAKE_HOLD, *hold_per_million > 0 || *long_hold_per_million > 0),
         (FSYNC, disk.fsync_min_us < disk.fsync_max_us),

@@ -7,6 +7,7 @@ mod opening;
 mod closing;
 mod bytes;
 mod faults;
+mod harsh;
 mod dying;
 mod random;
 mod windows;

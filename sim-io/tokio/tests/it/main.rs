@@ -10,6 +10,7 @@ mod copied_values;
 mod freed_memory;
 mod freedoms;
 mod hangs;
+mod harsh_links;
 mod hooks;
 mod known_panics;
 mod late_code;

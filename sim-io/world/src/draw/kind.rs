@@ -83,6 +83,7 @@ impl<'a> DrawnKind<'a> {
         match self {
             // It shows when the power fails meanwhile.
             Self::BuiltIn(FaultKind::BitRot) => draws.longest_us(),
+            Self::BuiltIn(kind) if kind.is_harsh() => draws.long_us(),
             Self::BuiltIn(kind) => draws.lasts_us(kind.properties().impact),
             Self::Custom(_, CustomKind { lasts_us: Some(range), .. }) => {
                 draws.heavy_tailed(*range.start(), *range.end())
@@ -157,5 +158,13 @@ fn built_in(kind: FaultKind, draws: &mut FaultDraws<'_>) -> Fault {
         FaultKind::SlowNode => SlowNode { stall_us: draws.doubled(500, 6), target: draws.one() }.into(),
         FaultKind::StartTwice => StartTwice { target: draws.one() }.into(),
         FaultKind::ResetConnections => ResetConnections { links: draws.links() }.into(),
+        FaultKind::JitterBurst => {
+            JitterBurst { per_million: draws.mostly(), max_us: draws.jitter_us(), links: draws.most_links() }
+                .into()
+        }
+        FaultKind::ShortWrites => {
+            ShortWrites { per_million: draws.mostly(), links: draws.most_links() }.into()
+        }
+        FaultKind::ShortReads => ShortReads { per_million: draws.mostly(), links: draws.most_links() }.into(),
     }
 }

@@ -12,6 +12,7 @@
 //! | candidates | all | the nodes that a custom fault may strike: the traitors | `swarm: NAME` | |
 //! | plan: outages | all | times; one fault at each | `plan`; `planned fault` with its id | `sequences` |
 //! | plan: each other kind | all | times; one fault at each | the kind's name; the same with the fault's id | `sequences` |
+//! | plan: harsh links | three in ten by default | long bursts of jitter, short writes and short reads | as for each other kind | `harsh_links` |
 //! | incidents | all | the faults of each | `incident: VARIANT` | `incidents` |
 //! | rare moments | every fourth by default | 8 strikes that wait for a class of calls | `faults at a rare moment` with an id | `rare_moments` |
 //! | premises | the same, unless the simulation has none | 24 faults that wait for a broken premise | the same | `rare_moments` |
@@ -43,6 +44,7 @@ mod throughput;
 mod fault;
 mod kind;
 mod incidents;
+mod harsh_links;
 mod sequences;
 mod permitted;
 mod rare_moments;

@@ -19,8 +19,8 @@ use std::ops::Range;
 use sim_runtime::rng::{Stream, mix};
 
 use super::fault::FaultDraws;
-use super::incidents;
 use super::kind::DrawnKind;
+use super::{harsh_links, incidents};
 use crate::plan::ids;
 use crate::plan::{CustomKind, Entry, Incident, Plan, PlanConfig, Table};
 
@@ -81,6 +81,7 @@ fn sequences(seed: u64, config: &PlanConfig, table: &Table) -> Vec<Entry> {
             DrawnKind::Custom(_, CustomKind { per_million_runs: Some(rate), .. }) => {
                 counted(kind, *rate, ids, seed, config)
             }
+            DrawnKind::BuiltIn(kind) if kind.is_harsh() => harsh_links::sequence(kind, percent, seed, config),
             _ => own_sequence(kind, percent.into(), ids, seed, config),
         });
     }

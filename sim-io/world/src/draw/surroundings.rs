@@ -159,7 +159,10 @@ impl Surroundings<'_> {
 
     fn built_in_kinds(&self, usual: &PlanConfig) -> BTreeMap<FaultKind, u32> {
         let (mut kinds, mut weights) = (usual.kinds.clone(), self.weights(&named(usual)).into_iter());
-        kinds.retain(|_, weight| {
+        kinds.retain(|kind, weight| {
+            if kind.is_harsh() {
+                return true;
+            }
             *weight = weights.next().expect("each kind has a weight");
             *weight > 0
         });
@@ -174,10 +177,11 @@ impl Surroundings<'_> {
             return;
         }
         let mut kinds = named(usual);
+        let built_in = kinds.len();
         kinds.extend(
             table.custom.iter().filter(|kind| is_weighed(kind)).map(|kind| (kind.name.as_str(), kind.weight)),
         );
-        let weights = self.weights(&kinds).into_iter().skip(usual.kinds.len());
+        let weights = self.weights(&kinds).into_iter().skip(built_in);
         for (kind, weight) in table.custom.iter_mut().filter(|kind| is_weighed(kind)).zip(weights) {
             kind.weight = weight;
         }
@@ -203,7 +207,12 @@ impl Surroundings<'_> {
     }
 }
 
-/// The names and weights of the built-in kinds.
+/// The names and weights of the built-in kinds, but for those of harsh links, which have their own share of the seeds.
 fn named(faults: &PlanConfig) -> Vec<(&'static str, u32)> {
-    faults.kinds.iter().map(|(kind, weight)| (kind.name(), *weight)).collect()
+    faults
+        .kinds
+        .iter()
+        .filter(|(kind, _)| !kind.is_harsh())
+        .map(|(kind, weight)| (kind.name(), *weight))
+        .collect()
 }

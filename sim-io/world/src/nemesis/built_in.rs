@@ -59,6 +59,15 @@ pub(super) fn effect(fault: &Fault, cluster: &Cluster) -> Option<Effect> {
         Fault::SlowNode(SlowNode { target, stall_us }) => slow_down(&target, stall_us, cluster),
         Fault::StartTwice(StartTwice { target }) => start_twice(&target, cluster),
         Fault::ResetConnections(ResetConnections { links }) => reset_connections(&links, cluster),
+        Fault::JitterBurst(JitterBurst { links, per_million, max_us }) => {
+            cluster.disturb(&links, LinkFault::Jitter { per_million, max_us })
+        }
+        Fault::ShortWrites(ShortWrites { links, per_million }) => {
+            shorten_writes(&links, per_million, cluster)
+        }
+        Fault::ShortReads(ShortReads { links, per_million }) => {
+            cluster.disturb(&links, LinkFault::ShortReads { per_million })
+        }
     }
 }
 
@@ -136,6 +145,18 @@ fn start_twice(target: &Target, cluster: &Cluster) -> Option<Effect> {
             }
         })
     })
+}
+
+fn shorten_writes(links: &Links, per_million: u32, cluster: &Cluster) -> Option<Effect> {
+    let Effect { nodes, begin } = cluster.disturb(links, LinkFault::ShortWrites { per_million })?;
+    let world = cluster.world.clone();
+    Some(Effect::new(nodes, move || {
+        let end = begin();
+        move || {
+            end();
+            world.device::<Tcp>().end_stalls(&world);
+        }
+    }))
 }
 
 fn reset_connections(links: &Links, cluster: &Cluster) -> Option<Effect> {

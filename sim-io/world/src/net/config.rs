@@ -54,6 +54,23 @@ pub enum LinkFault {
         /// In how many buckets of a million.
         per_million: u32,
     },
+    /// Datagrams are late, each by its own time.
+    Jitter {
+        /// How many of a million.
+        per_million: u32,
+        /// The longest delay.
+        max_us: u32,
+    },
+    /// Writes to streams find the send buffer full, if they do not block.
+    ShortWrites {
+        /// How many of a million.
+        per_million: u32,
+    },
+    /// Writes to streams arrive in pieces.
+    ShortReads {
+        /// How many of a million.
+        per_million: u32,
+    },
 }
 
 impl NetConfig {

@@ -174,10 +174,10 @@ impl Net {
         self.network.borrow().net.links.is_cut(from, to)
     }
 
-    /// Whether that link is cut or held, or a fault slows it, or loses or duplicates its messages.
+    /// Whether that link is cut or held, or a fault makes it worse.
     pub(crate) fn is_impaired(&self, from: NodeId, to: NodeId) -> bool {
         let NetworkState { links, held, .. } = &self.network.borrow().net;
-        links.is_cut(from, to) || links.has_fault(from, to) || held.has((from, to))
+        links.is_cut(from, to) || links.faults((from, to)).next().is_some() || held.has((from, to))
     }
 
     /// Whether `node` drops new connections for a reason that its program cannot remove. That can long outlast a partition.

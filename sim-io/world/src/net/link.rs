@@ -7,7 +7,7 @@
 //! ```
 //!
 //! The fate of a message depends on the link and the time bucket in which it is sent, never on earlier messages: without
-//! one message, all others have the same fate.
+//! one message, all others have the same fate. Only jitter tells the datagrams of one bucket apart, by their order in it.
 //!
 //! Invariants: conditions are read at the beginning of their bucket, so an override holds for the buckets that
 //! begin in its interval; a node's link to itself is always open, quick and true.
@@ -66,6 +66,7 @@ pub(super) struct Link {
     lost: bool,
     extra_known_until_ns: u64,
     extra_ns: u64,
+    jitter: Option<Jitter>,
     bases: Bases,
     /// Numbers the messages, to see who overtakes whom.
     pub(super) sent: u64,
@@ -102,6 +103,16 @@ impl Bases {
     }
 }
 
+/// A burst of jitter in the current bucket of [`REORDERING`].
+#[derive(Copy, Clone, Debug)]
+struct Jitter {
+    sample: Sample,
+    per_million: u32,
+    max_us: u32,
+    /// The number of datagrams that the link had sent before the bucket.
+    sent_before: u64,
+}
+
 /// What faults do to messages in the current bucket, beyond the configuration.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Struck {
@@ -123,6 +134,7 @@ impl Link {
             lost: false,
             extra_known_until_ns: for_ever,
             extra_ns: 0,
+            jitter: None,
             bases: Bases::default(),
             sent: 0,
             arrived: 0,
@@ -150,7 +162,8 @@ impl Link {
         if now_ns >= self.extra_known_until_ns {
             self.read_extra(world, config, now_ns);
         }
-        if self.extra_ns == 0 && self.copy_ns.is_none() && self.struck == Struck::default() {
+        let is_punctual = self.extra_ns == 0 && self.jitter.is_none();
+        if is_punctual && self.copy_ns.is_none() && self.struck == Struck::default() {
             self.plain_until_ns = self.known_until_ns.min(self.extra_known_until_ns);
         }
     }
@@ -169,6 +182,14 @@ impl Link {
         }
         let after_ns = self.latency_ns + self.extra_ns;
         Fate::Arrives { after_ns, copy_ns: self.copy_ns, held_up: self.extra_ns > 0 }
+    }
+
+    /// How much later than its [`Link::fate`] says the next datagram arrives, if jitter hits it.
+    #[inline]
+    pub(super) fn jitter_ns(&self) -> Option<u64> {
+        let Jitter { sample, per_million, max_us, sent_before } = self.jitter?;
+        let sample = sample.split(self.sent - sent_before);
+        sample.chance(per_million).then(|| sample.split(0).range(0, u64::from(max_us) * 1_000))
     }
 
     fn read(&mut self, world: &Handle, config: &NetConfig, now_ns: u64) {
@@ -230,6 +251,7 @@ impl Link {
                 LinkFault::Slow { factor } => slow = slow.max(factor),
                 LinkFault::Loss { per_million } => loss = loss.max(per_million),
                 LinkFault::Duplication { per_million } => duplication = duplication.max(per_million),
+                LinkFault::Jitter { .. } | LinkFault::ShortWrites { .. } | LinkFault::ShortReads { .. } => {}
             }
         }
         // The same conditions as without a fault, so that disabling one disables it for faults, too.
@@ -260,7 +282,12 @@ impl Link {
 
     fn read_extra(&mut self, world: &Handle, config: &NetConfig, now_ns: u64) {
         self.extra_ns = 0;
-        if config.reorder_per_million == 0 {
+        let burst = |(_, fault): &(u64, LinkFault)| match *fault {
+            LinkFault::Jitter { per_million, max_us } => Some((max_us, per_million)),
+            _ => None,
+        };
+        let burst = self.faults.iter().filter_map(burst).max();
+        if config.reorder_per_million == 0 && burst.is_none() {
             self.extra_known_until_ns = u64::MAX;
             return;
         }
@@ -270,6 +297,10 @@ impl Link {
         let sample = world.sample_key(row, bucket, bucket * REORDERING_BUCKET_NS);
         if sample.chance(config.reorder_per_million) {
             self.extra_ns = sample.split(0).range(1_000, (config.reorder_extra_max_us * 1_000).max(1_000));
+        }
+        if let Some((max_us, per_million)) = burst {
+            self.jitter =
+                Some(Jitter { sample: sample.split(1), per_million, max_us, sent_before: self.sent });
         }
     }
 }
@@ -285,6 +316,8 @@ pub(super) struct Links {
     cuts: Vec<Vec<u16>>,
     /// The sum of `cuts`.
     held: u64,
+    /// The ids of the faults that shorten reads or writes.
+    of_streams: Vec<u64>,
 }
 
 impl Links {
@@ -324,6 +357,11 @@ impl Links {
     /// From now on until [`Links::end_fault`], the fault does this to the link.
     pub(super) fn begin_fault(&mut self, fault: u64, from: NodeId, to: NodeId, what: LinkFault) {
         assert_ne!(from, to, "a node's link to itself is always quick and true");
+        let is_of_streams = matches!(what, LinkFault::ShortWrites { .. } | LinkFault::ShortReads { .. });
+        if is_of_streams && !self.of_streams.contains(&fault) {
+            self.of_streams.push(fault);
+        }
+
         let place = self.place(from, to);
         let link = self.link(place);
         link.faults.push((fault, what));
@@ -332,6 +370,7 @@ impl Links {
 
     /// The fault does nothing to any link any more.
     pub(super) fn end_fault(&mut self, fault: u64) {
+        self.of_streams.retain(|id| *id != fault);
         for link in &mut self.links {
             let before = link.faults.len();
             link.faults.retain(|(id, _)| *id != fault);
@@ -341,9 +380,16 @@ impl Links {
         }
     }
 
-    pub(super) fn has_fault(&self, from: NodeId, to: NodeId) -> bool {
+    /// Whether a fault shortens the reads or writes of any link.
+    #[inline]
+    pub(super) fn has_harsh_streams(&self) -> bool {
+        !self.of_streams.is_empty()
+    }
+
+    /// The faults of the link from the first node to the second.
+    pub(super) fn faults(&self, (from, to): (NodeId, NodeId)) -> impl Iterator<Item = &LinkFault> {
         let place = self.places.get(from.index()).and_then(|row| row.get(to.index())?.checked_sub(1));
-        place.is_some_and(|place| !self.links[place as usize].faults.is_empty())
+        place.into_iter().flat_map(|place| &self.links[place as usize].faults).map(|(_, fault)| fault)
     }
 
     pub(super) fn cut(&mut self, from: NodeId, to: NodeId) {

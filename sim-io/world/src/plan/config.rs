@@ -69,7 +69,7 @@ pub struct PlanConfig {
     /// How many of a million faults that hit any one node hit a client.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub clients_struck_per_million: u32,
-    /// No fault before.
+    /// No fault before. With the default of 300 ms, jitter, short writes and short reads can begin at once, to reach the first handshakes.
     pub first_ms: u64,
     /// No fault after; everything is healed then.
     pub heal_at_ms: u64,
@@ -78,7 +78,8 @@ pub struct PlanConfig {
     /// The longest time from one fault to the next.
     pub every_max_ms: u64,
     /// Which kinds may happen, and how often: those that share a sequence in relation to each other, those with
-    /// one of their own in percent of as often as the shared sequence has a fault.
+    /// one of their own in percent of as often as the shared sequence has a fault. For jitter, short writes and short reads, it is the
+    /// percentage of the seeds that have them.
     pub kinds: BTreeMap<FaultKind, u32>,
     /// The shortest downtime, pause or cut. The longest, per kind of fault, is heavy-tailed from there.
     pub lasts_min_us: u64,

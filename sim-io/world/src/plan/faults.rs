@@ -1,4 +1,4 @@
-//! The built-in faults and their parameters. [`Fault`] is exhaustive, so a new fault is a `CustomFault`.
+//! The built-in faults and their parameters. A program defines further ones as `CustomFault`s.
 
 // Invariant: numbers and names of kinds never change. Files contain the names, and what a seed means depends on both.
 // Not here: how a fault is drawn (`draw/kind.rs`), what it does (`nemesis/built_in.rs`), its sentence (`words.rs`).
@@ -113,6 +113,13 @@ faults! {
     21 "start_twice" StartTwice { target: Target }
     /// Open TCP connections are reset at the beginning and at the end, as by a load balancer that fails over and back.
     22 "reset_connections" ResetConnections { links: Links }
+    /// So many datagrams of a million are late, each by its own time of up to `max_us`, so that they overtake each other.
+    23 "jitter_burst" JitterBurst { links: Links, per_million: u32, max_us: u32 }
+    /// Send buffers of TCP are full early: so many of a million writes that do not block are short or meet `WouldBlock`. A write of up to
+    /// 4 KiB is whole if all earlier bytes are acknowledged.
+    24 "short_writes" ShortWrites { links: Links, per_million: u32 }
+    /// So many of a million writes to TCP connections arrive in pieces.
+    25 "short_reads" ShortReads { links: Links, per_million: u32 }
 }
 
 impl Partition {

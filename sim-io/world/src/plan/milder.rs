@@ -10,7 +10,8 @@ use sim_runtime::NodeId;
 use super::action::{Action, MomentFault};
 use super::custom::lower_values;
 use super::faults::{
-    CutLink, CutOneWay, DuplicationBurst, Fault, Freeze, Kill, LossBurst, Pause, PowerOff, SlowLinks,
+    CutLink, CutOneWay, DuplicationBurst, Fault, Freeze, JitterBurst, Kill, LossBurst, Pause, PowerOff,
+    ShortReads, ShortWrites, SlowLinks,
 };
 use super::table::Table;
 use super::target::{Links, Target};
@@ -92,6 +93,9 @@ impl Fault {
             Self::DuplicationBurst(fault) => {
                 fault.links.halves(&|links| DuplicationBurst { links, ..*fault }.into())
             }
+            Self::JitterBurst(fault) => fault.links.halves(&|links| JitterBurst { links, ..*fault }.into()),
+            Self::ShortWrites(fault) => fault.links.halves(&|links| ShortWrites { links, ..*fault }.into()),
+            Self::ShortReads(fault) => fault.links.halves(&|links| ShortReads { links, ..*fault }.into()),
             _ => Vec::new(),
         }
     }

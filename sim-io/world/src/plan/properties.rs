@@ -6,7 +6,13 @@ use sim_runtime::time::DRIFTING;
 
 use super::faults::FaultKind;
 use crate::fs::counters as fs;
-use crate::net::{DUPLICATION, LOSS, SLOWNESS, counts as net};
+use crate::net::{DUPLICATION, LOSS, REORDERING, SLOWNESS, counts as net, tcp};
+
+/// The kinds that only seeds with harsh links have.
+pub const HARSH_KINDS: [FaultKind; 3] =
+    [FaultKind::JitterBurst, FaultKind::ShortWrites, FaultKind::ShortReads];
+/// The share of the seeds that have harsh links. They are 4, 7, 10, 14 and so on, and so meet each other stage of a seed.
+const HARSH_SEEDS_PERCENT: u32 = 30;
 
 /// How faults of a kind are counted and weighed.
 pub struct Properties {
@@ -99,6 +105,11 @@ impl FaultKind {
         counters.iter().enumerate().filter(move |(at, _)| is_possible(*at)).map(|(_, counter)| *counter)
     }
 
+    /// Whether only seeds with harsh links have it. Its weight is their share in percent.
+    pub(crate) fn is_harsh(self) -> bool {
+        HARSH_KINDS.contains(&self)
+    }
+
     /// Whether it strikes links, and not nodes.
     pub(crate) fn is_of_links(self) -> bool {
         let Properties { impact, condition, .. } = self.properties();
@@ -146,6 +157,15 @@ impl FaultKind {
             // Many correct programs rely on their operator here.
             Self::StartTwice => new(&["processes started twice"], &[]).weight(0),
             Self::ResetConnections => new(&["failovers of a load balancer"], &[]).weight(10),
+            Self::JitterBurst => {
+                new(&["jitter bursts"], &[net::JITTERED]).worsening(REORDERING).weight(HARSH_SEEDS_PERCENT)
+            }
+            Self::ShortWrites => new(&["bursts of short writes"], &[tcp::WRITES_CUT, tcp::WRITES_REFUSED])
+                .worsening(tcp::PARTIAL_WRITE)
+                .weight(HARSH_SEEDS_PERCENT),
+            Self::ShortReads => new(&["bursts of short reads"], &[tcp::FLIGHTS_SPLIT])
+                .worsening(tcp::PARTIAL_READ)
+                .weight(HARSH_SEEDS_PERCENT),
         }
     }
 

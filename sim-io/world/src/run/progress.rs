@@ -117,7 +117,8 @@ fn impairs_nodes(kind: u64) -> bool {
     use FaultKind::*;
     match FaultKind::of_hash(kind) {
         Some(
-            Partition | Bridge | Isolate | CutLink | CutOneWay | SlowLinks | LossBurst | DuplicationBurst,
+            Partition | Bridge | Isolate | CutLink | CutOneWay | SlowLinks | LossBurst | DuplicationBurst
+            | JitterBurst | ShortWrites | ShortReads,
         ) => false,
         Some(_) => true,
         None => [IDLE, PROBING].iter().all(|name| hash_name(name.as_str()) != kind),

@@ -65,7 +65,7 @@ impl NameStream {
             rest = after;
             let Some(answer) = (self.server)(query, Transport::Tcp) else { continue };
             let framed = [&(answer.len() as u16).to_be_bytes()[..], &answer].concat();
-            if self.socket.room(framed.len())? < framed.len() {
+            if self.socket.room(framed.len(), false)? < framed.len() {
                 return Err(ErrorKind::WouldBlock.into());
             }
             self.socket.send(&framed, false);

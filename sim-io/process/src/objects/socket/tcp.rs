@@ -173,7 +173,7 @@ impl Protocol for Tcp {
         let mut socket = self.socket.borrow_mut();
         // After some bytes, an error is left for the next call.
         while transfer.done() == 0 || !socket.ready().has_failed {
-            let bytes = transfer.take(socket.room(transfer.remaining())?)?;
+            let bytes = transfer.take(socket.room(transfer.remaining(), transfer.is_nonblocking())?)?;
             socket.send(&bytes, message.flags & libc::MSG_OOB != 0 && transfer.remaining() == 0);
             self.serve_names();
             if transfer.remaining() == 0 || transfer.is_nonblocking() {

@@ -7,9 +7,14 @@ use sim_runtime::device::Coverage;
 
 use crate::net::network_state::NetworkState;
 
+/// Counters of what faults did to streams; the nemesis declares those of the faults that are on.
+pub(crate) const WRITES_CUT: &str = "writes cut short in a burst";
+pub(crate) const WRITES_REFUSED: &str = "writes refused in a burst";
+pub(crate) const FLIGHTS_SPLIT: &str = "segments split in a burst";
+
 /// Declares the counters with their stored names, and after `=>` those in tables.
 macro_rules! counters {
-    ($($(#[$doc:meta])* $field:ident = $name:literal $(=> $shown:literal)? $(if $is_on:expr)?),* $(,)?) => {
+    ($($(#[$doc:meta])* $field:ident = $name:tt $(=> $shown:literal)? $(if $is_on:expr)?),* $(,)?) => {
         sim_runtime::declare_counters!(Streams: $($name $(=> $shown)?),*);
 
         /// Counters of one run.
@@ -54,4 +59,7 @@ counters! {
     destroyed = "unread bytes destroyed by a reset" if |w: &NetworkState| w.config.tcp.reset_destroys_unread_per_million > 0,
     partial_reads = "partial reads" if |w: &NetworkState| w.config.tcp.partial_read_per_million > 0,
     partial_writes = "partial writes" if |w: &NetworkState| w.config.tcp.partial_write_per_million > 0,
+    writes_cut = WRITES_CUT if |_| false,
+    writes_refused = WRITES_REFUSED if |_| false,
+    flights_split = FLIGHTS_SPLIT if |_| false,
 }

@@ -306,13 +306,14 @@ impl Tcp {
             }
             half.settle(world.now_ns());
             let fits = half.room(out.net.config.tcp.send_buffer_bytes.max(1)).min(bytes.len());
-            if fits == 0 && !bytes.is_empty() {
+            let granted = connection.granted_write(side, fits, out);
+            let count = connection.accepted(side, granted, out);
+            if count == 0 && !bytes.is_empty() {
                 out.kernel.counts.writers_stalled += 1;
-                end.write_waiting.add(waker);
+                connection.sides[side].end.write_waiting.add(waker);
                 connection.await_credit(side, out);
                 return Poll::Pending;
             }
-            let count = connection.granted_write(side, fits, out);
             // A message that takes several short writes counts once.
             if count == bytes.len() {
                 out.net.sample.note(bytes);

@@ -29,6 +29,7 @@ use sim_runtime::timer::TimerKey;
 
 use super::byte_queue::ByteQueue;
 use super::config::TcpConfig;
+use super::harsh::Stalls;
 use crate::net::queue::Queue;
 
 /// What was sent at one instant and will arrive at one.
@@ -125,6 +126,7 @@ pub(super) struct HalfStream {
     pub(super) window_full: bool,
     pub(super) short_read: ShortIo,
     pub(super) short_write: ShortIo,
+    pub(super) stalls: Stalls,
     /// The sizes of the sender's and the receiver's buffer, in place of the configured ones.
     pub(super) buffer_bytes: Option<NonZeroUsize>,
     pub(super) window_bytes: Option<NonZeroUsize>,
@@ -199,11 +201,19 @@ impl HalfStream {
         self.fin && self.acked == self.end()
     }
 
+    /// How many bytes the sender's buffer holds.
+    #[inline]
+    pub(super) fn unacknowledged(&self) -> u64 {
+        self.written - self.acked.max(1).min(self.written)
+    }
+
     /// How many bytes a write may add.
     #[inline]
     pub(super) fn room(&self, buffer_bytes: usize) -> usize {
-        let held = self.written - self.acked.max(1).min(self.written);
-        (buffer_bytes as u64).saturating_sub(held) as usize
+        if self.acked < self.stalls.full_until.min(self.written) {
+            return 0;
+        }
+        (buffer_bytes as u64).saturating_sub(self.unacknowledged()) as usize
     }
 
     /// How many bytes the places from `begin` to `end` hold, and their hash; 0 for none.

@@ -14,6 +14,7 @@
 //! | `socket_end`, `timeouts` | the end of a node process: readiness, keepalive |
 //! | `handshake` | how a connection begins |
 //! | `transmit` | flights, acknowledgements, windows, sending again |
+//! | `harsh` | faults that make reads and writes short |
 //! | `half_stream`, `byte_queue` | one direction: how far its bytes have come, and the bytes |
 //! | `counters`, `dump` | what happened, and what `netstat` would say |
 //!
@@ -65,6 +66,7 @@ mod socket_end;
 mod timeouts;
 mod handshake;
 mod transmit;
+mod harsh;
 mod moments;
 mod half_stream;
 mod byte_queue;
@@ -73,6 +75,7 @@ mod dump;
 
 pub use config::TcpConfig;
 pub(crate) use connection::{KILL_RESETS, RESET_DESTROYS};
+pub(crate) use counters::{FLIGHTS_SPLIT, WRITES_CUT, WRITES_REFUSED};
 pub(super) use device::Streams;
 pub use device::Tcp;
 pub(crate) use device::{PARTIAL_READ, PARTIAL_WRITE};

@@ -50,8 +50,8 @@ pub struct TcpInfo {
 }
 
 impl TcpSocket {
-    /// How many of `wanted` bytes [`Self::send`] may be given now.
-    pub fn room(&mut self, wanted: usize) -> io::Result<usize> {
+    /// How many of `wanted` bytes [`Self::send`] must be given now. Faults shorten only a call that `is_nonblocking`.
+    pub fn room(&mut self, wanted: usize, is_nonblocking: bool) -> io::Result<usize> {
         let room = self.with(|connection, side, out| {
             let end = &mut connection.sides[side].end;
             match (end.error.take(), end.phase) {
@@ -62,10 +62,16 @@ impl TcpSocket {
             }
             let half = &connection.sides[side].half;
             let fits = half.room(half.buffer(&out.net.config.tcp)).min(wanted);
-            if fits == 0 && wanted > 0 {
+            let accepted = if is_nonblocking { connection.accepted(side, fits, out) } else { fits };
+            if accepted == 0 && wanted > 0 {
                 out.kernel.counts.writers_stalled += 1;
                 return fail(libc::EAGAIN);
             }
+            if accepted < fits {
+                return Ok(accepted);
+            }
+
+            let half = &connection.sides[side].half;
             let outstanding = half.end() - half.acked.max(1);
             let certain = SEGMENT_BYTES.max(INITIAL_BUFFER_BYTES.saturating_sub(outstanding) as usize);
             let optional = if connection.is_immediate { 0 } else { fits.saturating_sub(certain) };
@@ -140,12 +146,13 @@ impl TcpSocket {
         });
     }
 
-    /// [`Self::room`] and [`Self::send`] in one step. Returns false, and sends nothing, unless the bytes are one segment that fits.
+    /// [`Self::room`] and [`Self::send`] in one step. Returns false, and sends nothing, unless the bytes are one segment that is sure to fit.
     pub fn send_segment(&self, bytes: &[u8]) -> bool {
         let send = |connection: &mut Connection, side: usize, out: &mut Outside<'_>| {
             let half = &connection.sides[side].half;
-            let fits =
-                connection.is_undisturbed(side) && half.room(half.buffer(&out.net.config.tcp)) >= bytes.len();
+            let fits = !out.net.links.has_harsh_streams()
+                && connection.is_undisturbed(side)
+                && half.room(half.buffer(&out.net.config.tcp)) >= bytes.len();
             if fits {
                 out.net.sample.note(bytes);
                 connection.write(side, bytes, out);

@@ -113,7 +113,23 @@ impl Connection {
 
     /// Puts the places from `begin` to `end` on their way, or finds them lost.
     #[inline(always)]
-    fn launch(&mut self, side: usize, (begin, end): (u64, u64), fate: Fate, out: &mut Outside<'_>) {
+    fn launch(&mut self, side: usize, places: (u64, u64), fate: Fate, out: &mut Outside<'_>) {
+        if out.net.links.has_harsh_streams() {
+            return self.launch_in_pieces(side, places, fate, out);
+        }
+        self.launch_piece(side, places, fate, 0, out);
+    }
+
+    /// The same for places that arrive together, at least `gap_ns` after all earlier ones.
+    #[inline(always)]
+    pub(super) fn launch_piece(
+        &mut self,
+        side: usize,
+        (begin, end): (u64, u64),
+        fate: Fate,
+        gap_ns: u64,
+        out: &mut Outside<'_>,
+    ) {
         let now_ns = out.world.now_ns();
         let (_, to) = self.way(side);
         let ack = self.sides[1 - side].half.say(&out.net.config.tcp);
@@ -129,7 +145,7 @@ impl Connection {
         };
         let half = &mut self.sides[side].half;
         let latest_ns = half.last_arrival_ns;
-        let arrives_ns = (now_ns + after_ns).max(latest_ns);
+        let arrives_ns = (now_ns + after_ns).max(latest_ns) + gap_ns;
         half.last_arrival_ns = arrives_ns;
         out.world.emit_for(owner, sent(arrives_ns));
         if let Some(last) = half.air.last_mut()
@@ -386,7 +402,8 @@ impl Connection {
                 half.hole = false;
             }
         }
-        let half = &self.sides[side].half;
+        let half = &mut self.sides[side].half;
+        half.stalls.settle(half.acked, out.world.now_ns());
         if half.room(half.buffer(&out.net.config.tcp)) > 0 {
             self.sides[side].end.write_waiting.move_to(&mut out.kernel.woken);
         }

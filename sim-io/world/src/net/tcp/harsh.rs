@@ -147,7 +147,7 @@ impl Connection {
 
         let half = &self.sides[side].half;
         // Each gap delays all that follows, so the gaps of a busy stream would add up without this limit.
-        let is_behind = half.last_arrival_ns > out.world.now_ns() + 2 * out.net.config.latency_max_us * 1_000;
+        let is_behind = half.last_arrival_ns > out.world.now_ns() + out.net.config.latency_max_us * 1_000;
         if begin == 0 || end - begin < 2 || half.hole || is_behind {
             return None;
         }

@@ -179,6 +179,7 @@ impl OldConfig {
             omitted: self.omitted(lanes),
             timeout_ms: self.raft.election_timeout_min_ms,
             faults: PlanConfig { heal_at_ms: self.faults_ms, ..self.faults.clone() },
+            fail_points: false,
             lasting: None,
             recovers: self.recovers,
             grace_ms: 0,

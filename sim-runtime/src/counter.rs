@@ -107,6 +107,8 @@ pub enum Counter<'a> {
     CustomFault(&'a str),
     /// Calls of the program that found this custom fault active.
     CustomFaultSeen(&'a str),
+    /// Firings of the fail point with this name and place: `"name" at file:line`, or `at file:line`.
+    FailPoint(&'a str),
     /// Probes with this kind of success. A test warns if it stays at 0.
     Probing(&'a str),
     /// An event that is no failure, and that a campaign reports.
@@ -132,6 +134,8 @@ const WINDOW_OPENED: &str = "window opened: ";
 const WINDOW_HIT: &str = "window hit: ";
 const CUSTOM_FAULT: &str = "custom fault: ";
 const CUSTOM_FAULT_SEEN: &str = "custom fault seen by the program: ";
+/// `fail_point!` forms its label with this prefix itself.
+const FAIL_POINT: &str = "fail point ";
 const PROBING: &str = "probing: ";
 const CHECKED: &str = "runs that checked: ";
 const NOT_CHECKED: &str = "not checked: ";
@@ -162,6 +166,7 @@ impl<'a> Counter<'a> {
             Self::WindowHit(moment) => [WINDOW_HIT, moment],
             Self::CustomFault(fault) => [CUSTOM_FAULT, fault],
             Self::CustomFaultSeen(fault) => [CUSTOM_FAULT_SEEN, fault],
+            Self::FailPoint(site) => [FAIL_POINT, site],
             Self::Probing(success) => [PROBING, success],
             Self::Note(event) => [NOTE, event],
             Self::Checked(property) => [CHECKED, property],
@@ -184,6 +189,7 @@ impl<'a> Counter<'a> {
             .or(after(WINDOW_HIT).map(Self::WindowHit))
             .or(after(CUSTOM_FAULT).map(Self::CustomFault))
             .or(after(CUSTOM_FAULT_SEEN).map(Self::CustomFaultSeen))
+            .or(after(FAIL_POINT).filter(|site| site.contains(':')).map(Self::FailPoint))
             .or(after(PROBING).map(Self::Probing))
             .or(after(NOTE).map(Self::Note))
             .or(after(CHECKED).map(Self::Checked))
@@ -205,7 +211,7 @@ impl<'a> Counter<'a> {
         match self {
             Self::RefusedCall(_) => Some(Section::SystemCalls),
             Self::WindowOpened(_) | Self::WindowHit(_) => Some(Section::Moments),
-            Self::CustomFault(_) | Self::CustomFaultSeen(_) => Some(Section::Faults),
+            Self::CustomFault(_) | Self::CustomFaultSeen(_) | Self::FailPoint(_) => Some(Section::Faults),
             Self::Probing(_) | Self::Struck(..) => Some(Section::FaultPlan),
             Self::Declared(declared) => Some(declared.section),
             Self::Note(_)
@@ -247,6 +253,7 @@ mod tests {
             (Counter::WindowHit("vote granted"), "window hit: vote granted"),
             (Counter::CustomFault("note: miss"), "custom fault: note: miss"),
             (Counter::CustomFaultSeen("miss"), "custom fault seen by the program: miss"),
+            (Counter::FailPoint("at src/lib.rs:7"), "fail point at src/lib.rs:7"),
             (Counter::Probing("reads answered"), "probing: reads answered"),
             (Counter::Note("s exited by itself"), "note: s exited by itself"),
             (Counter::NotChecked("answers"), "not checked: answers"),

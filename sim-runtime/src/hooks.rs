@@ -2,8 +2,8 @@
 
 use sim_hooks::backend::Backend;
 
-use crate::{assert, event, probe};
+use crate::{assert, event, fail_point, probe};
 
 inventory::submit! {
-    Backend { assertion: assert::judge, point: probe::pass, fact: event::report_fact }
+    Backend { assertion: assert::judge, fail_point: fail_point::fires, point: probe::pass, fact: event::report_fact }
 }

@@ -76,6 +76,7 @@
 // | `freedom` | its other freedoms: budgets, new wakers, late jobs |
 // | `reporting_waker` | shows where a future waits |
 // | `cancel` | `cancellable`: futures that the seed may drop |
+// | `fail_point` | the seed decides where `fail_point!` is true |
 // | `decision` | orders of tasks and cancellations as parts of a timeline |
 // | `blocking` | virtual time for code that blocks or spins |
 // | `continuation` | a run that draws all chance anew after some step |
@@ -140,6 +141,7 @@ pub mod switches;
 pub mod freedom;
 mod reporting_waker;
 mod cancel;
+mod fail_point;
 #[doc(hidden)]
 pub mod decision;
 #[doc(hidden)]
@@ -225,6 +227,7 @@ pub use cancel::cancellable;
 #[doc(hidden)]
 pub use executor::Occasion;
 pub use executor::WAKE_HOLD;
+pub use fail_point::disable_fail_points;
 pub use handle::Handle;
 pub use node::{NodeId, Owner};
 pub use options::Options;
@@ -234,7 +237,7 @@ pub use sim_hooks::{
     assert_always_less_than, assert_always_less_than_or_equal_to, assert_always_or_unreachable,
     assert_reachable, assert_sometimes, assert_sometimes_all, assert_sometimes_each,
     assert_sometimes_greater_than, assert_sometimes_greater_than_or_equal_to, assert_sometimes_less_than,
-    assert_sometimes_less_than_or_equal_to, assert_unreachable,
+    assert_sometimes_less_than_or_equal_to, assert_unreachable, fail_point,
 };
 pub use task::{JoinError, JoinHandle, spawn, task, yield_now};
 pub use world::World;

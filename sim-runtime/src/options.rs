@@ -17,6 +17,8 @@ pub struct Options {
     pub hold_per_million: u32,
     /// In how many (node, bucket) of a million wakes are held back for tens of milliseconds.
     pub long_hold_per_million: u32,
+    /// Whether the seed may let [fail points](crate::fail_point!) fire. The default is `false`.
+    pub fail_points: bool,
     /// Whether a panic in a task ends the run. Otherwise only the task ends. The panic is a failure then unless the program
     /// receives it as [`JoinError::Panicked`](crate::JoinError::Panicked).
     pub panic_ends_run: bool,
@@ -38,6 +40,7 @@ impl Default for Options {
             keep_trace: false,
             hold_per_million: 50_000,
             long_hold_per_million: 100,
+            fail_points: false,
             panic_ends_run: true,
             limit_ns: u64::MAX,
             polls_at_instant: 10_000_000,

@@ -7,6 +7,7 @@
 //! Invariant: without [`ask_with`] nothing is asked.
 //! Not here: messages that need no answer (`export.rs`), and how a question travels (`questions.rs` in crate `sim-io`).
 
+use std::borrow::Cow;
 use std::rc::Rc;
 use std::sync::OnceLock;
 
@@ -30,6 +31,10 @@ pub(crate) enum Topic<'a> {
     /// The process has passed the point with this name.
     Point(String),
     Future(Report<'a>),
+    /// It has called the fail point with this label.
+    FailPoint(Cow<'a, str>),
+    /// See [`crate::disable_fail_points`].
+    NoFailPoints,
     TokioOrder(tokio_order::Request),
     Freedom(freedom::Request),
     Wait(waits::Request),
@@ -50,7 +55,7 @@ pub(crate) enum Topic<'a> {
 pub struct Reply {
     /// For [`Topic::Future`].
     pub(crate) fate: cancel::Reply,
-    /// For [`Topic::TokioOrder`], and for [`Topic::Work`] if the last waits are wanted.
+    /// For [`Topic::TokioOrder`], for [`Topic::FailPoint`] if it fires, and for [`Topic::Work`] if the last waits are wanted.
     pub(crate) number: Option<u64>,
     /// For [`Topic::Freedom`].
     pub(crate) freedom: freedom::Reply,
@@ -99,6 +104,8 @@ impl Handle {
         };
         match topic {
             Topic::Future(report) => reply.fate = self.hear_of_future(report, stack),
+            Topic::FailPoint(label) => reply.number = self.hear_of_fail_point(&label).then_some(0),
+            Topic::NoFailPoints => self.end_fail_points(),
             Topic::Point(name) => self.pass_point(interned(&name), self.owner().node),
             Topic::TokioOrder(request) => reply.number = self.order_tokio_tasks(request),
             Topic::Freedom(request) => reply.freedom = self.hear_of_freedom(request, stack),

@@ -302,6 +302,8 @@ records! {
     LibraryEvent = 8 { /** Hash of name, level and fields. */ digest }
     /// A [marked future](crate::cancellable) is about to be dropped.
     FutureCancelled = 9 { /** The number of its wait, from 1. */ wait }
+    /// A [fail point](crate::fail_point!) has fired.
+    FailPointFired = 10 { /** Hash of its name, or else of its function. */ key, /** The number of its call on this node, from 1. */ call }
 }
 
 #[cfg(test)]

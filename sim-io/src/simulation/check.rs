@@ -131,10 +131,9 @@ fn check_override(edit: &Override, conditions: Option<&[Condition]>) -> Result<(
         return Err(format!("the override of `{condition}` ends before it begins"));
     }
     let Some(conditions) = conditions else { return Ok(()) };
-    let of_decisions = DecisionKind::ALL.map(DecisionKind::condition);
-    let of_runtime = of_decisions.iter().chain([&WAKE_HOLD]);
-    let mut known = fs::CONDITIONS.iter().chain(&net::CONDITIONS).chain(of_runtime).chain(conditions);
-    if condition != ALL_CONDITIONS && !known.any(|known| known.name() == condition) {
+    let is_decision = DecisionKind::ALL.iter().any(|kind| kind.has(edit));
+    let mut known = fs::CONDITIONS.iter().chain(&net::CONDITIONS).chain([&WAKE_HOLD]).chain(conditions);
+    if condition != ALL_CONDITIONS && !is_decision && !known.any(|known| known.name() == condition) {
         return Err(format!("unknown condition `{condition}` in an override"));
     }
     Ok(())

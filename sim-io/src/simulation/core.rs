@@ -78,6 +78,8 @@ pub struct Core {
     pub(super) is_calm: bool,
     /// Crates whose assertions are the program's.
     pub(super) asserting: OrderedSet<&'static str>,
+    /// The crates of the test that runs it. Their fail points are the program's too.
+    pub(super) crates_of_test: Vec<&'static str>,
     pub(super) config: CoreConfig,
     pub(super) choices: Choices,
     pub(crate) custom_faults: Definitions,
@@ -136,6 +138,7 @@ impl Core {
             draw_calm: None,
             is_calm: false,
             asserting: OrderedSet::new(),
+            crates_of_test: Vec::new(),
             config: SimulationConfig::new(parameters),
             choices: Choices::default(),
             custom_faults: Definitions::default(),
@@ -232,14 +235,21 @@ impl Core {
     pub fn check(&self, timeline: &CoreTimeline) -> Result<(), String> {
         (self.check)(timeline)?;
         self.further_checks.iter().try_for_each(|check| check(timeline))?;
+        sim_runtime::decision::check_fail_points(&timeline.overrides)?;
         check::custom_faults(timeline, &self.custom_faults.table)
     }
 
-    /// Custom faults are switched on and off with the built-in ones.
     pub(super) fn set_config(&mut self, config: CoreConfig) {
-        if config.faults.is_none() != self.config.faults.is_none() {
-            self.custom_faults.set_enabled(!config.faults.is_none());
-        }
+        let was_none = self.config.faults.is_none();
         self.config = config;
+        if self.config.faults.is_none() != was_none {
+            self.follow_faults();
+        }
+    }
+
+    /// Switches custom faults and fail points on or off with the built-in faults.
+    pub(super) fn follow_faults(&mut self) {
+        self.choices.refuses_faults = self.config.faults.is_none();
+        self.custom_faults.set_enabled(!self.choices.refuses_faults);
     }
 }

@@ -66,8 +66,9 @@ impl Core {
 }
 
 /// Lets the seed order the tasks and drop futures again, if the failure needs that. A pin names one step of one task, and after an edit
-/// of the program it may name none.
+/// of the program it may name none. The same fail points stay enabled, and fire at other calls.
 fn unpin(timeline: &mut CoreTimeline) {
+    timeline.overrides.retain(|edit| !DecisionKind::Firing.has(edit));
     for kind in
         [DecisionKind::Cancellation, DecisionKind::Freedom, DecisionKind::Order, DecisionKind::TokioOrder]
     {

@@ -12,6 +12,7 @@ use std::time::Duration;
 use sim_runner::isolation::isolated;
 use sim_runner::scenario::Scenario;
 use sim_runtime::check::{Check, CheckHandle, Reason, State};
+use sim_runtime::decision::check_fail_points;
 use sim_runtime::observer::RunContext;
 use sim_runtime::remark::Topic;
 use sim_runtime::sync::Notify;
@@ -174,6 +175,7 @@ impl Core {
             schedule: config.schedule,
             hold_per_million: config.hold_per_million,
             long_hold_per_million: config.long_hold_per_million,
+            fail_points: self.choices.permits_fail_points(config),
             keep_trace: is_recorded,
             panic_ends_run: self.panic_ends_run,
             limit_ns: watch.limit_ns(),
@@ -186,6 +188,10 @@ impl Core {
         }
         world.handle().use_waiting_loops(self.found_loops());
         self.custom_faults.install(&world.handle(), &run);
+        if self.choices.has_fail_points() && !self.is_calm {
+            let crates = self.asserting.iter().chain(&self.crates_of_test).copied();
+            world.handle().list_fail_points(&Vec::from_iter(crates));
+        }
         let nodes = (1..=config.processes.saturating_add(config.workloads)).map(NodeId);
         let names = nodes.map(|node| (node, run.node_name(node))).collect();
         Script::of(&world.handle()).introduce(names, config.processes);
@@ -243,7 +249,7 @@ impl Core {
         observe: Box<dyn FnOnce(&mut World) + '_>,
     ) -> (CoreRecorded, Option<Rc<dyn ThreadsOfRun>>) {
         let table = self.custom_faults.table.clone();
-        if let Err(why) = check::custom_faults(timeline, &table) {
+        if let Err(why) = check::custom_faults(timeline, &table).and(check_fail_points(&timeline.overrides)) {
             panic!("invalid timeline: {why}");
         }
         let config = &timeline.config;

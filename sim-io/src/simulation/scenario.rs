@@ -24,8 +24,9 @@ use crate::story::{Limit, Style};
 impl Core {
     /// Prepares it for the seeds of a test. With `SIM_DEBUG`, it runs the debugger first.
     #[must_use]
-    pub fn for_test(mut self) -> Self {
+    pub fn for_test(mut self, test: &Test) -> Self {
         self.is_test = true;
+        self.crates_of_test = test.crates().into();
         super::debugging::debug_test_if_asked(&self);
         self
     }
@@ -107,7 +108,7 @@ impl Scenario for Core {
     }
 
     fn run_as_test(self, test: &Test) {
-        testing::run_seeds(test, self.for_test());
+        testing::run_seeds(test, self.for_test(test));
     }
 
     fn explain(&self, timeline: &CoreTimeline) -> (RunReport, Vec<String>) {

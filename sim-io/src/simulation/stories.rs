@@ -15,6 +15,7 @@ use sim_runner::isolation::{as_repeat, isolated};
 use sim_runner::overrun::{self, Cutoff};
 use sim_runner::scenario::{Scenario, run_in};
 use sim_runner::shrink;
+use sim_runtime::counter::Counter;
 use sim_runtime::decision::DecisionKind;
 use sim_runtime::details::Stall;
 use sim_runtime::observer::RunContext;
@@ -267,7 +268,7 @@ impl Core {
         (report, outline)
     }
 
-    /// The dropped futures, the freedoms of tokio and the orders of tasks that the failure needs.
+    /// The fail points, the dropped futures, the freedoms of tokio and the orders of tasks that the failure needs.
     fn blame(
         &self,
         timeline: &CoreTimeline,
@@ -275,9 +276,12 @@ impl Core {
         case: &Case<'_>,
         name: &dyn Fn(NodeId) -> String,
     ) -> Vec<String> {
+        let is_firing = |(counter, count)| matches!(counter, Counter::FailPoint(_)) && count > 0;
+        let has_firings = report.coverage.counters().any(is_firing);
         // Beside faults, any change can hide a failure by moving them. So only shrinking looks for an order there.
         let is_suspect = |kind: &DecisionKind| match (kind.pinned_in(&timeline.overrides), kind) {
             (Some(kept), _) => !kept.is_empty(),
+            (None, DecisionKind::FailPoint | DecisionKind::Firing) => has_firings && case.has_few_faults(),
             (None, DecisionKind::Cancellation) => {
                 Handle::cancelled_in(&report.coverage) > 0 && case.has_few_faults()
             }
@@ -295,6 +299,8 @@ impl Core {
             |kind: &DecisionKind| !self.is_costly || kind.pinned_in(&timeline.overrides).is_some();
 
         let mut kinds = vec![
+            DecisionKind::FailPoint,
+            DecisionKind::Firing,
             DecisionKind::Cancellation,
             DecisionKind::Freedom,
             DecisionKind::Order,

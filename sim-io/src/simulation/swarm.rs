@@ -97,6 +97,19 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
+    /// Only in so many percent of the seeds may the program's [fail points](crate::fail_point!) fire. The default is 100, and 0 with
+    /// [`PlanConfig::none`]. Each of these seeds enables some of them, or none.
+    ///
+    /// # Panics
+    /// If it is more than 100.
+    #[must_use]
+    #[track_caller]
+    pub fn fail_points(mut self, percent_of_seeds: u32) -> Self {
+        assert!(percent_of_seeds <= 100, "invalid share of {percent_of_seeds} %: must be at most 100");
+        self.core.choices.fail_points_percent = Some(percent_of_seeds);
+        self
+    }
+
     /// In so many percent of the seeds, disks of a minority of the processes fail, fill up or rot. They are repaired when the
     /// faults are over, and processes that they have stopped are started again.
     #[must_use]

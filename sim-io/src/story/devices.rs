@@ -8,7 +8,7 @@ use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 use sim_runtime::probe::Moment;
 use sim_runtime::trace::{
-    Down, FutureCancelled, NodeDown, NodePaused, NodeUp, Record, TaskPanicked, WindowHit,
+    Down, FailPointFired, FutureCancelled, NodeDown, NodePaused, NodeUp, Record, TaskPanicked, WindowHit,
 };
 use sim_world::records as io;
 
@@ -120,6 +120,9 @@ impl<'a> Devices<'a> {
             let text = format!("is hit by a fault during: {name} (for {} us)", open_for_ns / 1_000);
             let down = self.down.get(&record.node).copied();
             Some(Description::new(Weight::Cause, text).after(down))
+        } else if let Some(FailPointFired { key, .. }) = record.get() {
+            let text = format!("{} fires", sim_runtime::decision::label_of_fail_point(key));
+            Some(Description::new(Weight::Turn, text).marked('#').by(Origin::Fault))
         } else if let Some(FutureCancelled { wait }) = record.get() {
             let text = format!("drops a marked future in its wait {wait}");
             Some(Description::new(Weight::Turn, text).marked('#').by(Origin::Fault))

@@ -3,6 +3,7 @@
 
 use std::cell::{OnceCell, RefCell};
 use std::rc::Rc;
+use std::sync::OnceLock;
 
 pub use crate::alarm::{Alarm, Rule};
 use crate::declare::call::{Call, CallState};
@@ -18,6 +19,9 @@ pub use crate::sequence::Attempt;
 pub use crate::step::{CallId, CallStep, HandleName, Origin, Step, Stop};
 pub use crate::story::Line;
 use crate::story::Story;
+
+/// Called before a search in a node. The attribute switches fail points off with it: a story has no step for a firing, and would not replay.
+pub static BEFORE_SEARCH: OnceLock<fn()> = OnceLock::new();
 
 /// How a call gets the arguments that its step does not name. A replay has none, and takes the first values.
 #[derive(Copy, Clone, PartialEq, Eq, Hash, Debug)]

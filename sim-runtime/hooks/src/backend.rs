@@ -7,6 +7,7 @@ use std::fmt::Debug;
 
 pub use inventory;
 
+pub use crate::fail_point::{FailPoint, ListedFailPoint};
 use crate::measure::Measure;
 pub use crate::names::Role;
 pub use crate::site::{Comparison, Duty, Listed, Shape, Site, crate_of};
@@ -15,6 +16,8 @@ pub use crate::site::{Comparison, Duty, Listed, Shape, Site, crate_of};
 pub struct Backend {
     /// An assertion is reached.
     pub assertion: fn(&'static Site, Hit<'_>),
+    /// A fail point is reached. Returns whether it fires.
+    pub fail_point: fn(&'static FailPoint) -> bool,
     /// A point is passed.
     pub point: fn(crate::names::Moment),
     /// A fact with this name is reported.

@@ -1,4 +1,4 @@
-//! Assertions, points and the facts of a Raft: the calls by which production code informs a simulation.
+//! Assertions, fail points, points and the facts of a Raft: the calls by which production code informs a simulation.
 //!
 //! Put this crate under `[dependencies]`, and the simulator (`sim-io`, `sim-tokio` or `oracles`) under `[dev-dependencies]`. It does not
 //! depend on the simulator, and needs no setup and no `cfg`.
@@ -24,6 +24,7 @@
 //! | call | in a simulation |
 //! |---|---|
 //! | [`assert_always!`] and the other assertions below | fails the run, or counts a situation that the tests should reach |
+//! | [`fail_point!`] | is true in some seeds, so that the program takes a rare path |
 //! | [`probe::point`] | marks a moment for which faults can wait |
 //! | the functions of [`facts`] | report what a server of a Raft does, for the checks of the crate `oracles` |
 //!
@@ -33,10 +34,10 @@
 //! # Outside a simulation
 //!
 //! In an executable without the simulator, a call evaluates its arguments and reads one pointer. It formats nothing, allocates nothing
-//! and never panics.
+//! and never panics. A fail point is the constant `false`.
 //!
 //! An executable that links the simulator differs in one way: outside a run, a failed assertion panics, as `assert!` does. So it also
-//! fails a plain test, and it ends a program that runs on `sim_io::real::run`.
+//! fails a plain test, and it ends a program that runs on `sim_io::real::run`. A fail point is still `false` there.
 //!
 //! # Assertions
 //!
@@ -59,11 +60,12 @@
 //
 // | module | contents |
 // |---|---|
-// | `macros`, `probe`, `facts` | the calls |
+// | `macros`, `fail_point`, `probe`, `facts` | the calls |
 // | `site`, `measure`, `names` | their arguments: the place of an assertion, its numbers, and names of nodes and moments |
 // | `backend` | the way to the simulator; `sim-runtime/src/hooks.rs` is the other end |
 
 mod macros;
+mod fail_point;
 pub mod probe;
 pub mod facts;
 mod site;

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use sim_hooks::probe::{self, Moment};
-use sim_hooks::{NodeId, assert_always, assert_always_less_than, assert_unreachable, facts};
+use sim_hooks::{NodeId, assert_always, assert_always_less_than, assert_unreachable, facts, fail_point};
 
 #[test]
 fn calls_do_nothing() {
@@ -17,3 +17,12 @@ fn calls_do_nothing() {
     facts::state(1, &unprintable);
     facts::members(&[NodeId(1)], &[]);
 }
+
+#[test]
+fn no_fail_point_fires() {
+    assert!((0..1_000).all(|_| !fail_point!() && !fail_point!("named")));
+}
+
+/// Only a build of this crate alone lacks the feature, as in `cargo test -p sim-hooks`.
+#[cfg(not(feature = "simulator"))]
+const _: () = assert!(!fail_point!("a constant"));

@@ -11,6 +11,7 @@ use sim_runtime::verdict::Category;
 use sim_runtime::words::{counted, listed, printable};
 
 use crate::campaign::Summary;
+use crate::fail_points::never_fired;
 use crate::scenario::Scenario;
 
 /// More names than this on one line are only counted.
@@ -60,13 +61,15 @@ pub fn by_section<'a>(
 
 /// What was enabled in some run and occurred in none, a line each.
 fn not_covered(scenario: &impl Scenario, summary: &Summary) -> Vec<String> {
-    let counters = unreached(&summary.coverage).filter(|name| !is_in(Section::Moments, name));
+    let is_fail_point = |name| matches!(Counter::of_stored_name(name), Counter::FailPoint(_));
+    let counters =
+        unreached(&summary.coverage).filter(|name| !is_in(Section::Moments, name) && !is_fail_point(name));
     let counters = counters.map(|name| format!("{name} (enabled, 0 occurrences)"));
     let moments = moments_hit(summary).filter(|(_, count)| *count == 0);
     let moments = moments.map(|(name, _)| format!("node down during {name:?}"));
     let assertions = summary.assertions.gaps(&scenario.asserting());
     let events = summary.events.missing_lines(summary.runs);
-    let all = counters.chain(moments).chain(assertions).chain(events);
+    let all = counters.chain(moments).chain(never_fired(&summary.coverage)).chain(assertions).chain(events);
     all.map(|what| format!("not covered: {what}")).collect()
 }
 
@@ -121,9 +124,20 @@ fn list<'a>(counts: impl Iterator<Item = (&'a str, u64)>) -> String {
     listed(counts.map(|(name, count)| format!("{name} {count}")), SHOWN)
 }
 
+fn is_asked() -> bool {
+    std::env::var_os("SIM_REPORT").is_some_and(|value| !value.is_empty() && value != "0")
+}
+
+/// After a pass of several seeds. The harness captures these lines, since one test need not reach all fail points of a crate.
+pub(crate) fn print_unfired(test: &str, summary: &Summary) {
+    if summary.runs > 1 && !is_asked() {
+        never_fired(&summary.coverage).for_each(|gap| println!("{test}: not covered: {}", printable(&gap)));
+    }
+}
+
 /// Prints what a test exercised when the variable `SIM_REPORT` is set to something else than 0.
 pub(crate) fn print_if_asked(test: &str, scenario: &impl Scenario, summary: &Summary) {
-    if std::env::var_os("SIM_REPORT").is_some_and(|value| !value.is_empty() && value != "0") {
+    if is_asked() {
         println!("{test}: {}", printable(&exercised(scenario, summary).join("\n  ")));
         println!("  digest of all runs: {:016x}", summary.digest);
         println!("  digest of what libraries logged: {:016x}", summary.library_events);

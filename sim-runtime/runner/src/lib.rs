@@ -34,6 +34,7 @@
 //! | `printed` | the one run of a test whose output is shown |
 //! | `empty_budget` | failures that today's tokio cannot produce |
 //! | [`testing`] | engine of the attribute [`macro@test`] |
+//! | `fail_points` | the fail points that a failed test needs, and those that never fired |
 //! | `unusual` | which unusual behaviour of tokio a failed test needs, and where that can happen |
 //! | `hang` | which task of a stuck run waits at which line, and why |
 //! | `callers` | the functions of the program that have made a record |
@@ -71,6 +72,7 @@ pub mod page;
 pub mod printed;
 pub mod empty_budget;
 pub mod testing;
+mod fail_points;
 mod unusual;
 pub mod hang;
 pub mod callers;

@@ -38,7 +38,9 @@ use futures::future::LocalBoxFuture;
 use sim_ordered::OrderedMap;
 use sim_runtime::Options;
 use sim_runtime::ambient::exempt;
+use sim_runtime::assert::crate_of;
 use sim_runtime::decision::DecisionKind;
+use sim_runtime::export::interned;
 use sim_runtime::freedom::Occurrence;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure, NEEDS_PROCESS, RunReport};
@@ -50,7 +52,7 @@ use crate::campaign::{self, FailedRun, Summary};
 use crate::conclusion::{Ending, Evidence, HALF_PER_MILLION};
 use crate::determinism::{self, Fresh, Novelty};
 use crate::empty_budget::{Kind, Review};
-use crate::exercised::{blind_invariants, print_if_asked};
+use crate::exercised::{blind_invariants, print_if_asked, print_unfired};
 use crate::fork_gate::Running;
 use crate::hang::Examiner;
 use crate::isolation::as_repeat;
@@ -117,6 +119,7 @@ struct Main {
     make: MakeMain,
     /// The line of the test, for reports.
     place: &'static Location<'static>,
+    crates: [&'static str; 2],
 }
 
 impl Scenario for Main {
@@ -128,8 +131,10 @@ impl Scenario for Main {
     fn plan(&self, _seed: u64, _config: &()) {}
 
     fn run(&self, timeline: &Timeline<(), ()>, context: &RunContext) -> RunReport {
-        let options = Options { overrides: timeline.overrides.clone(), ..Options::default() };
+        let options =
+            Options { overrides: timeline.overrides.clone(), fail_points: true, ..Options::default() };
         let mut world = context.world(timeline.seed, options);
+        world.handle().list_fail_points(&self.crates);
         let returned = world.run_from(self.place, (self.make)());
         if let Some(Some(error)) = &returned {
             let evidence = format!("the test returned {error}");
@@ -140,7 +145,8 @@ impl Scenario for Main {
     }
 
     fn explain(&self, timeline: &Timeline<(), ()>) -> (RunReport, Vec<String>) {
-        let kinds = [DecisionKind::Cancellation, DecisionKind::Order];
+        let kinds =
+            [DecisionKind::FailPoint, DecisionKind::Firing, DecisionKind::Cancellation, DecisionKind::Order];
         (self.replay(timeline), shrink::blame(self, timeline, &kinds, &|node| node.to_string(), None))
     }
 
@@ -175,7 +181,7 @@ pub fn run_main_seeds(
     place: &'static Location<'static>,
     supervision: &Supervision<'_>,
 ) {
-    run_supervised_seeds(test, Main { make, place }, supervision);
+    run_supervised_seeds(test, Main { make, place, crates: test.crates() }, supervision);
 }
 
 /// What the caller of a test wants of its seeds.
@@ -421,12 +427,17 @@ where
         shrinking = as_repeat(|| explain(&*scenario, timeline_of(run.seed), test, &what, page, summary));
     }
     let is_controlled = !matches!(first.category, Category::Hung | Category::Nondeterministic);
+    let of_fail_points = reports
+        .get(&run.seed)
+        .filter(|_| is_controlled)
+        .and_then(|report| crate::fail_points::note(&*scenario, timeline_of(run.seed), report));
     let unusual =
         if is_reordered && is_controlled { unusual::note(&*scenario, run, &review, test.file) } else { None };
-    let is_of_tokio = is_controlled && supervision.node.is_some();
+    let is_of_tokio = is_controlled && supervision.node.is_some() && of_fail_points.is_none();
     let order =
         unusual.or_else(|| is_of_tokio.then(|| unusual::line(Occurrence::AsItIs))).unwrap_or_default();
     let reproduce = test.reproduce_shrunk(run.seed, shrinking);
+    let notes = notes + &of_fail_points.unwrap_or_default();
     let message = format!("seed {}: {what}{notes}{order}\n  reproduce: {reproduce}", run.seed);
     if shrinking.is_some() {
         eprintln!("\nthe original run, before shrinking:");
@@ -551,6 +562,7 @@ fn expect_pass(test: &Test, summary: &Summary, known: Option<&KnownFailures>) {
         Evidence { has_failure: false, idle_allowed_per_million: HALF_PER_MILLION, ..Evidence::of(summary) };
     let conclusion = evidence.conclude();
     if conclusion.ending == Ending::Passed {
+        print_unfired(&test.path(), summary);
         return refused::warn_of_unjudged(&test.path(), &summary.checks);
     }
 
@@ -765,6 +777,11 @@ impl Test {
             Some((_, module)) => format!("{module}::{}", self.name),
             None => self.name.to_owned(),
         }
+    }
+
+    /// Its own crate, and the library of its package, as in paths.
+    pub fn crates(&self) -> [&'static str; 2] {
+        [crate_of(self.module), interned(&self.package.replace('-', "_"))]
     }
 
     /// The line that runs `seed` again.

@@ -133,11 +133,15 @@ impl Cancellations {
             outside_tasks: Cell::new(0),
         }
     }
+
+    pub(crate) fn is_permitted(&self) -> bool {
+        self.is_permitted.get()
+    }
 }
 
 #[doc(hidden)]
 impl Handle {
-    /// Sets whether [marked futures](crate::cancellable) may be dropped from now on. At first they may.
+    /// Sets whether [marked futures](crate::cancellable) may be dropped from now on, and fail points may fire. At first they may.
     pub fn permit_cancellation(&self, is_permitted: bool) {
         self.core.cancellations.is_permitted.set(is_permitted);
     }

@@ -7,6 +7,8 @@
 //! | kind | a decision | without it |
 //! |---|---|---|
 //! | [`DecisionKind::ScriptedFault`] | a fault that the test has asked for strikes | it is left out |
+//! | [`DecisionKind::FailPoint`] | a fail point is enabled | it never fires |
+//! | [`DecisionKind::Firing`] | it fires at one of its calls | it is false there |
 //! | [`DecisionKind::Cancellation`] | a marked future is dropped at one of its waits | it runs to its end |
 //! | [`DecisionKind::Freedom`] | tokio spends a budget, changes a waker, or takes another of its freedoms | it does what it usually does |
 //! | [`DecisionKind::Order`] | a ready task waits until a task that was woken later has run | tasks run in the order of waking |
@@ -26,6 +28,7 @@ mod tokio_order;
 use std::cell::RefCell;
 use std::rc::Rc;
 
+use sim_hooks::backend::crate_of;
 use sim_ordered::{OrderedMap, OrderedSet};
 
 use self::freedoms::FreedomLog;
@@ -35,14 +38,20 @@ use self::tokio_order::TokioOrderLog;
 use crate::cancel::CancellationLog;
 pub use crate::cancel::MarkedWait;
 use crate::condition::{Condition, Override, Set};
+use crate::fail_point::{self, FailPointLog};
 use crate::handle::Handle;
 use crate::node::NodeId;
+use crate::words::printable;
 
 /// What a decision is about.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum DecisionKind {
     /// The key is the id of the fault.
     ScriptedFault,
+    /// The key names the fail point, and the value is its rate in a million calls.
+    FailPoint,
+    /// The key names a fail point on one node, and the value is the number of a call. Several firings can have one key.
+    Firing,
     /// The key names the future, and the value its wait.
     Cancellation,
     /// The key names a poll or a job, and the value the [`Freedom`](crate::freedom::Freedom) and its amount.
@@ -67,8 +76,10 @@ pub struct Decision {
 
 impl DecisionKind {
     /// All kinds. Leaving out an earlier one changes more of a run.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 9] = [
         Self::ScriptedFault,
+        Self::FailPoint,
+        Self::Firing,
         Self::Cancellation,
         Self::Freedom,
         Self::Order,
@@ -81,6 +92,8 @@ impl DecisionKind {
     pub const fn condition(self) -> Condition {
         Condition::new(match self {
             Self::ScriptedFault => "scripted fault",
+            Self::FailPoint => "fail point",
+            Self::Firing => "fail point firing",
             Self::Cancellation => "cancellation",
             Self::Freedom => "tokio freedom",
             Self::Order => "task order",
@@ -92,7 +105,20 @@ impl DecisionKind {
 
     /// Whether `edit` belongs to this kind.
     pub fn has(self, edit: &Override) -> bool {
-        edit.condition == self.condition().name()
+        edit.condition == self.condition().name() || self == Self::FailPoint && fail_point_in(edit).is_some()
+    }
+
+    /// Whether a run of this executable can make such a decision. Without fail points, a search spends no run on them.
+    pub fn is_possible(self) -> bool {
+        !matches!(self, Self::FailPoint | Self::Firing) || fail_point::all().next().is_some()
+    }
+
+    /// The condition of the override that keeps the decision with this key.
+    fn label(self, key: Option<u64>) -> String {
+        match key.filter(|_| self == Self::FailPoint).and_then(fail_point::with_key) {
+            Some(site) => format!("{NAMED_FAIL_POINT}{}", fail_point::identity_of(site)),
+            None => self.condition().name().to_owned(),
+        }
     }
 
     /// The decisions that `overrides` keep, if they pin this kind.
@@ -109,14 +135,40 @@ impl DecisionKind {
 
     /// Changes `overrides` so that a run makes only the `kept` decisions of this kind.
     pub fn pin(self, overrides: &mut Vec<Override>, kept: impl IntoIterator<Item = Decision>) {
-        let condition = self.condition().name();
-        let set =
-            |key, set| Override { condition: condition.to_owned(), key, from_ns: 0, to_ns: u64::MAX, set };
+        let set = |key, set| Override { condition: self.label(key), key, from_ns: 0, to_ns: u64::MAX, set };
 
         overrides.retain(|edit| !self.has(edit));
         overrides.push(set(None, Set::Disabled));
         overrides.extend(kept.into_iter().map(|it| set(Some(it.key), Set::Bits(it.value))));
     }
+}
+
+/// The override that enables a fail point also names it, for the reader of a file, and for the message when it is gone.
+const NAMED_FAIL_POINT: &str = "fail point: ";
+
+fn fail_point_in(edit: &Override) -> Option<&str> {
+    edit.condition.strip_prefix(NAMED_FAIL_POINT)
+}
+
+/// Checks that this executable has each fail point that `overrides` enable.
+///
+/// # Errors
+/// The first that it lacks, in a sentence.
+pub fn check_fail_points(overrides: &[Override]) -> Result<(), String> {
+    let is_unknown = |edit: &&Override| edit.key.and_then(fail_point::with_key).is_none();
+    let named = overrides.iter().filter(|edit| fail_point_in(edit).is_some());
+    match named.filter(is_unknown).find_map(fail_point_in) {
+        Some(identity) => Err(format!(
+            "unknown fail point `{}`: it was removed or renamed, or it has no name and its function has changed",
+            printable(identity)
+        )),
+        None => Ok(()),
+    }
+}
+
+/// The label of the fail point with this key, such as `fail point "name" at file:line`.
+pub fn label_of_fail_point(key: u64) -> &'static str {
+    fail_point::with_key(key).map_or("fail point", |site| site.label)
 }
 
 /// The values of the decisions that a timeline keeps, by their keys.
@@ -134,6 +186,7 @@ pub type DecisionLog = Rc<RefCell<Decisions>>;
 pub struct Decisions {
     /// The time and the id of each.
     scripted: Vec<(u64, u64)>,
+    pub(crate) fail_points: FailPointLog,
     pub(crate) cancellations: CancellationLog,
     pub(crate) freedoms: FreedomLog,
     pub(crate) order: OrderLog,
@@ -165,6 +218,8 @@ impl Decisions {
                 let in_time = self.scripted.iter().filter(|(at_ns, _)| *at_ns <= end_ns);
                 in_time.map(|(_, id)| Decision { key: *id, value: 1 }).collect()
             }
+            DecisionKind::FailPoint => self.fail_points.enabled(end_ns),
+            DecisionKind::Firing => self.fail_points.firings(end_ns),
             DecisionKind::Cancellation => self.cancellations.decisions(end_ns),
             DecisionKind::Freedom => self.freedoms.decisions(end_ns),
             DecisionKind::Order => self.order.decisions(end_ns),
@@ -181,6 +236,7 @@ impl Decisions {
     /// Values that would disturb the run less than that of `decision`, the mildest first.
     pub fn milder(&self, kind: DecisionKind, decision: Decision) -> Vec<u64> {
         match kind {
+            DecisionKind::Firing => self.fail_points.earlier_calls(decision),
             DecisionKind::Order => self.order.earlier_overtakers(decision),
             DecisionKind::TokioOrder => self.tokio_order.earlier_overtakers(decision),
             _ => Vec::new(),
@@ -207,6 +263,9 @@ impl Decisions {
         let naming = tokio_order::Naming { node: name, implied_test };
         match kind {
             DecisionKind::ScriptedFault | DecisionKind::SwitchPlace | DecisionKind::Switch => Vec::new(),
+            DecisionKind::FailPoint => Vec::from_iter(self.fail_points.describe(decision, name)),
+            // The sentence of its fail point counts it.
+            DecisionKind::Firing => Vec::new(),
             DecisionKind::Cancellation => self.cancellations.describe(decision, name),
             DecisionKind::Freedom => self.freedoms.describe(decision, &self.tokio_order, naming),
             DecisionKind::Order => Vec::from_iter(self.order.describe(decision, name)),
@@ -222,6 +281,12 @@ impl Handle {
         if let Some(log) = &self.core.decisions {
             log.borrow_mut().switches.push(Switch { at_ns: self.now_ns(), place, hit });
         }
+    }
+
+    /// Gives each fail point of these crates a counter, so that a report lists those that never fire. Names are as in paths: `my_crate`.
+    pub fn list_fail_points(&self, crates: &[&str]) {
+        let sites = fail_point::all().filter(|site| crates.contains(&crate_of(site.module)));
+        sites.for_each(|site| self.count(site.label, 0));
     }
 
     /// Decides whether the scripted fault with this id strikes.

@@ -283,9 +283,10 @@ fn print_not_covered(outcome: &Outcome, out: &mut Out) {
             say!(out, "all enabled faults took effect");
         }
     } else if gaps.len() > GAPS {
-        // The program's own assertions come first among them.
-        for assertion in gaps.iter().take(outcome.assertions_unreached.len().min(GAPS)) {
-            say!(out, "not covered: {}", escaped(assertion));
+        // The program's own assertions and fail points come first among them.
+        let fail_points = outcome.unreached.iter().filter(|name| table::is_fail_point(name)).count();
+        for gap in gaps.iter().take((outcome.assertions_unreached.len() + fail_points).min(GAPS)) {
+            say!(out, "not covered: {}", escaped(gap));
         }
         say!(out, "not covered: {} enabled faults and events; `--coverage` lists them", gaps.len());
     } else if !gaps.is_empty() {

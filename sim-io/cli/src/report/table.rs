@@ -77,7 +77,9 @@ pub(crate) fn not_covered(outcome: &Outcome) -> Vec<String> {
         .iter()
         .filter(|_| !is_by_name)
         .map(|event| format!("{event} (0 occurrences in {runs})"));
-    let mut counters: Vec<_> = unreached(&outcome.coverage).collect();
+    let (fail_points, mut counters): (Vec<_>, Vec<_>) =
+        unreached(&outcome.coverage).partition(|name| is_fail_point(name));
+    let fail_points = fail_points.into_iter().map(|label| format!("{label} (never fired)"));
     let mut faults = None;
     if is_by_name {
         counters.retain(|name| !FaultKind::ALL.iter().any(|kind| kind.counters().contains(name)));
@@ -91,7 +93,18 @@ pub(crate) fn not_covered(outcome: &Outcome) -> Vec<String> {
     }
     let counters = counters.into_iter().map(|name| in_words(name).into_owned());
     let restarts = services_never_stopped(outcome);
-    faults.into_iter().chain(restarts).chain(assertions).chain(events).chain(counters).collect()
+    faults
+        .into_iter()
+        .chain(restarts)
+        .chain(assertions)
+        .chain(fail_points)
+        .chain(events)
+        .chain(counters)
+        .collect()
+}
+
+pub(super) fn is_fail_point(counter: &str) -> bool {
+    matches!(Counter::of_stored_name(counter), Counter::FailPoint(_))
 }
 
 /// A short campaign can have many kills and power losses, but none on the service that has the data.

@@ -87,6 +87,7 @@ impl Core {
 
     pub(super) fn calmed(&self, draws: &Draws, timeline: &CoreTimeline) -> CoreTimeline {
         let mut calm = reduce::without_faults(timeline);
+        calm.config.fail_points = false;
         if let Some(draw) = &self.draw_calm {
             draw(draws, &mut calm.config);
             let config = &mut calm.config;

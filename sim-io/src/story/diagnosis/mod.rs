@@ -50,7 +50,7 @@ use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
 use sim_runtime::details::Details;
 use sim_runtime::event::Event;
-use sim_runtime::trace::{FutureCancelled, NodeDown, Record};
+use sim_runtime::trace::{FailPointFired, FutureCancelled, NodeDown, Payload, Record};
 use sim_runtime::verdict::{Category, Failure, Findings};
 use sim_runtime::words::without_numbers;
 
@@ -441,8 +441,9 @@ impl<'a> Case<'a> {
             });
             faults.for_each(|(at, _)| diagnosis.choose(at, CERTAIN));
         }
-        let has_dropped_futures = (0..self.end).any(|at| self.record(at).get::<FutureCancelled>().is_some());
-        if self.faults().next().is_none() && !has_dropped_futures && self.failure.category.is_failure() {
+        let unplanned = [FutureCancelled::KIND, FailPointFired::KIND];
+        let has_unplanned_faults = (0..self.end).any(|at| unplanned.contains(&self.record(at).kind));
+        if self.faults().next().is_none() && !has_unplanned_faults && self.failure.category.is_failure() {
             diagnosis.observe(match needs_conditions {
                 true => "No fault took effect before the failure. It needs only the conditions below.",
                 false => "No fault is needed: none took effect before the failure.",

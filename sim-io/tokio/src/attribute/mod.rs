@@ -267,7 +267,7 @@ impl Attempt<'_> {
     }
 
     fn core(&self, node: TokioNode) -> Core {
-        self.simulation(node).into_core().for_test()
+        self.simulation(node).into_core().for_test(self.test)
     }
 
     fn node(&self) -> TokioNode {

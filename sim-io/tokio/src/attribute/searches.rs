@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sim_calls::parts::Totals;
+use sim_calls::parts::{BEFORE_SEARCH, Totals};
 use sim_runner::refused::print_for_test;
 use sim_runner::testing::Test;
 
@@ -34,6 +34,7 @@ pub(super) struct Searches {
 impl Searches {
     /// Before the first seed.
     pub(super) fn begin() -> Self {
+        BEFORE_SEARCH.get_or_init(|| sim_io::disable_fail_points);
         Totals::begin_collecting();
         Self { totals: Totals::default(), seeds: BTreeSet::new() }
     }

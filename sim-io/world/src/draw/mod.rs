@@ -5,6 +5,7 @@
 //! | pursuit | some of a swarm | other faults, aimed at certain moments | `swarm: pursuit`, .. | `swarm` |
 //! | swarm | all of a swarm | timeout, nodes, links, disks, kinds and pace of faults, schedule | `swarm: NAME` for each value | `swarm`, `surroundings` |
 //! | losses | a set share | bad disks, lost disks or a lasting fault | `swarm: bad disks`, .. | `lasting` |
+//! | fail points | all, if their share is set | only whether they are on; the run enables single ones | `swarm: fail points` | |
 //! | the program's `draw` | all of a swarm | any change of the configuration | `swarm: NAME` | |
 //! | throughput | a set share | nothing: it removes the pursuit, the losses and all faults | | `throughput` |
 //! | long outage: times | every fourth, if set | its beginning and duration, which moves the end of the faults | `swarm: long outage: ..` | `long_outage` |
@@ -100,6 +101,8 @@ impl Choices {
             swarm::vary(self, &draws, &mut config, &mut table);
         }
         lasting::draw_loss(self, &draws, &mut config);
+        config.fail_points |=
+            self.fail_points_percent.is_some_and(|percent| draws.chance("fail points", percent * 10_000));
         if is_swarm {
             self.call_draw(&draws, &mut config, &mut table);
             if self.has_duration {

@@ -15,6 +15,7 @@ pub(super) fn calm_down(config: &mut CoreConfig) {
     config.network = config.network.without_faults();
     config.disk = config.disk.without_faults();
     config.bad_disks.clear();
+    config.fail_points = false;
     config.lasting = None;
     config.long_hold_per_million = 0;
     // The comparison follows the plan, which has no faults.

@@ -19,7 +19,10 @@ impl Feature {
     /// Whether it stands for a path through the program's code, and not for a fault or an act of a device.
     fn is_of_program(&self) -> bool {
         let Self::Counter(name) = self else { return true };
-        matches!(Counter::of_stored_name(name), Counter::WindowOpened(_) | Counter::CustomFaultSeen(_))
+        matches!(
+            Counter::of_stored_name(name),
+            Counter::WindowOpened(_) | Counter::CustomFaultSeen(_) | Counter::FailPoint(_)
+        )
     }
 }
 

@@ -1,4 +1,4 @@
-//! Leaves the few decisions of a failing run that matter: scripted faults, dropped futures, freedoms of tokio, tasks that overtake
+//! Leaves the few decisions of a failing run that matter: scripted faults, fail points, dropped futures, freedoms of tokio, tasks that overtake
 //! others, and switches of threads.
 //!
 //! ```text
@@ -148,6 +148,10 @@ impl<S: Scenario> Search<'_, S> {
         failed_ns: u64,
         kind: DecisionKind,
     ) -> Option<(Run<S>, Failed)> {
+        if !kind.is_possible() {
+            return None;
+        }
+
         let mut best: Option<(Run<S>, Failed)> = None;
         let mut visited = OrderedSet::from_iter(kind.pinned_in(&start.overrides));
         loop {
@@ -202,7 +206,8 @@ impl<S: Scenario> Search<'_, S> {
                 decisions.iter().rev().flat_map(|it| log.elsewhere(kind, *it).into_iter().take(MOST_MOVES));
             changes.extend(others.take(4 * MOST_MOVES).map(Change::Instead));
         }
-        if count <= MOST_KEPT {
+        // An explanation must not move a firing to a call at which the run has none.
+        if count <= MOST_KEPT && (self.may_move || kind != DecisionKind::Firing) {
             changes.extend(milder(&log, kind, &decisions));
         }
         Some(Changed { timeline, kind, decisions, changes })
@@ -267,10 +272,12 @@ pub fn blame<S: Scenario>(
     // Without the other decisions, these can come at other times than in the given run.
     let is_reduced =
         needed.iter().any(|kind| kind.pinned_in(&given.overrides) != kind.pinned_in(&timeline.overrides));
-    let mut lines = Vec::from_iter(is_reduced.then(|| {
-        "Of the seed's decisions about tasks and futures, the failure needs only these:".to_owned()
-    }));
-    for kind in needed {
+    let subjects =
+        if needed.contains(&DecisionKind::FailPoint) { "fail points and tasks" } else { "tasks and futures" };
+    let heading = || format!("Of the seed's decisions about {subjects}, the failure needs only these:");
+    let mut lines = Vec::from_iter(is_reduced.then(heading));
+    // The sentence of a fail point counts its firings.
+    for kind in needed.into_iter().filter(|kind| *kind != DecisionKind::Firing) {
         let decisions = log.until(kind, failed_ns);
         let (earlier, latest) = decisions.split_at(decisions.len().saturating_sub(MOST_BLAMED));
 

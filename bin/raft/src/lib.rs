@@ -172,6 +172,7 @@ impl Raft {
         let (transport, snapshot_interval) = (self.transport.unwrap_or_default(), self.snapshot_every);
         raft.faults(faults)
             .rare_moments(0)
+            .fail_points(0)
             .network(NetConfig { slow_per_million: 0, ..NetConfig::default() })
             .disk(DiskConfig { lying_fsync: self.lying_fsync, ..DiskConfig::default() })
             .configure(|config| {

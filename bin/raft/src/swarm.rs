@@ -26,6 +26,9 @@ use super::{calm, clients, patience, strikes, throughput};
 /// Estimated number of messages per run, without retransmissions and elections. A reference run has about as many.
 const MESSAGES: u64 = 2_800;
 
+/// The fail points of the servers vary within a run what other draws set for a whole run, so a few seeds are enough.
+const FAIL_POINTS_PERCENT: u32 = 5;
+
 /// The largest drift of a clock by a fault, rounded up. Every lease allows at least this much.
 const FAULTY_CLOCK_PERCENT: u8 = Drift::MAX_DRAWN_PPM.div_ceil(10_000) as u8;
 
@@ -41,6 +44,7 @@ impl Raft {
             .network(network())
             .disk(DiskConfig { lying_fsync: self.lying_fsync, ..disk() })
             .swarm(&servers)
+            .fail_points(FAIL_POINTS_PERCENT)
             .draw(move |draws, config| {
                 if Pursuit::of(draws) == Some(Pursuit::Elections) && !disk_errors {
                     // Servers that are missing for long need timeouts with which elections hardly overlap.

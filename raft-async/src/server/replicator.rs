@@ -17,8 +17,8 @@ use crate::trace::AppendSent;
 use crate::trace::inputs::RoundSent;
 use crate::types::{Index, Term};
 use crate::wire::{AppendRequest, Entries, MAX_CHUNK_BYTES, MAX_ENTRIES_PER_FRAME, Message, SnapshotChunk};
-use sim_runtime::probe;
 use sim_runtime::time::Instant;
+use sim_runtime::{fail_point, probe};
 use std::future::pending;
 use std::rc::Rc;
 use std::time::Duration;
@@ -162,6 +162,7 @@ impl Sending<'_> {
 
     fn send_entries(&mut self, progress: &mut Progress) {
         let most = self.node.config.max_entries_per_append.min(MAX_ENTRIES_PER_FRAME);
+        let most = if fail_point!("an append of one entry") { 1 } else { most };
         let count = self.send(progress, progress.next().prev(), progress.max_entries(most));
         progress.sent(count);
         probe::point(moments::APPEND_SENT);
@@ -175,6 +176,7 @@ impl Sending<'_> {
         }
         let latest = self.node.snapshots.latest().expect("entries are compacted when a snapshot covers them");
         let max_bytes = self.node.config.snapshot_chunk_bytes.min(MAX_CHUNK_BYTES);
+        let max_bytes = if fail_point!("a short chunk") { max_bytes.div_ceil(2) } else { max_bytes };
         let (id, offset, bytes) = progress.next_chunk(latest, max_bytes);
         let chunk = SnapshotChunk { term: self.term(), leader: self.node.me(), id, offset, bytes };
         self.node.network.send(self.follower.id, &Message::Snapshot(chunk));

@@ -18,8 +18,8 @@ use crate::mutant::Mutant;
 use crate::server::node::Node;
 use crate::server::retention;
 use crate::types::Index;
-use sim_runtime::probe;
 use sim_runtime::sync::{Mutex, Notify};
+use sim_runtime::{fail_point, probe};
 use std::cell::RefCell;
 use std::convert::Infallible;
 use std::rc::Rc;
@@ -62,7 +62,10 @@ impl Snapshots {
 pub(crate) fn take_if_due(node: &Node) {
     let Some(interval) = node.config.snapshot_interval else { return };
     let (snapshots, applied) = (&node.snapshots, node.pending_replies.applied());
-    if applied < snapshots.covered().plus(interval) || snapshots.taken.borrow().is_some() {
+    if applied <= snapshots.covered() || snapshots.taken.borrow().is_some() {
+        return;
+    }
+    if applied < snapshots.covered().plus(interval) && !fail_point!("an early snapshot") {
         return;
     }
     let ahead = node.planted().has(Mutant::SnapshotIndexAhead);

@@ -262,6 +262,18 @@ fn a_passing_test_lists_those_that_never_fired() {
     assert!(gap("never reached") && gap("a batch of one") && !gap("busy"), "{text}");
 }
 
+#[test]
+fn the_example_of_the_manual_fails_as_it_says() {
+    let page = include_str!("../../docs/guides/fail_points.md");
+    let lines = Vec::from_iter(include_str!("fail_points.rs").lines().map(str::trim));
+    for block in page.split("```rust,ignore\n").skip(1).filter_map(|rest| rest.split("```").next()) {
+        block.lines().for_each(|line| assert!(lines.contains(&line.trim()), "{line}"));
+    }
+
+    let text = output("an_order_is_charged_once", &[], false);
+    assert!(text.contains("its fail points:\n    fail point \"the bank times out\" at "), "{text}");
+}
+
 mod user {
     use super::*;
 
@@ -291,5 +303,21 @@ mod user {
                 tokio::time::sleep(MS).await;
             }
         }
+    }
+
+    fn charge(account: &mut u32, price: u32) -> Result<(), &'static str> {
+        *account -= price;
+        if sim_hooks::fail_point!("the bank times out") {
+            return Err("timeout");
+        }
+        Ok(())
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "another test runs it"]
+    async fn an_order_is_charged_once() {
+        let mut account = 1_000;
+        while charge(&mut account, 5).is_err() {}
+        assert_eq!(account, 995);
     }
 }

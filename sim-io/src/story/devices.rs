@@ -121,7 +121,7 @@ impl<'a> Devices<'a> {
             let down = self.down.get(&record.node).copied();
             Some(Description::new(Weight::Cause, text).after(down))
         } else if let Some(FailPointFired { key, .. }) = record.get() {
-            let text = format!("{} fires", sim_runtime::decision::label_of_fail_point(key));
+            let text = format!("takes the {}", sim_runtime::decision::label_of_fail_point(key));
             Some(Description::new(Weight::Turn, text).marked('#').by(Origin::Fault))
         } else if let Some(FutureCancelled { wait }) = record.get() {
             let text = format!("drops a marked future in its wait {wait}");

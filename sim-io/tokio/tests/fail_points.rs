@@ -2,6 +2,7 @@
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
@@ -209,11 +210,13 @@ fn none_fires_outside_a_run_of_an_executable_that_has_the_simulator() {
 }
 
 #[sim_tokio::test]
+#[allow(clippy::disallowed_methods, reason = "a store uses the files of std")]
 fn a_crash_test_has_none() {
-    let store = Store::new(async |_| Ok(()), async |()| Ok(Vec::<Vec<u8>>::new()));
-    let store = store.op("work", Survives::Nothing, async |(), _| {
+    let open = async |folder: &Path| Ok(folder.to_owned());
+    let store = Store::new(open, async |folder| Ok(vec![folder.join("done").exists()]));
+    let store = store.op("work", Survives::Kill, async |folder, _| {
         transfers(20);
-        Ok(())
+        Ok(std::fs::create_dir_all(folder.join("done"))?)
     });
     store.seeds(1).run();
 }

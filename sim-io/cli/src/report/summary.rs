@@ -283,8 +283,9 @@ fn print_not_covered(outcome: &Outcome, out: &mut Out) {
             say!(out, "all enabled faults took effect");
         }
     } else if gaps.len() > GAPS {
-        // The program's own assertions and fail points come first among them.
-        let fail_points = outcome.unreached.iter().filter(|name| table::is_fail_point(name)).count();
+        // The program's own assertions and fail points come first among them. Only a pass names the latter.
+        let is_named = |name: &&String| outcome.failed() == 0 && table::is_fail_point(name);
+        let fail_points = outcome.unreached.iter().filter(is_named).count();
         for gap in gaps.iter().take((outcome.assertions_unreached.len() + fail_points).min(GAPS)) {
             say!(out, "not covered: {}", escaped(gap));
         }

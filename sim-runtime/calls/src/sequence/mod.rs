@@ -175,6 +175,7 @@ impl Sequence<'_> {
         // After a panic or a double drop, destructors could abort the process, and so hide the first failure.
         let mut world = ManuallyDrop::new(World::new(self.setup, shared.clone(), plan));
         world.replaces_calls = replaces_calls;
+        world.shows_waits = self.shows_waits;
         if let Some(crew) = &self.crew {
             world.threads = Some(Threads::new(crew.clone()));
             // No second run can confirm a suspicion.

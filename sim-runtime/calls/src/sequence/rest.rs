@@ -1,6 +1,7 @@
 //! Runs an object until it is *at rest*: no call is woken, no task is ready, and no call has ended for some time.
 
 use std::future::poll_fn;
+use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -210,12 +211,16 @@ impl World<'_> {
         Alarm::new(Rule::NoRest, self.name_of(woken), evidence)
     }
 
-    /// Lets the caller's own task wait for that call, until a timer ends the wait. The simulator explains a failure that follows a
-    /// timer with the line at which each task waits.
     pub(super) async fn wait_for_failed_call(&mut self) {
         let Some(index) = self.failed_call.and_then(|id| self.waiting_call(id)) else { return };
         let Home::Here(future) = &mut self.calls[index].home else { return };
-        let _ = poll_fn(|cx| Poll::Ready(future.as_mut().poll(cx))).await;
-        clock::sleep(TICK, &mut |_| false).await;
+        show_wait_of(future.as_mut()).await;
     }
+}
+
+/// Lets the caller's own task wait for `future`, until a timer ends the wait. The simulator explains a failure that follows a timer
+/// with the line at which each task waits.
+pub(super) async fn show_wait_of(mut future: Pin<&mut (impl Future + ?Sized)>) {
+    let _ = poll_fn(|cx| Poll::Ready(future.as_mut().poll(cx))).await;
+    clock::sleep(TICK, &mut |_| false).await;
 }

@@ -13,7 +13,7 @@ use std::time::Duration;
 use super::delivery::log::Log;
 use super::order::History;
 use super::refusal::is_refusal;
-use super::rest::Quiet;
+use super::rest::{Quiet, show_wait_of};
 use super::threads::parts::Threads;
 use super::wakers::{CallWaker, Sleeper};
 use super::{Care, Plan, Setup, declaration, note_progress};
@@ -101,6 +101,8 @@ pub(super) struct World<'a> {
     pub(super) is_judging: bool,
     /// The calls that the object has refused since then.
     pub(super) refused: Vec<CallId>,
+    /// See [`super::Sequence::shows_waits`].
+    pub(super) shows_waits: bool,
     /// The call that waits for ever, according to an alarm.
     pub(super) failed_call: Option<CallId>,
     /// Its alarm counts only with more than [`Care::Quick`].
@@ -145,6 +147,7 @@ impl<'a> World<'a> {
             has_check_held: false,
             is_judging: false,
             refused: Vec::new(),
+            shows_waits: false,
             failed_call: None,
             is_suspicion: false,
             replaces_calls: false,
@@ -162,6 +165,9 @@ impl<'a> World<'a> {
         let mut future = (self.setup.declaration)(&mut self.object);
         let result = declaration::run(future.as_mut(), self.setup, &self.sleeper).await;
         if result.is_err() {
+            if self.shows_waits {
+                show_wait_of(future.as_mut()).await;
+            }
             // It stays as it waits, so that the report can tell where, and what lies in its pipes.
             std::mem::forget(future);
             // It may wait for a task that has panicked.

@@ -13,6 +13,7 @@ use std::task::{Poll, Waker};
 use std::time::Duration;
 
 use sim_calls::{Object, Oracle, Search, Token};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::{self, Notify, Semaphore, mpsc, oneshot, watch};
 
 use crate::outputs::{assert_has, assert_lacks, output_in};
@@ -79,6 +80,42 @@ async fn queue(object: &mut Object, version: Version) {
             received.push(token.clone());
             Some(token)
         });
+}
+
+/// The racy one copies its messages, and then clears them. That loses one which comes in between.
+async fn mailbox(object: &mut Object, version: Version) {
+    object.require_delivery();
+    object
+        .handle("mailbox", Mutex::new(Vec::<Token>::new()))
+        .on_threads()
+        .op("push", async |mailbox, call| mailbox.lock().unwrap().push(call.token()))
+        .op("take_all", async move |mailbox, _| {
+            let count = mailbox.lock().unwrap().len();
+            let mut all = std::mem::take(&mut *mailbox.lock().unwrap());
+            if version == Racy {
+                all.truncate(count);
+            }
+            all
+        })
+        .receives();
+}
+
+async fn piped(object: &mut Object) {
+    object.require_delivery();
+    let (near, far) = object.pipe("near", "far");
+    object.handle("writer", sync::Mutex::new(near)).on_threads().op("send", async |near, call| {
+        let mut near = near.lock().await;
+        near.write_all(&call.bytes()).await?;
+        near.flush().await
+    });
+    object
+        .handle("reader", far)
+        .on_threads()
+        .op_mut("read", async |far, call| {
+            let mut buffer = vec![0; 5_000];
+            far.read(&mut buffer).await.map(|count| call.received(&buffer[..count]))
+        })
+        .receives();
 }
 
 /// The racy one tests its flag, and then sets it.
@@ -255,7 +292,7 @@ mod bodies {
             }
         )*};
     }
-    racy!(event, counter, queue, try_lock, accounts, notified_lock, spawner);
+    racy!(event, counter, queue, mailbox, try_lock, accounts, notified_lock, spawner);
 
     #[sim_tokio::test(flavor = "multi_thread", worker_threads = 2)]
     #[ignore = "it fails"]
@@ -339,6 +376,11 @@ fn a_value_that_is_delivered_twice_is_found() {
 }
 
 #[test]
+fn a_message_that_a_race_loses_is_found() {
+    assert_finds("mailbox", "failure: not delivered: push\n");
+}
+
+#[test]
 fn two_holders_of_a_lock_are_found() {
     assert_finds("try_lock", "failure: too many holders\n");
 }
@@ -415,6 +457,12 @@ async fn the_correct_twins_pass() {
     Search::new(async |object| accounts(object, Correct).await).await;
     Search::new(async |object| notified_lock(object, Correct).await).await;
     Search::new(async |object| spawner(object, Correct).await).await;
+}
+
+#[sim_tokio::test(flavor = "multi_thread", worker_threads = 2, seeds = 15)]
+async fn messages_in_parallel_have_no_order_and_are_delivered() {
+    Search::new(async |object| mailbox(object, Correct).await).await;
+    Search::new(piped).await;
 }
 
 #[sim_tokio::test(flavor = "multi_thread", worker_threads = 2, seeds = 15)]

@@ -1,12 +1,12 @@
 //! The start, the end and the result of each call.
 
+use super::super::refusal::is_refusal;
 use crate::declare::contents::SharedContents;
 use crate::step::{CallId, HandleName, Origin, Thread};
 use crate::text::Name;
 
 /// A result that has only these around it says what the inner one says.
 const WRAPPERS: [&str; 3] = ["Ok(", "Some(", "Ready("];
-const REFUSALS: [&str; 4] = ["Err(", "None", "false", "Pending"];
 
 /// When something has happened.
 #[derive(Copy, Clone)]
@@ -40,7 +40,7 @@ impl Outcome {
         while let Some(rest) = WRAPPERS.iter().find_map(|wrapper| inner.strip_prefix(wrapper)) {
             inner = rest;
         }
-        if REFUSALS.iter().any(|refusal| inner.starts_with(refusal)) {
+        if is_refusal(result) {
             Self::Refused
         } else if inner.len() < result.len() {
             Self::Succeeded(inner.trim_end_matches(')').parse().ok())
@@ -173,8 +173,8 @@ mod tests {
         for (outcome, results) in [
             (Outcome::Succeeded(None), &["()", "true", "Ok(())", "Some(Ok(()))", "Ok(Receipt(3))"][..]),
             (Outcome::Succeeded(Some(17)), &["Ok(17)", "Ready(Ok(17))"]),
-            (Outcome::Refused, &["Err(Full)", "Ok(Err(Closed))", "None", "false", "Ok(false)", "Pending"]),
-            (Outcome::Unclear, &["Full", "3", "(Ok(()), Err(()))", ""]),
+            (Outcome::Refused, &["Err(Full)", "Ok(Err(Closed))", "None", "false", "Ok(false)", "Ok(Full)"]),
+            (Outcome::Unclear, &["Pending", "3", "(Ok(()), Err(()))", ""]),
         ] {
             results.iter().for_each(|result| assert_eq!(Outcome::of(result), outcome, "{result}"));
         }

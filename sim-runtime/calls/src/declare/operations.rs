@@ -49,6 +49,7 @@ pub(crate) struct Operation {
     pub(crate) place: &'static Location<'static>,
     pub(crate) access: Access,
     pub(crate) role: Role,
+    pub(crate) may_be_cancelled: bool,
     pub(crate) flushes: bool,
     pub(crate) receives: bool,
     pub(crate) start: Box<dyn Fn(Slot, Call) -> CallFuture>,
@@ -140,6 +141,11 @@ impl<'a, T: 'static> Operations<'a, T> {
         self.mark_last("must_end", |last| last.role = Role::MustEnd)
     }
 
+    /// Keeps steps and oracles from cancelling a call of the operation before this, such as `read_exact`. The end still drops it.
+    pub fn not_cancel_safe(self) -> Self {
+        self.mark_last("not_cancel_safe", |last| last.may_be_cancelled = false)
+    }
+
     /// Says that a success of the operation before this flushes the messages of its call, and those that its handle has sent before.
     ///
     /// In a kind with such an operation, only flushed messages [must arrive](Object::require_delivery). In others, all that are sent must.
@@ -192,6 +198,7 @@ impl<'a, T: 'static> Operations<'a, T> {
             place,
             access,
             role: Role::MayWait,
+            may_be_cancelled: true,
             flushes: false,
             receives: false,
             start,

@@ -126,6 +126,11 @@ impl<'a, T: Send + Sync + 'static> ThreadOperations<'a, T> {
         Self(self.0.must_end())
     }
 
+    /// See [`Operations::not_cancel_safe`].
+    pub fn not_cancel_safe(self) -> Self {
+        Self(self.0.not_cancel_safe())
+    }
+
     /// See [`Operations::flushes`].
     pub fn flushes(self) -> Self {
         Self(self.0.flushes())

@@ -149,8 +149,8 @@ pub(super) fn draw_step(
         StepKind::PollWoken => call(false, true).map(Step::Poll),
         StepKind::PollAny => call(false, false).map(Step::Poll),
         StepKind::PollWithNewWaker => call(false, false).map(Step::PollWithNewWaker),
-        StepKind::CancelWoken => call(false, true).map(Step::Cancel),
-        StepKind::CancelAny => call(false, false).map(Step::Cancel),
+        StepKind::CancelWoken => call(false, true).filter(|id| world.may_cancel(*id)).map(Step::Cancel),
+        StepKind::CancelAny => call(false, false).filter(|id| world.may_cancel(*id)).map(Step::Cancel),
         StepKind::Release => call(true, false).map(Step::Release),
         StepKind::Call => draw_call(world, mix, random),
         StepKind::Drop => {

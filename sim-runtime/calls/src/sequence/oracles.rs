@@ -255,8 +255,8 @@ async fn call_anew(world: &mut World<'_>) -> Result<(), Alarm> {
         let Some(index) = world.waiting_call(id) else { continue };
         let call = &world.calls[index];
         let access = world.object.operations[call.operation].access;
-        // A call that has had a guard waits for something else than its start does.
-        if access == Access::Consuming || call.was_released {
+        // A call that has had a guard waits for something else than its start does. Each comparison cancels a call.
+        if access == Access::Consuming || call.was_released || !world.may_cancel(id) {
             continue;
         }
 

@@ -297,6 +297,11 @@ impl<'a> World<'a> {
         self.calls.iter().position(|call| call.id == id && !call.holds())
     }
 
+    /// Whether that call is open, and its operation is cancel safe.
+    pub(super) fn may_cancel(&self, id: CallId) -> bool {
+        self.calls.iter().any(|call| call.id == id && self.object.operations[call.operation].may_be_cancelled)
+    }
+
     pub(super) fn name_of(&self, index: usize) -> &'static str {
         self.object.operations[self.calls[index].operation].name
     }
@@ -403,7 +408,7 @@ impl<'a> World<'a> {
     }
 
     pub(super) fn cancel(&mut self, id: CallId) -> Result<bool, Alarm> {
-        let Some(index) = self.waiting_call(id) else { return Ok(false) };
+        let Some(index) = self.waiting_call(id).filter(|_| self.may_cancel(id)) else { return Ok(false) };
         if self.threads.is_some() {
             // Tasks may drop tokens at the same time, so no loss is blamed on the cancellation.
             return Ok(self.step_on_thread(Step::Cancel(id), None));

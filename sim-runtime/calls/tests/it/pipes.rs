@@ -237,6 +237,42 @@ fn changed_bytes_are_shown() {
     assert!(report.contains(r#"receives "\n" after 3 bytes of the value of call 1: expected"#), "{report}");
 }
 
+fn slow_reader(is_marked: bool) -> Search {
+    let declaration = async move |object: &mut Object| {
+        object.require_delivery();
+        let (near, far) = object.pipe("near", "far");
+        object
+            .handle("near", near.unbuffered())
+            .op_mut("write", async |near, call| near.write(&call.bytes()).await);
+        let read = async |far: &mut Pipe, call: Call| {
+            let mut bytes = [0; 1_000];
+            // The first byte is only in this future while it sleeps.
+            let mut count = far.read(&mut bytes[..1]).await?;
+            tokio::time::sleep(Duration::from_millis(1)).await;
+            if let Ok(more) = tokio::time::timeout(Duration::ZERO, far.read(&mut bytes[count..])).await {
+                count += more?;
+            }
+            io::Result::Ok(call.received(&bytes[..count]))
+        };
+        let reader = object.handle("far", far).op_mut("read", read).receives();
+        if is_marked {
+            reader.not_cancel_safe();
+        }
+    };
+    Search::new(declaration).sequences(50)
+}
+
+#[test]
+fn a_cancelled_read_must_lose_nothing() {
+    let report = report(slow_reader(false));
+    assert!(kinds(&report).iter().any(|kind| kind.ends_with("after a cancelled read")), "{report}");
+}
+
+#[test]
+fn a_read_that_is_not_cancel_safe_passes_with_its_mark() {
+    slow_reader(true).run();
+}
+
 #[derive(Copy, Clone, PartialEq)]
 enum Flush {
     AtOnce,

@@ -45,6 +45,18 @@ fn a_cancellation_must_not_destroy_the_token_of_another_call() {
 }
 
 #[test]
+fn a_call_that_is_not_cancel_safe_is_never_cancelled() {
+    let declaration = async |object: &mut Object| {
+        object
+            .handle("stack", Stack::default())
+            .op("push", async |stack, call| stack.borrow_mut().push(call.token()))
+            .op("take", async |stack, _| take_and_wait(stack).await)
+            .not_cancel_safe();
+    };
+    Search::new(declaration).sequences(300).run();
+}
+
+#[test]
 fn a_leak_is_found() {
     let report = report(stack("forget", forget));
     assert_eq!(kinds(&report), ["token leaked, after forget"]);

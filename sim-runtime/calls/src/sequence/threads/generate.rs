@@ -84,7 +84,7 @@ impl Draft<'_> {
             // Also without a wake-up, as in a task that `select!` has woken for something else.
             13..19 => self.own_call(part, false).map(Step::Poll),
             19..21 => self.own_call(part, false).map(Step::PollWithNewWaker),
-            21..25 => self.own_call(part, false).map(Step::Cancel),
+            21..25 => self.own_call(part, false).filter(|id| self.may_cancel(part, *id)).map(Step::Cancel),
             _ => self.own_call(part, true).map(Step::Release),
         }
     }
@@ -135,6 +135,17 @@ impl Draft<'_> {
         }
         self.claims.push((thread, handle.name.clone(), access));
         Some(handle.name.clone())
+    }
+
+    fn may_cancel(&self, part: &Part, id: CallId) -> bool {
+        let starts_it = |step: &Step| match step {
+            Step::Call(call) if call.id == id => self
+                .world
+                .operation_of(call)
+                .is_ok_and(|it| self.world.object.operations[it].may_be_cancelled),
+            _ => false,
+        };
+        self.world.may_cancel(id) || part.steps.iter().any(starts_it)
     }
 
     /// A call of the thread of `part` that `holds` a guard or waits, or may do so by then.

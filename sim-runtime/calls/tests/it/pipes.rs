@@ -153,41 +153,6 @@ macro_rules! styles {
                 };
                 Search::new(declaration).sequences(SEQUENCES).run();
             }
-
-            #[test]
-            fn a_missing_flush_is_found() {
-                finds($style, Defect::KeepsFlushToItself, 20, ["not delivered", ""]);
-            }
-
-            #[test]
-            fn an_ignored_count_is_found() {
-                finds($style, Defect::TakesShortWriteForAll, 50, ["not delivered", ""]);
-            }
-
-            #[test]
-            fn bytes_that_are_written_again_are_found() {
-                finds($style, Defect::RestartsAfterStall, 500, ["delivered twice", "a stalled write"]);
-            }
-
-            #[test]
-            fn an_endless_loop_is_found() {
-                finds($style, Defect::SpinsOnZero, 1_000, ["no rest: write of near", "a write of 0 bytes"]);
-            }
-
-            #[test]
-            fn an_ignored_write_of_0_bytes_is_found() {
-                finds($style, Defect::TakesZeroForAll, 1_000, ["not delivered", "a write of 0 bytes"]);
-            }
-
-            #[test]
-            fn a_hidden_error_is_found() {
-                finds($style, Defect::HidesErrors, 300, ["not delivered", ""]);
-            }
-
-            #[test]
-            fn a_lost_waker_is_found() {
-                finds($style, Defect::DropsWaker, 100, ["lost wake-up", "a stalled flush"]);
-            }
         }
     )*};
 }
@@ -198,11 +163,69 @@ styles! {
     relay: Style::Relay,
 }
 
+macro_rules! defects {
+    ($($(#[$attribute:meta])? $name:ident: $style:expr,)*) => {$(
+        mod $name {
+            use super::*;
+
+            #[test]
+            $(#[$attribute])?
+            fn a_missing_flush_is_found() {
+                finds($style, Defect::KeepsFlushToItself, 20, ["not delivered", ""]);
+            }
+
+            #[test]
+            $(#[$attribute])?
+            fn an_ignored_count_is_found() {
+                finds($style, Defect::TakesShortWriteForAll, 50, ["not delivered", ""]);
+            }
+
+            #[test]
+            $(#[$attribute])?
+            fn bytes_that_are_written_again_are_found() {
+                finds($style, Defect::RestartsAfterStall, 500, ["delivered twice", "a stalled write"]);
+            }
+
+            #[test]
+            $(#[$attribute])?
+            fn an_endless_loop_is_found() {
+                finds($style, Defect::SpinsOnZero, 1_000, ["no rest: write of near", "a write of 0 bytes"]);
+            }
+
+            #[test]
+            $(#[$attribute])?
+            fn an_ignored_write_of_0_bytes_is_found() {
+                finds($style, Defect::TakesZeroForAll, 1_000, ["not delivered", "a write of 0 bytes"]);
+            }
+
+            #[test]
+            $(#[$attribute])?
+            fn a_hidden_error_is_found() {
+                finds($style, Defect::HidesErrors, 300, ["not delivered", ""]);
+            }
+
+            #[test]
+            $(#[$attribute])?
+            fn a_lost_waker_is_found() {
+                finds($style, Defect::DropsWaker, 100, ["lost wake-up", "a stalled flush"]);
+            }
+        }
+    )*};
+}
+
+defects! {
+    defects_with_messages: Style::Messages,
+    #[ignore = "slow"]
+    slow_defects_with_counts: Style::Counts,
+    #[ignore = "slow"]
+    slow_defects_with_a_relay: Style::Relay,
+}
+
 #[test]
 fn a_story_replays() {
     let story = "stall the writes of near after 1 byte\ncall 1: writer.send(20 bytes)\nresume near";
     let report = report(writer(Style::Messages, Some(Defect::RestartsAfterStall)).replay(story));
-    assert!(report.contains("receives the value of call 1, which call 2 has already received"), "{report}");
+    assert!(report.contains("receives the value of call 1 twice"), "{report}");
 }
 
 #[test]

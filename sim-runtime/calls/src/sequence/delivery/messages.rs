@@ -121,7 +121,12 @@ impl Messages {
         self.arrivals += 1;
         let message = &mut self.all[index];
         let Some((first, _)) = message.arrival.replace((receiver, self.arrivals)) else { return Ok(()) };
-        let evidence = format!("{receiver} receives {}, which {first} has already received", message.name());
+        let again = if first == receiver {
+            " twice".to_owned()
+        } else {
+            format!(", which {first} has already received")
+        };
+        let evidence = format!("{receiver} receives {}{again}", message.name());
         Err(alarm(world, Rule::DeliveredTwice, receiver, evidence))
     }
 

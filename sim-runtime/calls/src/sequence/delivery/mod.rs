@@ -128,6 +128,19 @@ async fn make_way(
     Ok(())
 }
 
+/// Takes the call `id` out of the story if it is the last line, and only says what the line before it says.
+fn forget_repetition(world: &World<'_>, id: CallId) {
+    let mut story = world.shared.story.borrow_mut();
+    if let [.., before, last] = &story.lines[..]
+        && let (Some(Step::Call(first)), Some(Step::Call(second))) = (&before.step, &last.step)
+        && *second == (CallStep { id, ..first.clone() })
+        && before.remark == last.remark
+    {
+        let line = story.lines.len() - 1;
+        story.cut(line);
+    }
+}
+
 /// Calls a receiving operation until it has nothing more, or the [`progress`] has reached its `goal`.
 async fn drain(
     world: &mut World<'_>,
@@ -163,6 +176,7 @@ async fn drain(
         let entry = log(world).entry(id);
         if progress(world) == progress_before && !entry.is_open() {
             empty += 1;
+            forget_repetition(world, id);
             if entry.is_refused() || empty > most_empty {
                 return Ok(Answer::Ends);
             }

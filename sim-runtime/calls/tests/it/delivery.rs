@@ -194,6 +194,20 @@ fn the_last_message_must_outlive_its_sender() {
 }
 
 #[test]
+fn results_without_a_message_do_not_end_a_stream() {
+    let declaration = async |object: &mut Object| {
+        object.require_delivery();
+        let (tx, rx) = mpsc::unbounded_channel();
+        object
+            .handle("tx", tx)
+            .op("ping", async |tx, _| tx.send(None))
+            .op("send", async |tx, call| tx.send(Some(call.token())));
+        object.handle("rx", rx).op_mut("recv", async |rx, _| rx.recv().await).receives();
+    };
+    Search::new(declaration).sequences(SEQUENCES).run();
+}
+
+#[test]
 fn a_search_in_which_nothing_arrives_is_no_pass() {
     let declaration = async |object: &mut Object| {
         object.require_delivery();

@@ -61,6 +61,8 @@ pub(super) struct Entry {
     /// Those that its result shows, in that order.
     pub(super) tokens: Vec<Origin>,
     pub(super) has_kept_handle: bool,
+    /// It has returned `None` or an error, after which a stream may panic. `Some(Ok(None))` may only be a ping.
+    pub(super) ends_stream: bool,
 }
 
 impl Entry {
@@ -74,10 +76,6 @@ impl Entry {
 
     pub(super) fn has_succeeded(&self) -> bool {
         matches!(self.outcome(), Some(Outcome::Succeeded(_)))
-    }
-
-    pub(super) fn is_refused(&self) -> bool {
-        self.outcome() == Some(Outcome::Refused)
     }
 
     pub(super) fn is_before(&self, other: &Self) -> bool {
@@ -125,12 +123,14 @@ impl Log {
             ended: None,
             tokens,
             has_kept_handle: false,
+            ends_stream: false,
         });
     }
 
     pub(in crate::sequence) fn end(&mut self, id: CallId, result: &str, has_kept_handle: bool) {
         let entry = self.close(id, Outcome::of(result));
         entry.tokens = tokens_in(result);
+        entry.ends_stream = result == "None" || result.contains("Err(");
         entry.has_kept_handle = has_kept_handle;
     }
 

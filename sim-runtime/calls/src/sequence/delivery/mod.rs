@@ -177,7 +177,7 @@ async fn drain(
         if progress(world) == progress_before && !entry.is_open() {
             empty += 1;
             forget_repetition(world, id);
-            if entry.is_refused() || empty > most_empty {
+            if entry.ends_stream || empty > most_empty {
                 return Ok(Answer::Ends);
             }
         }

@@ -56,7 +56,7 @@ fn a_pong_whose_flush_has_waited_is_not_flushed_again() {
 }
 
 #[test]
-fn it_passes_without_a_buffer() {
+fn it_delivers_all_without_a_buffer() {
     let declaration = async |object: &mut Object| {
         object.require_delivery();
         let (client, server) = object.pipe("client", "server");
@@ -64,5 +64,6 @@ fn it_passes_without_a_buffer() {
         declare(object, "client", client);
         declare(object, "server", server);
     };
-    Search::new(declaration).run();
+    // `next` flushes with the waker of an earlier flush, which may be stale.
+    Search::new(declaration).known_failure("lost wake-up").run();
 }

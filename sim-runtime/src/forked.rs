@@ -33,6 +33,7 @@ pub struct ForkedReport {
     survived_panics: Vec<(String, String)>,
     traffic: (u64, String),
     runtimes: Vec<NodeId>,
+    stands: Vec<crate::waits::passive::Stand>,
     last_waits: Vec<(String, Vec<StackFrame>)>,
     freedoms: Vec<([u64; 3], Subject, NodeId)>,
 }
@@ -110,6 +111,7 @@ impl ForkedReport {
             survived_panics: findings.survived_panics,
             traffic: findings.traffic,
             runtimes: findings.hosts.runtimes,
+            stands: findings.hosts.stands,
         }
     }
 
@@ -155,6 +157,7 @@ impl ForkedReport {
         findings.survived_panics = self.survived_panics;
         findings.traffic = self.traffic;
         findings.hosts.runtimes = self.runtimes;
+        findings.hosts.stands = self.stands;
         findings.hosts.last_waits = self.last_waits.into_iter().map(LastWait::of_stack).collect();
 
         let mut assertions = Assertions::default();

@@ -83,17 +83,7 @@ const THREAD_START: &str = "start_thread";
 impl Frame {
     /// `None` without debug information.
     fn owner(&self) -> Option<Owner> {
-        let Place { path, .. } = self.place.as_ref()?;
-        let is_in = |folders: &[&str]| folders.iter().any(|folder| path.contains(folder));
-        Some(if is_in(&STD) {
-            Owner::Std
-        } else if is_simulator_source(path) || path.contains(RECORDS_OF_RAFT) {
-            Owner::Simulator
-        } else if is_in(&DEPENDENCIES) {
-            Owner::Dependency
-        } else {
-            Owner::Program
-        })
+        self.path().map(owner_of)
     }
 
     /// Whether it is neither of std nor of the simulator.
@@ -140,6 +130,23 @@ impl Frame {
             .as_ref()
             .map(|Place { path, line, .. }| format!("{}:{line}", shorten(path)))
             .unwrap_or_default()
+    }
+}
+
+/// Whose source `path` is. A line and a column may follow it.
+pub fn owner_of(path: &str) -> Owner {
+    let is_in = |folders: &[&str]| folders.iter().any(|folder| path.contains(folder));
+    // The place of a panic in std can lack its folder.
+    let is_of_std =
+        ["library/core/src/", "library/alloc/src/", "library/std/src/"].iter().any(|it| path.starts_with(it));
+    if is_of_std || is_in(&STD) {
+        Owner::Std
+    } else if is_simulator_source(path) || path.contains(RECORDS_OF_RAFT) {
+        Owner::Simulator
+    } else if is_in(&DEPENDENCIES) {
+        Owner::Dependency
+    } else {
+        Owner::Program
     }
 }
 

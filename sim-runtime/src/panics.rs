@@ -20,6 +20,7 @@ use crate::trace::TaskPanicked;
 use crate::unwinding::thread_of_guest;
 use crate::verdict::{Category, PANIC};
 use crate::wait_reasons::MAIN;
+use crate::waits::passive;
 use crate::words::{counted, panic_message, without_numbers};
 use crate::world::Core;
 
@@ -70,6 +71,9 @@ pub(crate) fn capture_panics() {
 fn note(world: &Handle, info: &PanicHookInfo<'_>) {
     let message = panic_message(info.payload());
     let place = place_of(info);
+    if world.core.passive.is_some() {
+        passive::note_panic(Some(&place), None, None);
+    }
     if let Some(hooks) = guest::hooks() {
         return note_in_guest(world, hooks, &place, message);
     }

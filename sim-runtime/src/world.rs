@@ -47,7 +47,8 @@ use crate::task::WorldNumber;
 use crate::trace::{RARE, Trace, USUAL};
 use crate::verdict::Findings;
 use crate::wait_reasons::NestedWaits;
-use crate::waits::{Hosts, Recorder};
+use crate::waits::passive::Passive;
+use crate::waits::{Examination, Hosts, Recorder};
 
 /// The code that runs now.
 #[derive(Copy, Clone)]
@@ -118,6 +119,8 @@ pub(crate) struct Core {
     pub(crate) decisions: Option<DecisionLog>,
     /// Only an examined run has it.
     pub(crate) waits: Option<Box<RefCell<Recorder>>>,
+    /// Only a passive run has it.
+    pub(crate) passive: Option<Box<Passive>>,
     pub(crate) hosts: RefCell<Hosts>,
     pub(crate) trace: RefCell<Trace>,
     pub(crate) events: RefCell<Events>,
@@ -210,6 +213,7 @@ impl World {
         let order = decision::pins(DecisionKind::Order, &options.overrides);
         let schedule = if order.is_some() { Schedule::Fifo } else { options.schedule };
         let contests = Contests::new(order.filter(|pins| !pins.is_empty()), context.decisions.clone());
+        let (waits, passive) = context.examination.as_ref().map(Examination::parts).unwrap_or_default();
         let core = Core {
             seed,
             now_ns: Cell::new(0),
@@ -235,7 +239,8 @@ impl World {
             tokio_queues: RefCell::default(),
             survived_panics: RefCell::default(),
             decisions: context.decisions.clone(),
-            waits: context.examination.clone().map(Recorder::new),
+            waits,
+            passive,
             hosts: RefCell::default(),
             rates_changed: Cell::new(false),
             draws,

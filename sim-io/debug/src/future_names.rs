@@ -17,14 +17,14 @@ use crate::bytes::u64_at;
 use crate::stack::text::shortened;
 
 /// Names the future `T` of the instance of tokio's `raw::poll::<T, S>` at `address` in the executable of this process, or
-/// in one whose tasks a `TokioWatch` has reported.
+/// in one whose tasks a `TokioWatch` has reported. For a `dyn Future`, `address` is that of the future's own `poll`.
 ///
 /// | debug information | examples |
 /// |---|---|
 /// | full | "async block at tests/pool.rs:12", "`pool::refill` at src/pool.rs:40" |
 /// | limited | "async block in `pool::start`", "`pool::refill`" |
 ///
-/// A future that wraps no async code has the name of its type. `None` for a `dyn Future`, and without debug information.
+/// A future that wraps no async code has the name of its type. `None` without debug information.
 pub fn future_polled_by(address: u64) -> Option<FutureName> {
     static EXECUTABLE: LazyLock<Mutex<Option<Executable>>> = LazyLock::new(|| Mutex::new(Executable::own()));
     static WATCHED: Mutex<Option<(PathBuf, Executable)>> = Mutex::new(None);
@@ -79,7 +79,11 @@ impl Executable {
     fn describe(&mut self, address: u64) -> Option<FutureName> {
         let unit = self.units.at(address)?;
         let function = unit.function_name(address)?;
-        let future = first_argument(&function)?;
+        let of_body = is_body(&function).then(|| unit.path_of_function(address)).flatten();
+        // The type of `{async_fn#0}` is `{async_fn_env#0}`.
+        let of_body =
+            of_body.and_then(|path| path.rsplit_once('#').map(|(start, end)| format!("{start}_env#{end}")));
+        let future = of_body.as_deref().or_else(|| first_argument(&function))?;
 
         let mut paths = future.split(['<', '>', '(', ')', '[', ']', ',', ';', '&', '=', ' ']);
         let Some(coroutine) = paths.find(|path| is_coroutine(path)) else { return type_name(future) };
@@ -109,6 +113,10 @@ fn first_argument(name: &str) -> Option<&str> {
         }
     }
     None
+}
+
+fn is_body(function: &str) -> bool {
+    function.starts_with("{async_")
 }
 
 fn is_coroutine(path: &str) -> bool {

@@ -11,7 +11,9 @@ use sim_binary::Elf;
 pub struct Report {
     /// In the order of their starts.
     pub tests: Vec<Test>,
-    /// Whether the list lacks a test, because the whole name of its thread was not found.
+    /// The names of all tests of Rust, also in executables without tokio, and whether each still runs.
+    pub all_tests: Vec<(String, bool)>,
+    /// Whether `tests` lacks one, because the whole name of its thread was not found.
     pub has_unnamed_test: bool,
     /// The tests with the attribute that need a simulation of their own. Their harness reports a pass, but they have not run.
     pub left_out: Vec<String>,

@@ -91,8 +91,9 @@ impl Scenario for Core {
     fn run_seed(&self, seed: u64) -> RunReport {
         let run = |context: &RunContext| run_in(self, &self.timeline(seed), context);
         let report = self.found_loops().until_known(seed, || isolated(|context| run(&context)));
-        // The executor names its own tasks, but one run says nothing about those of tokio. Costly runs are examined only for a report.
-        if report.findings.hosts.runtimes.is_empty() || self.is_costly {
+        // The executor names its own tasks, but one run says nothing about those of a node. Costly runs are examined only for a report.
+        let hosts = &report.findings.hosts;
+        if hosts.runtimes.is_empty() && hosts.rust_programs.is_empty() || self.is_costly {
             return report;
         }
         let examiner = Examiner { run: &run, report: &report, node_name: &|node| node.to_string() };

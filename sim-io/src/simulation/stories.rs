@@ -9,7 +9,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
-use sim_runner::callers::callers_at;
+use sim_runner::callers::{callers_at, of_panics};
 use sim_runner::hang::{self, Examiner, View};
 use sim_runner::isolation::{as_repeat, isolated};
 use sim_runner::overrun::{self, Cutoff};
@@ -340,6 +340,8 @@ impl Core {
             tape.records.iter().any(|it| (it.kind, it.node, it.time_ns) == (NodeDown::KIND, node, time_ns))
         };
 
+        story.diagnosis.code.panics = of_panics(&run, report);
+
         let mut of_stall = None;
         if let Some(stall) = stall_of(timeline, report, story) {
             let cause = story.cause.as_ref();
@@ -537,9 +539,9 @@ impl Told {
             // Only the reruns show which loss matters, so the code that was found before them gives way.
             if let Some(cause) = lost_change(&story, &report, &code) {
                 story.cause = Some(cause);
-                let dropped = std::mem::take(&mut code.dropped);
+                let (dropped, panics) = (std::mem::take(&mut code.dropped), std::mem::take(&mut code.panics));
                 code = core.code_of_records(&timeline, &report, &tape, subject, &story);
-                code.dropped = dropped;
+                (code.dropped, code.panics) = (dropped, panics);
             }
             story.diagnosis.tell_code(code);
             if let Some(view) = waits {

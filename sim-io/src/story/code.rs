@@ -110,6 +110,8 @@ pub(crate) struct Code {
     pub(crate) stacks: Vec<Stack>,
     /// About the frames of those.
     warnings: Vec<String>,
+    /// The sentences about the callers of a library that has panicked.
+    pub(crate) panics: Vec<String>,
     /// The sentences about futures that were dropped in the middle of I/O, unless the failure is a stall.
     pub(crate) dropped: Vec<String>,
     /// Sentences about the code of a stall or a slowdown, which no record shows.
@@ -238,6 +240,7 @@ impl Code {
         let stacks = self.stacks.iter().filter(is_shown);
         let (blamed, hints): (Vec<_>, Vec<_>) = stacks.partition(|stack| stack.role == Role::Blamed);
 
+        self.panics.iter().for_each(|sentence| section.push(format!("T{}.", &sentence[1..]), &[]));
         for stack in blamed {
             let records = stack.blamed_of_each_node(entries);
             let (last, earlier) = records.split_last().expect("a blamed stack has a blamed record");

@@ -5,16 +5,19 @@
 //! | `stacks` | repeats a run, and takes the stacks at its records |
 //! | `sources` | the source files: short paths, and the names that an executable lacks |
 //! | `shown` | the words for several stacks that share a screen |
+//! | `panics` | the caller of a library that has panicked |
 
 mod stacks;
 mod sources;
 mod shown;
+mod panics;
 
 use std::fmt;
 use std::path::PathBuf;
 
 use sim_runtime::frames::{Call, Frames, Owner};
 
+pub use self::panics::{of_panics, panics_in_libraries};
 pub use self::shown::Shown;
 use self::sources::Name;
 pub(crate) use self::sources::relative;

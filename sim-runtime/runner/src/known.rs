@@ -27,6 +27,7 @@ use sim_runtime::verdict::{Category, Failure, PANIC, RunReport};
 use sim_runtime::words::{counted, escaped, without_numbers};
 
 use self::index::Index;
+pub(crate) use self::paths::portable_place;
 
 /// Precedes a pattern in the name of its counter, which counts runs.
 const MATCHED: &str = "known failure: ";

@@ -487,7 +487,7 @@ fn warn_of_excused(test: &Test, review: &Review) {
     }
 }
 
-/// The evidence of a run that is stuck or has met a timeout, with the tasks that wait.
+/// The evidence of a run that is stuck or has met a timeout, with the tasks that wait. That of a panic in a library, with its caller.
 fn evidence_with_waits<S: Scenario>(
     scenario: &S,
     timeline: &Timeline<S::Config, S::Plan>,
@@ -497,11 +497,13 @@ fn evidence_with_waits<S: Scenario>(
     let examiner = Examiner { run: &run, report, node_name: &|node| node.to_string() };
     let details = report.findings.first()?.details().clone();
 
-    let details = match examiner.of_stuck_run() {
-        Some(view) => view.applied_to(details),
-        None => details.postscript(examiner.of_timeout()?.text_of_timeout()),
-    };
-    Some(details.to_string())
+    if let Some(view) = examiner.of_stuck_run() {
+        return Some(view.applied_to(details).to_string());
+    }
+
+    let mut added = crate::callers::of_panics(&run, report);
+    added.extend(examiner.of_timeout().map(|view| view.text_of_timeout()));
+    (!added.is_empty()).then(|| added.into_iter().fold(details, |it, text| it.postscript(text)).to_string())
 }
 
 fn is_out_of_work(report: &RunReport) -> bool {

@@ -12,7 +12,9 @@ use sim_ordered::{OrderedMap, OrderedSet};
 
 use super::experiment::{Experiment, Trial};
 use super::memory::QueueEntry;
+use super::passive::Passive;
 use super::polls::TokioTask;
+use super::recorder::Recorder;
 use super::times::WaitTime;
 use super::transfers::Io;
 use crate::cancel::Stack;
@@ -31,6 +33,10 @@ pub struct Hosts {
     pub runtimes: Vec<NodeId>,
     /// Those with a process.
     pub programs: Vec<NodeId>,
+    /// Those among them whose process has code of Rust, if its stacks can be read.
+    pub rust_programs: Vec<NodeId>,
+    /// What a passive run has found.
+    pub stands: Vec<super::passive::Stand>,
     /// Of their tests that have used up their work.
     pub last_waits: Vec<crate::work::LastWait>,
 }
@@ -77,6 +83,8 @@ pub struct Plan {
     pub periods: Vec<Range<u64>>,
     /// The plain run has used up its work. To repeat all of that would take minutes, so this run has only its beginning.
     pub is_brief: bool,
+    /// With this, the run is [passive](super::passive) and not examined. Of the other fields, only [`Bounds::is_overdue`] counts.
+    pub passive: Option<super::passive::Wanted>,
 }
 
 impl Plan {
@@ -265,6 +273,12 @@ impl Examination {
     /// For one run.
     pub fn new(plan: Plan) -> Self {
         Self { plan: Rc::new(plan), result: Rc::default() }
+    }
+
+    /// The part for a world that is examined, and that for a passive one.
+    pub(crate) fn parts(&self) -> (Option<Box<RefCell<Recorder>>>, Option<Box<Passive>>) {
+        let passive = Passive::of(&self.plan);
+        (passive.is_none().then(|| Recorder::new(self.clone())), passive)
     }
 
     /// After the run, since it reads debug information.

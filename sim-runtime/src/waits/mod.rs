@@ -18,6 +18,7 @@
 //! | `experiment.rs` | polls or drops tasks at the end of the run, to find out why they wait |
 //! | `transfers.rs` | futures that are dropped in the middle of I/O |
 //! | `times.rs` | how long each task stands at each wait |
+//! | `passive` | another kind of run, which only takes stacks: at panics, and at the waits of any executor |
 //!
 //! Invariant: without an experiment, an examined run has the digest of the plain one.
 //! Not here: the report, and the choice of experiments (`hang` in crate `sim-runner`).
@@ -31,6 +32,7 @@ mod recorder;
 mod experiment;
 mod transfers;
 mod times;
+pub mod passive;
 
 pub use self::experiment::{Experiment, Intervention, Trial};
 pub use self::log::{

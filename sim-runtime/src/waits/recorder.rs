@@ -529,6 +529,7 @@ impl Handle {
 
     /// Ends the log of an examined run, and hands it over.
     pub(crate) fn conclude_examination(&self) {
+        self.conclude_passive_run();
         let Some(recorder) = self.core.waits.as_deref() else { return };
         if std::mem::replace(&mut recorder.borrow_mut().is_concluded, true) {
             return;
@@ -655,7 +656,7 @@ impl crate::world::Core {
     }
 }
 
-fn add_once(nodes: &mut Vec<NodeId>, node: NodeId) {
+pub(super) fn add_once(nodes: &mut Vec<NodeId>, node: NodeId) {
     if !nodes.contains(&node) {
         nodes.push(node);
     }

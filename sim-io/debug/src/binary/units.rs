@@ -166,10 +166,32 @@ impl Unit {
 
     /// The name of the function that starts at `address`, with its generic arguments and without its module.
     pub(crate) fn function_name(&self, address: u64) -> Option<String> {
+        self.text_of(self.declaration(address)?, gimli::DW_AT_name)
+    }
+
+    /// The same with its modules and the functions around it, and without generic arguments.
+    pub(crate) fn path_of_function(&self, address: u64) -> Option<String> {
+        let function = self.declaration(address)?;
+        let mut entries = self.unit.entries_raw(None).ok()?;
+        let mut path = Vec::new();
+        while path.last() != Some(&function) {
+            path.truncate(entries.next_depth().try_into().ok()?);
+            path.push(entries.next_offset());
+            if let Some(abbreviation) = entries.read_abbreviation().ok()? {
+                entries.skip_attributes(abbreviation.attributes()).ok()?;
+            }
+        }
+
+        let name = |entry| Some(self.text_of(entry, gimli::DW_AT_name)?.split('<').next()?.to_owned());
+        Some(path.into_iter().skip(1).map(name).collect::<Option<Vec<_>>>()?.join("::"))
+    }
+
+    /// The entry with the name of the function that starts at `address`.
+    fn declaration(&self, address: u64) -> Option<UnitOffset> {
         let (_, function) = self.functions.iter().find(|(start, _)| *start == address)?;
         match self.value_of(*function, gimli::DW_AT_abstract_origin) {
-            Some(AttributeValue::UnitRef(origin)) => self.text_of(origin, gimli::DW_AT_name),
-            _ => self.text_of(*function, gimli::DW_AT_name),
+            Some(AttributeValue::UnitRef(origin)) => Some(origin),
+            _ => Some(*function),
         }
     }
 

@@ -12,12 +12,18 @@ async fn refill<T>(_: T) {
 struct Wrapped<A, B>(A, B);
 fn poll<T, S>() -> &'static str { std::any::type_name::<T>() }
 fn spawn<T, S>(_: T, _: S) { println!(\"{}\", poll::<T, S> as *const () as usize) }
+fn erased(future: &dyn Future<Output = ()>) {
+    let [_, table] = unsafe { std::mem::transmute::<_, [*const usize; 2]>(future) };
+    println!(\"{}\", unsafe { *table.add(3) })
+}
 fn main() {
     spawn(async {}, ());
     spawn(Wrapped((|_, _| 0) as fn(u8, u8) -> u8, Box::pin(async {})), ());
     spawn(refill(async {}), ());
     spawn(Box::pin(std::future::ready(())), async {});
     spawn(Box::pin(async {}) as std::pin::Pin<Box<dyn Future<Output = ()> + Send>>, ());
+    erased(&refill(1));
+    erased(&async { println!() });
     std::fs::write(\"auxv\", std::fs::read(\"/proc/self/auxv\").unwrap()).unwrap();
 }";
 
@@ -36,11 +42,13 @@ fn names(flags: &str) -> Vec<String> {
 #[test]
 fn a_future_is_named_by_its_first_async_code() {
     let expected = [
-        "async block at src/server.rs:8",
-        "async block at src/server.rs:9",
+        "async block at src/server.rs:12",
+        "async block at src/server.rs:13",
         "`server::refill` at src/server.rs:1",
         "`core::future::ready::Ready`",
         "none",
+        "`server::refill` at src/server.rs:1",
+        "async block at src/server.rs:18",
     ];
 
     for flags in [
@@ -55,5 +63,5 @@ fn a_future_is_named_by_its_first_async_code() {
 #[test]
 fn less_debug_information_gives_no_line_or_no_name() {
     assert_eq!(names("-Cdebuginfo=limited")[1..3], ["async block in `server::main`", "`server::refill`"]);
-    assert_eq!(names(""), ["none"; 5]);
+    assert_eq!(names(""), ["none"; 7]);
 }

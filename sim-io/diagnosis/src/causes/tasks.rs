@@ -5,6 +5,7 @@
 use std::time::{Duration, Instant};
 
 use sim_io::simulation::{Core, CoreTimeline};
+use sim_runner::callers::{of_panics, panics_in_libraries};
 use sim_runner::empty_budget::{self, Need, Trial};
 use sim_runner::hang::{Examiner, is_stuck, names_timeout};
 use sim_runner::isolation::as_repeat;
@@ -14,7 +15,7 @@ use sim_runtime::decision::DecisionKind;
 use sim_runtime::freedom::Occurrence;
 use sim_runtime::rng::hash_name;
 use sim_runtime::tokio_order;
-use sim_runtime::verdict::{Failure, RunReport};
+use sim_runtime::verdict::{ENDLESS_TEST, Failure, RunReport};
 use sim_world::circumstances::{Circumstances, Selection};
 use sim_world::holds::{Hold, JOB};
 
@@ -193,6 +194,21 @@ impl Inquiry<'_> {
 const NO_WAITS: &str =
     "no task of tokio is known to wait: a main future is seen only once it has cloned its waker";
 
+/// `timeline` with its report and its real time, if it has `failure`.
+#[expect(clippy::disallowed_methods, reason = "the time of a run decides only how much a report explains")]
+fn with_failure(
+    core: &Core,
+    timeline: CoreTimeline,
+    failure: &Failure,
+) -> Option<(CoreTimeline, RunReport, Duration)> {
+    let began = Instant::now();
+    let report = as_repeat(|| core.replay(&timeline));
+    // The test may also fail in a way that the user knows.
+    let is_same =
+        report.findings.first()?.fingerprint() == failure.fingerprint() && !report.findings.are_all_known();
+    is_same.then(|| (timeline, report, began.elapsed()))
+}
+
 /// A run in which a test fails again, with as little beside it as possible.
 pub struct TestRun {
     core: Core,
@@ -203,19 +219,8 @@ pub struct TestRun {
 
 impl TestRun {
     /// The runs of `core` report no other failure beside `failure`, which `timeline` has.
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "the time of a run decides only how much a report explains"
-    )]
     pub fn of(core: Core, timeline: &CoreTimeline, failure: &Failure) -> Option<Self> {
-        let with_report = |timeline: CoreTimeline| {
-            let began = Instant::now();
-            let report = as_repeat(|| core.replay(&timeline));
-            // The test may also fail in a way that the user knows.
-            let is_same = report.findings.first()?.fingerprint() == failure.fingerprint()
-                && !report.findings.are_all_known();
-            is_same.then(|| (timeline, report, began.elapsed()))
-        };
+        let with_report = |timeline| with_failure(&core, timeline, failure);
 
         let single = alone(timeline, failure);
         let plain = undisturbed(&single);
@@ -228,6 +233,22 @@ impl TestRun {
         let (timeline, report, took) =
             found.or_else(with_late_jobs).or_else(|| with_report(timeline.clone()))?;
         Some(Self { core, timeline, report, took })
+    }
+
+    /// The same for a test that cannot be run alone.
+    pub fn with_all_tests(core: Core, timeline: &CoreTimeline, failure: &Failure) -> Option<Self> {
+        let (timeline, report, took) = with_failure(&core, timeline.clone(), failure)?;
+        Some(Self { core, timeline, report, took })
+    }
+
+    /// Whether only a further run finds the user's line of `failure`: for a test of Rust that hangs, or that panics in a library.
+    pub fn lacks_line(failure: &Failure) -> bool {
+        failure.property == ENDLESS_TEST || !panics_in_libraries(failure).is_empty()
+    }
+
+    /// A sentence for each panic in a library, with its caller.
+    pub fn callers_of_panics(&self) -> Vec<String> {
+        of_panics(&|context| run_in(&self.core, &self.timeline, context), &self.report)
     }
 
     /// In real time.
@@ -318,7 +339,7 @@ impl TestRun {
         let examiner = Examiner { run: &run, report: &self.report, node_name: &|_| "the test".to_owned() };
         let of_timeout = || examiner.of_timeout().map(|view| view.text_of_timeout());
         let view = examiner.of_stuck_run().or_else(|| examiner.of_busy_run());
-        if view.is_none() && is_stuck(self.failure()) {
+        if view.is_none() && is_stuck(self.failure()) && !self.report.findings.hosts.runtimes.is_empty() {
             return Some(NO_WAITS.to_owned());
         }
         view.map(|view| view.text()).or_else(of_timeout)

@@ -12,6 +12,16 @@ pub(super) fn of_hung_test(name: &str, why: &str, lines: &[&str]) -> Verdict {
     Verdict { category: Category::Stuck, property: ENDLESS_TEST, shape: name.to_owned(), details }
 }
 
+/// Gives the verdict on a `test` the notes of that on its `command`, and lets the patterns for that match it.
+pub(super) fn in_place_of(test: Verdict, command: &Verdict) -> Verdict {
+    let words = test.details.sentence.clone();
+    let details = (test.details.notes(command.details.notes.iter().cloned()))
+        .formerly(command.category, command.property, &command.shape)
+        .formerly(command.category, command.property, &command.details.sentence)
+        .formerly_worded(words, command.details.sentence.clone());
+    Verdict { details, ..test }
+}
+
 /// tokio catches the panic of a task, and the test fails later for its missing result. That panic is the better clue.
 pub(super) fn with_first_panic(verdict: Verdict, lines: &[&str]) -> Verdict {
     let panic = first_panic(&verdict.shape, lines).filter(|_| verdict.property == TEST);

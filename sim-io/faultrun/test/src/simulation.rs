@@ -377,7 +377,7 @@ impl TestCommand {
 
         let lines = Vec::from_iter(printed.iter().map(String::as_str));
         roster::read(&lines, &self.secrets);
-        let tokio_tasks::Report { tests: watched, with_nodes, .. } = watch.report();
+        let tokio_tasks::Report { tests: watched, all_tests, with_nodes, .. } = watch.report();
         progress.has_unknown_rest |= with_nodes.contains(&None);
         let has_ended = ended.is_ok();
         let mut of_other_commands = Vec::new();
@@ -409,7 +409,13 @@ impl TestCommand {
                 progress.endless = Some(process);
                 match stuck.of_tests.filter(|_| watched.iter().any(|test| test.is_running)) {
                     Some(why) => of_hung_tests(&watched, &why, stuck.is_deadlock, &lines, progress),
-                    None => (self.of_stuck_step(stuck.verdict, &lines), Ending::Stuck),
+                    None => match stuck.of_any_tests.filter(|_| all_tests.iter().any(|(_, runs)| *runs)) {
+                        Some(why) => (
+                            of_hung_tests_without_tokio(&all_tests, &why, &stuck.verdict, &lines, progress),
+                            Ending::Stuck,
+                        ),
+                        None => (self.of_stuck_step(stuck.verdict, &lines), Ending::Stuck),
+                    },
                 }
             }
         };
@@ -517,6 +523,27 @@ fn of_hung_tests(
         of_hung.chain(failed.into_iter().map(|test| of_test(test, None))).collect(),
         Ending::HungTests { settled },
     )
+}
+
+/// The same for `tests` without tokio. Earlier releases had one verdict for all of them, that on the `command`.
+fn of_hung_tests_without_tokio(
+    tests: &[(String, bool)],
+    why: &str,
+    command: &Verdict,
+    lines: &[&str],
+    progress: &mut Progress,
+) -> Vec<Verdict> {
+    sim_process::note_all_stacks(NODE);
+    let failed = failed_tests(lines);
+    let has_passed =
+        |(name, is_running): &(String, bool)| !is_running && failed.iter().all(|it| it.name != *name);
+    progress.has_passed_test |= tests.iter().any(has_passed);
+
+    let hung = tests.iter().filter(|(_, is_running)| *is_running).map(|(name, _)| name);
+    progress.hung_tests.extend(hung.clone().cloned());
+    let of_hung =
+        hung.map(|name| rust_tests::in_place_of(rust_tests::of_hung_test(name, why, lines), command));
+    of_hung.chain(failed.into_iter().map(|test| of_test(test, None))).collect()
 }
 
 /// The verdicts on a process in which some of the `watched` tests have used up their work. Others may wait for those, and run again.

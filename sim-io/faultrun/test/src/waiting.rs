@@ -55,6 +55,8 @@ pub(super) struct Stuck {
     pub(super) verdict: Verdict,
     /// If no test has ended for a long time: the reason in the words for one test.
     pub(super) of_tests: Option<String>,
+    /// The reason for tests of Rust without tokio. `None` for a spin.
+    pub(super) of_any_tests: Option<String>,
     /// Whether every thread waits without a timeout.
     pub(super) is_deadlock: bool,
 }
@@ -196,14 +198,15 @@ fn of_endless_run(
         verdict.details = verdict
             .details
             .notes(tests.running().map(|test| format!("the test `{}` has not ended", test.name)));
-        return Some(Stuck { verdict, of_tests: None, is_deadlock });
+        return Some(Stuck { verdict, of_tests: None, of_any_tests: None, is_deadlock });
     };
     let details = Details::new(format!("the command does not end: {why}"))
         .notes(status::last_lines(&world, NODE))
         .notes(status::refused_calls(&world));
     let verdict =
         Verdict { category: Category::Stuck, property: ENDLESS_COMMAND, shape: shape.to_owned(), details };
-    Some(Stuck { verdict, of_tests, is_deadlock })
+    let of_any_tests = of_tests.clone().or(Some(why));
+    Some(Stuck { verdict, of_tests, of_any_tests, is_deadlock })
 }
 
 /// The verdict is `hung`, since the user's limit for hangs decides when the run ends.

@@ -1,5 +1,6 @@
 //! Tells the frames of a program's own code and its dependencies from those of its language.
 
+use sim_runtime::query::StackFrame;
 use sim_runtime::{Handle, external};
 use sim_world::circumstances::PauseInDependency;
 
@@ -33,6 +34,12 @@ impl Location {
         let view = thread.process.threads().into_iter().find(|it| it.id() == thread.id()).map(ThreadView);
         let (Some(reader), Some(view)) = (crash::reader(), view) else { return Self::default() };
         external::without_watchdog(|| (reader.locate)(&ProcessView(thread.process.clone()), &view, is_after))
+    }
+
+    pub(crate) fn into_frames(self) -> Vec<StackFrame> {
+        let frame =
+            |Caller { function, file, line, .. }| (function, (!file.is_empty()).then_some((file, line)));
+        self.callers.into_iter().map(frame).collect()
     }
 
     pub(crate) fn own_callers(&self) -> impl Iterator<Item = &Caller> {

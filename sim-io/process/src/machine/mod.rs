@@ -68,7 +68,7 @@ pub(crate) mod io_signal;
 
 pub(crate) use container::Role;
 pub(crate) use launch::{CrashListener, Launch};
-pub(crate) use process::{Change, Ended, Image, Process};
+pub(crate) use process::{AddressSpace, Change, Ended, Image, Process};
 pub(crate) use run_queue::{Task, Work};
 pub(crate) use signals::Pending;
 pub(crate) use state::Machine;

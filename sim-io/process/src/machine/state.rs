@@ -49,6 +49,8 @@ pub(crate) struct Machine {
     pub(crate) spinners: Spinners,
     pub(crate) wait_totals: WaitTotals,
     pub(crate) holds: super::holds::MachineHolds,
+    /// In a passive run: the functions of wakers whose calls lead to a fault, by their numbers.
+    pub(crate) trapped_wakers: RefCell<Vec<(u64, sim_runtime::waits::passive::WakerUse)>>,
     /// See [`crate::Activity`].
     pub(crate) calls: Cell<u64>,
     pub(crate) executions: Cell<u64>,

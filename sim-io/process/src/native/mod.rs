@@ -28,6 +28,7 @@
 //! | `spin` | threads that wait without a system call |
 //! | `code` | the instructions before which a thread can be held |
 //! | `tokio` | redirects the functions of tokio's tasks and wakers in an executable |
+//! | `wakers` | finds the tables of the wakers of any executor |
 //! | `fresh` | removes the history of the test process from a fork |
 //! | `coverage` | adds the code coverage of forks to the simulator's |
 //! | `inherited` | removes the descriptors and file mappings that a fork inherits |
@@ -69,6 +70,7 @@ pub(crate) mod rdrand;
 pub(crate) mod spin;
 pub(crate) mod code;
 pub(crate) mod tokio;
+pub(crate) mod wakers;
 pub(crate) mod traps;
 pub(crate) mod operand;
 pub(crate) mod unshared;

@@ -100,7 +100,7 @@ impl Registers {
         self
     }
 
-    pub(super) fn arguments(&self) -> [u64; 6] {
+    pub(crate) fn arguments(&self) -> [u64; 6] {
         layout::ARGUMENTS.map(|register| self.0[register])
     }
 

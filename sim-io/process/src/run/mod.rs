@@ -15,6 +15,7 @@
 //! | `recurrence` | proves that a test with tokio never ends |
 //! | `debugged` | stops for a debugger |
 //! | `witness` | what threads do around a hold, for explanations |
+//! | `passive` | the panics, threads and wakers of a program in Rust, for reports |
 //! | `guest` | the effects of a debugger's command |
 //! | `call_trace` | prints the calls |
 //! | `status`, `waits` | the state of all nodes of a slow run, and what their threads wait for |
@@ -34,6 +35,7 @@ mod endless_spin;
 mod recurrence;
 mod debugged;
 mod witness;
+pub(crate) mod passive;
 mod guest;
 pub(crate) mod call_trace;
 mod status;

@@ -18,7 +18,7 @@ use syscalls::Sysno;
 
 use super::parking::Parking;
 use super::watch::next_event;
-use super::{call_trace, debugged, guest, hang, holds, lateness, loops, recurrence, witness};
+use super::{call_trace, debugged, guest, hang, holds, lateness, loops, passive, recurrence, witness};
 use crate::abi::{Disposition, Errno, Result, SigInfo, Signal};
 use crate::machine::{Ended, Machine, Thread};
 use crate::native::host_call::HostCall;
@@ -35,6 +35,7 @@ const FREE_CALLS: u64 = 1_000;
 /// Never returns: the scheduler drops it when the thread has ended.
 pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<Parking>) {
     let process = &thread.process;
+    passive::note_stop(&thread, None);
     let (mut is_stopped, mut due) = (true, holds::draw(&machine, &thread, None));
     loop {
         if let Some(due) = due.take().filter(|_| !process.has_ended()) {
@@ -51,6 +52,7 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
         hang::note_event(&thread, event.as_ref()).await;
         match event {
             Some(Event::Call(call)) => {
+                passive::note_stop(&thread, Some(&call));
                 parking.note_call(&machine, thread.id());
                 thread.rounds.note_call();
                 let (machine, thread) = (machine.clone(), thread.clone());

@@ -13,7 +13,7 @@ use sim_runtime::time::sleep;
 use sim_runtime::{Handle, rng};
 
 use super::holds::{self, Due};
-use super::{debugged, hang, loops};
+use super::{debugged, hang, loops, passive};
 use crate::abi::Signal;
 use crate::machine::pace::Probe;
 use crate::machine::{Machine, Thread};
@@ -36,10 +36,16 @@ const COST_OF_FIRST_LOOKS: u64 = 300;
 /// Lets the thread run, and returns its next event. `None` if it is stopped, and is to handle its signals and go on.
 /// At a breakpoint, a hold can become `due`.
 pub(super) async fn next_event(machine: &Machine, thread: &Thread, due: &mut Option<Due>) -> Option<Event> {
-    let event = match run(machine, thread, due).await {
-        Ok(event) => event,
-        Err(Interruption::Fault(info)) => Some(Event::Fault(*info)),
-        Err(Interruption::Killed) => Some(Event::Killed(Signal(libc::SIGKILL))),
+    let event = loop {
+        let event = match run(machine, thread, due).await {
+            Ok(event) => event,
+            Err(Interruption::Fault(info)) => Some(Event::Fault(*info)),
+            Err(Interruption::Killed) => Some(Event::Killed(Signal(libc::SIGKILL))),
+        };
+        match &event {
+            Some(Event::Fault(info)) if passive::pass_waker(thread, info).await => {}
+            _ => break event,
+        }
     };
     check_memory(machine, thread).await;
     machine.spinners.wake_changed();

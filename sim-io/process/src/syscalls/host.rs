@@ -4,12 +4,13 @@ use std::rc::Rc;
 
 use sim_runtime::Handle;
 use sim_runtime::export::Exported;
-use sim_runtime::query::{StackFrame, StackReader};
+use sim_runtime::query::StackReader;
+use sim_runtime::waits::passive;
 use sim_world::questions;
 
 use super::Context;
 use crate::abi::{Errno, Result};
-use crate::inspect::{Caller, Location};
+use crate::inspect::Location;
 use crate::machine::{Ended, diagnosis};
 use crate::native::host_call::HostCall;
 use crate::native::memory::MAX_COPY_BYTES;
@@ -63,18 +64,17 @@ fn stack_reader(ctx: &Context) -> StackReader {
     let thread = Rc::downgrade(&ctx.thread);
     Rc::new(move || {
         let location = thread.upgrade().map(|thread| Location::of(&thread, false)).unwrap_or_default();
-        location.callers.into_iter().map(frame).collect()
+        location.into_frames()
     })
-}
-
-fn frame(Caller { function, file, line, .. }: Caller) -> StackFrame {
-    (function, (!file.is_empty()).then_some((file, line)))
 }
 
 fn import(ctx: &Context, mut exported: Exported, len: usize) {
     match &mut exported {
         Exported::Event(_) if !ctx.process.launch.output.borrow_mut().admit(len) => return,
-        Exported::Panic { message, notes, .. } => *notes = diagnosis::notes(&ctx.machine, message),
+        Exported::Panic { place, message, notes } => {
+            passive::note_panic(Some(place), None, Some(&*stack_reader(ctx)));
+            *notes = diagnosis::notes(&ctx.machine, message);
+        }
         Exported::Event(_) | Exported::Hit(_) | Exported::LackOfWorld => {}
     }
 

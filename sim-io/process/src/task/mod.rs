@@ -18,6 +18,7 @@
 //! | `support` | which calls a task node can make |
 //! | `futex` | waits for locks |
 //! | `watcher` | answers the functions that the guard replaces |
+//! | `wakers` | shows the waits of other executors to a report |
 //!
 //! Invariant: a call is simulated, is harmless (`native/fiber/housekeeping.rs`), or ends the run as undecided.
 
@@ -31,6 +32,7 @@ mod shortcuts;
 mod support;
 mod futex;
 mod watcher;
+mod wakers;
 
 use std::ffi::c_int;
 use std::future::pending;
@@ -92,6 +94,7 @@ pub async fn run(
         return pending().await;
     }
     LazyLock::force(&watcher::REPLACED);
+    wakers::watch_if_wanted();
     // Only the body of a test is alone in its process, so that all later ids are those of its tasks.
     crate::tokio_tasks::memory::offer_task_node(test.as_ref().and(next_task_id));
 

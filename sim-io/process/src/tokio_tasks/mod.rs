@@ -52,6 +52,7 @@ use self::jobs::Jobs;
 pub(crate) use self::jobs::{Lag, Operation};
 use self::program::Running;
 use self::running::Harnesses;
+pub(crate) use self::running::TestRole;
 pub(crate) use self::stacks::{Frame, FrameReader};
 pub(crate) use self::suspect::Suspect;
 pub(crate) use self::threads::NewThread;
@@ -166,6 +167,7 @@ impl TokioWatch {
         let state = self.0.borrow();
         Report {
             tests: state.tests.all.clone(),
+            all_tests: state.harnesses.all_tests(),
             has_unnamed_test: state.tests.has_unnamed,
             left_out: state.left_out.clone(),
             with_nodes: state.harnesses.with_nodes(),
@@ -200,6 +202,10 @@ impl TokioWatch {
         Some(delay)
     }
 
+    pub(crate) fn role_of(&self, thread: Tid) -> Option<TestRole> {
+        self.0.borrow().harnesses.role_of(thread)
+    }
+
     pub(crate) fn is_of_test(&self, thread: Tid) -> bool {
         self.0.borrow().threads.get(&thread).is_some_and(|thread| thread.test.is_some())
     }
@@ -231,6 +237,7 @@ impl TokioWatch {
 
     /// Ends the log of an examined run, if one of its threads is left. The processes hang, and may be killed next.
     pub fn conclude_examination(&self) {
+        waits::passive::conclude();
         let State { processes, threads, .. } = &mut *self.0.borrow_mut();
         let has_workers = threads.values().any(|thread| thread.examined.is_some() && thread.has_run_job);
 

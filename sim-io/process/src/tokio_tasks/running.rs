@@ -23,6 +23,26 @@ pub(super) struct Harnesses {
 struct Begun {
     name: String,
     has_node: bool,
+    is_running: bool,
+}
+
+/// What a thread is to the tests of its program. Each name is that of a test.
+pub(crate) enum TestRole {
+    Harness,
+    Test(String),
+    /// That test has started it, directly or not.
+    Started(String),
+    /// The same, after the end of that test.
+    LeftBehind(String),
+}
+
+impl TestRole {
+    pub(crate) fn test(self) -> Option<String> {
+        match self {
+            Self::Harness => None,
+            Self::Test(name) | Self::Started(name) | Self::LeftBehind(name) => Some(name),
+        }
+    }
 }
 
 enum Role {
@@ -59,6 +79,23 @@ impl Harnesses {
         }
     }
 
+    pub(super) fn role_of(&self, thread: Tid) -> Option<TestRole> {
+        Some(match self.threads.get(&thread)? {
+            Role::Harness(_) => TestRole::Harness,
+            Role::Unnamed { .. } => return None,
+            Role::Test(index) => TestRole::Test(self.tests[*index].name.clone()),
+            Role::OfTest(index) if self.tests[*index].is_running => {
+                TestRole::Started(self.tests[*index].name.clone())
+            }
+            Role::OfTest(index) => TestRole::LeftBehind(self.tests[*index].name.clone()),
+        })
+    }
+
+    /// See [`super::Report::all_tests`].
+    pub(super) fn all_tests(&self) -> Vec<(String, bool)> {
+        self.tests.iter().map(|test| (test.name.clone(), test.is_running)).collect()
+    }
+
     pub(super) fn note_node(&mut self, thread: Tid) {
         match self.test_of(thread) {
             Some(index) => self.tests[index].has_node = true,
@@ -87,11 +124,12 @@ impl Harnesses {
         let name = whole.unwrap_or_else(|| String::from_utf8_lossy(start).into_owned());
         self.running.lock().push(name.clone());
         self.threads.insert(thread, Role::Test(self.tests.len()));
-        self.tests.push(Begun { name, has_node: false });
+        self.tests.push(Begun { name, has_node: false, is_running: true });
     }
 
     pub(super) fn note_end(&mut self, thread: Tid) {
         if let Some(Role::Test(index)) = self.threads.remove(&thread) {
+            self.tests[index].is_running = false;
             self.running.lock().retain(|other| *other != self.tests[index].name);
         }
     }

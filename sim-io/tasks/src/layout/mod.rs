@@ -8,6 +8,7 @@
 //! | each of the three functions takes a pointer to the header, and one reference with it | | the self-test counts the references of a task |
 //! | a task may be polled in place of another one of the same scheduler | | the self-test reverses three tasks |
 //! | the symbol of a job's `poll` names `BlockingTask` and the type of its closure | `symbols.rs` | none: any other job counts as one of tokio itself |
+//! | a boxed future follows the id of its task | `tables.rs` | its table must be among the constants; otherwise the task has no name |
 //! | a runtime contains its clock | `clock.rs` | none: a clock that is not found counts as running |
 //!
 //! The self-test needs to call tokio, so it is `native/self_test.rs` in crate `sim-tokio`. If a check fails, tasks keep tokio's order, and

@@ -10,10 +10,12 @@ use super::WakerKind;
 /// Addresses in the file. A list has one for each instance of a generic function, and for each copy of tokio.
 #[derive(Default)]
 pub struct Symbols {
-    /// These five are in ascending order.
+    /// These six are in ascending order.
     pub(super) poll: Vec<u64>,
     /// Those of `poll` that run a job of the program.
     pub(super) poll_of_program_job: Vec<u64>,
+    /// Those whose future is a `Pin<Box<dyn Future>>`.
+    pub(super) poll_of_erased: Vec<u64>,
     pub(super) schedule: Vec<u64>,
     pub(super) shutdown: Vec<u64>,
     pub(super) wake_of_task_by_ref: Vec<u64>,
@@ -50,9 +52,18 @@ impl Symbols {
             }
         }
 
-        let Self { poll, poll_of_program_job, schedule, shutdown, wake_of_task_by_ref, clones, .. } =
-            &mut symbols;
-        for addresses in [poll, poll_of_program_job, schedule, shutdown, wake_of_task_by_ref] {
+        let Self {
+            poll,
+            poll_of_program_job,
+            poll_of_erased,
+            schedule,
+            shutdown,
+            wake_of_task_by_ref,
+            clones,
+            ..
+        } = &mut symbols;
+        for addresses in [poll, poll_of_program_job, poll_of_erased, schedule, shutdown, wake_of_task_by_ref]
+        {
             addresses.compact_sort();
         }
         clones.compact_sort_by_key(|(address, _)| *address);
@@ -98,6 +109,7 @@ impl Symbols {
             Some(rest) if rest.starts_with(b"3raw4poll") => {
                 self.poll.push(address);
                 self.poll_of_program_job.extend(is_job_of_program(rest).then_some(address));
+                self.poll_of_erased.extend(is_erased(rest).then_some(address));
             }
             Some(rest) if rest.starts_with(b"3raw8schedule") => self.schedule.push(address),
             Some(rest) if rest.starts_with(b"3raw8shutdown") => self.shutdown.push(address),
@@ -148,6 +160,21 @@ fn is_job_of_program(arguments: &[u8]) -> bool {
     }
 }
 
+/// Whether these type arguments of a function of tokio begin with `Pin<Box<dyn ..>>`.
+fn is_erased(arguments: &[u8]) -> bool {
+    /// Before the name of its module, a path has only the hash and the name of its crate.
+    const MOST_BYTES_OF_CRATE: usize = 28;
+
+    let after = |text: &[u8], part: &[u8]| {
+        let at = text.windows(part.len()).take(MOST_BYTES_OF_CRATE).position(|it| it == part)?;
+        Some(at + part.len())
+    };
+    let Some(path) = arguments.strip_prefix(b"3raw4pollINt") else {
+        return false;
+    };
+    after(path, b"3pin3PinINt").is_some_and(|at| after(&path[at..], b"5boxed3BoxD").is_some())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -168,5 +195,16 @@ mod tests {
             "NCNvXsh_NtNtB8_3net4addrTRetENtNtB1y_6sealed17ToSocketAddrsPriv15to_socket_addrs0E"
         ));
         assert!(!is_job_of_program(b"3raw4pollNCNvCs66k7qEK7EEn_2it4task0E"), "a spawned task");
+    }
+
+    #[test]
+    fn only_a_box_around_the_whole_future_erases_its_type() {
+        let boxed = "INtNtCs66k7qEK7EEn_4core3pin3PinINtNtCs66k7qEK7EEo_5alloc5boxed3Box";
+        let is_erased = |future: String| is_erased(format!("3raw4poll{future}").as_bytes());
+
+        assert!(is_erased(format!("{boxed}DNtNtNtBK_6future6future6Future")));
+        assert!(!is_erased(format!("{boxed}NCNvCs66k7qEK7EEn_2it4task0E")));
+        assert!(!is_erased(format!("NCINvCs66k7qEK7EEn_2it4task{boxed}D")));
+        assert!(!is_erased(format!("INtCs66k7qEK7EEn_2it7Wrapper{boxed}D")));
     }
 }

@@ -6,6 +6,7 @@
 //! ```
 
 use std::fs::File;
+use std::ops::Range;
 
 use sim_binary::{Elf, number};
 
@@ -44,6 +45,22 @@ pub struct TaskTable {
     pub id_offset: u64,
     /// Whether its tasks are jobs of `spawn_blocking`, and not those of tokio itself, such as the jobs of `tokio::fs`.
     pub is_job_of_program: bool,
+    /// Whether its future is a `Pin<Box<dyn Future>>`. In a debug build, tokio makes one of each large future.
+    pub is_erased: bool,
+    /// Where the future ends at the latest.
+    trailer_offset: u64,
+}
+
+impl TaskTable {
+    /// For a task of an [erased](Self::is_erased) type: the indices of the words among which is the pointer to the table of its future.
+    /// They follow the id, and the tag of its stage.
+    pub fn words_of_future(&self) -> Range<usize> {
+        /// A result can need more alignment than the two pointers.
+        const MOST_WORDS: u64 = 5;
+
+        let first = self.id_offset / WORD + 2;
+        first as usize..(first + MOST_WORDS).min(self.trailer_offset / WORD) as usize
+    }
 }
 
 /// Whom a waker wakes.
@@ -77,6 +94,8 @@ pub struct WakerTable {
 pub struct Tables {
     pub tasks: Vec<TaskTable>,
     pub wakers: Vec<WakerTable>,
+    /// The addresses of their section.
+    section: Range<u64>,
 }
 
 impl Tables {
@@ -109,6 +128,18 @@ impl Tables {
         (has_wakers && is_in_order).then_some(tables)
     }
 
+    /// The address in a process of the pointer to `poll` of an erased future. `words` are its [`TaskTable::words_of_future`], and `base`
+    /// is the address at which the program is loaded.
+    pub fn poll_of_erased(&self, base: u64, words: impl IntoIterator<Item = u64>) -> Option<u64> {
+        /// The table of a trait object begins with its destructor, its size and its alignment.
+        const POLL: u64 = 3 * WORD;
+
+        let is_constant = |address: u64| self.section.contains(&address.wrapping_sub(base));
+        let is_table =
+            |word: &u64| word.is_multiple_of(WORD) && is_constant(*word) && is_constant(word + POLL);
+        words.into_iter().find(is_table).map(|table| table + POLL)
+    }
+
     /// `word` reads the words of the section by their indices, and `start` is the address of the first.
     pub fn among(start: u64, word: &dyn Fn(usize) -> Option<Word>, symbols: &Symbols) -> Self {
         let mut firsts = symbols.poll.clone();
@@ -119,7 +150,10 @@ impl Tables {
 
         let mut tables = Self::default();
         for index in 0.. {
-            let Some(first) = word(index) else { break };
+            let Some(first) = word(index) else {
+                tables.section = start..start.wrapping_add(index as u64 * WORD);
+                break;
+            };
             if first.value < lowest || first.value > highest {
                 continue;
             }
@@ -167,6 +201,8 @@ fn task_table(address: u64, word: &dyn Fn(usize) -> Option<Word>, symbols: &Symb
         scheduler_offset: scheduler,
         id_offset: id,
         is_job_of_program: is_among(&symbols.poll_of_program_job, 0),
+        is_erased: is_among(&symbols.poll_of_erased, 0),
+        trailer_offset: trailer,
     })
 }
 

@@ -32,7 +32,7 @@ fn shares_thread() -> bool {
 #[cold]
 pub(super) fn poll(task: RawTask) {
     let address = task.address();
-    let kind = match task.header() {
+    let kind = match task.header_with_future() {
         Some((header, code)) if task.is_job() => TokioTask::Job { id: header.id, code },
         None if task.is_job() => TokioTask::Job { id: 0, code: 0 },
         Some((header, code)) => TokioTask::Spawned { id: header.id, code, shares_thread: shares_thread() },

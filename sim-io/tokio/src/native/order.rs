@@ -260,7 +260,7 @@ pub(super) fn keep() {
 
 impl Order<'_> {
     fn offer(&self, task: RawTask) {
-        let Some((Header { scheduler: Some(scheduler), id }, code)) = task.header() else {
+        let Some((Header { scheduler: Some(scheduler), id }, code)) = task.header_with_future() else {
             return task.poll();
         };
         if scheduler.address == self.address {

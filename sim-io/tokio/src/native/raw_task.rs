@@ -78,6 +78,22 @@ impl RawTask {
         Some((header, EXECUTABLE.base + table.poll.value))
     }
 
+    /// The same for a task that is about to be polled. If its future is erased, the function is the `poll` of that future.
+    pub(super) fn header_with_future(&self) -> Option<(Header, u64)> {
+        // SAFETY: `self` is such a reference.
+        let (header, table) = unsafe { header_at(self.0) }?;
+        let code = EXECUTABLE.base + table.poll.value;
+        if !table.is_erased {
+            return Some((header, code));
+        }
+
+        // SAFETY: these words are within the task, which no other thread polls.
+        let words = table.words_of_future().map(|index| unsafe { self.0.add(index).read_volatile() });
+        let pointer = EXECUTABLE.tables.poll_of_erased(EXECUTABLE.base, words);
+        // SAFETY: it is an aligned address among the constants of this process.
+        Some((header, pointer.map_or(code, |pointer| unsafe { *(pointer as *const u64) })))
+    }
+
     /// Only within a poll of a task of the same scheduler, or the hook that took its place.
     pub(super) fn poll(self) {
         if threads::is_inside() {

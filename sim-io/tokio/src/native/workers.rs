@@ -72,7 +72,7 @@ pub(super) fn poll(task: RawTask) {
         thread::yield_now();
     }
     let Ok(Some(freedoms)) = FREEDOMS.try_with(Clone::clone) else { return task.poll() };
-    let Some((Header { id, .. }, code)) = task.header() else { return task.poll() };
+    let Some((Header { id, .. }, code)) = task.header_with_future() else { return task.poll() };
 
     // Another worker may poll the task again before this poll's outcome is known, so it is assumed to spend the budget.
     let (polls, previous) = tasks().get(&id).copied().unwrap_or_default();

@@ -2,6 +2,7 @@
 
 mod controls;
 mod evidence;
+mod executors;
 
 use std::future::{pending, poll_fn};
 use std::path::Path;

@@ -28,3 +28,9 @@ pub fn assert_has(text: &str, parts: &[&str]) {
 pub fn assert_lacks(text: &str, parts: &[&str]) {
     parts.iter().for_each(|part| assert!(!text.contains(part), "`{part}` is in {text}"));
 }
+
+/// The place of the line that ends with the comment `mark`, in the file with this `path` and `source`.
+pub fn line_in(path: &str, source: &str, mark: &str) -> String {
+    let index = source.lines().position(|line| line.ends_with(&format!("// {mark}"))).expect(mark);
+    format!("{}:{}", path.rsplit('/').next().unwrap(), index + 1)
+}

@@ -107,7 +107,13 @@ impl Examiner<'_> {
     }
 
     fn writer<'a>(&'a self, tasks: &'a Tasks) -> Writer<'a> {
-        Writer { tasks, cause: None, holders: Holders::default(), node_name: self.node_name }
+        Writer {
+            tasks,
+            cause: None,
+            holders: Holders::default(),
+            others: Default::default(),
+            node_name: self.node_name,
+        }
     }
 
     /// Whether the test rests beside tasks that only follow their timers, as it would in a deadlock.

@@ -16,6 +16,7 @@
 //! | `causes` | the cause, and its evidence |
 //! | `text` | the words |
 //! | `threads` | those for the threads that a task node has started |
+//! | `executors`, `others` | the tasks of other executors, and the threads of processes |
 //! | `grown` | those for the waits that have grown in a slowdown |
 //! | `lost_work` | the code that repeats or ceases in a stall or a slowdown |
 //! | `blocked` | the waits in a stall that do not end, and the holders of their locks |
@@ -36,6 +37,8 @@ mod lost_wake;
 mod causes;
 mod text;
 mod threads;
+mod executors;
+mod others;
 mod grown;
 mod lost_work;
 mod blocked;
@@ -57,9 +60,10 @@ use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, ENDLESS_COMMAND, ENDLESS_TEST, FAILED_TEST, Failure, RunReport};
 use sim_runtime::waits::{Bounds, Examination, Plan, TaskLog, Until, WaitLog};
 
-use self::causes::Diagnosis;
+use self::causes::{Cause, Diagnosis};
 use self::excerpt::Excerpt;
 pub use self::lost_work::Slowdown;
+use self::others::Others;
 use self::search::{Deadline, Limit, Search};
 use self::site::{Place, Resource};
 pub use self::stall::{StallCode, Suspects};
@@ -162,13 +166,14 @@ impl Examiner<'_> {
         let Some(tasks) = self.tasks(Until::End) else {
             // The executor's list names the tasks of `sim-io`, but none of tokio.
             let has_tokio = !self.report.findings.hosts.runtimes.is_empty();
-            return has_tokio.then(View::unknown);
+            return self.others(failure, None).view().or_else(|| has_tokio.then(View::unknown));
         };
 
         let is_at_rest = failure.property == NOTHING_CAN_RUN || failure.details().has::<Deadlock>();
         // The limit of a run doubles, or is far beyond its work.
         let rests_since_ns = if is_at_rest { u64::MAX } else { tasks.0.now_ns / 2 };
-        self.view(tasks, Some(Limit { deadline: Deadline::None, rests_since_ns }))
+        let limit = Limit { deadline: Deadline::None, rests_since_ns };
+        self.view_with(tasks, Some(limit), &|tasks| self.others(failure, Some(tasks)))
     }
 
     /// If the main future of a tokio node has failed after a timer ended its wait for something else: the view just before that timer.
@@ -300,17 +305,34 @@ impl Examiner<'_> {
     }
 
     /// Without a `limit`, no cause is looked for.
-    fn view(&self, (tasks, is_same): (Tasks, bool), limit: Option<Limit>) -> Option<View> {
+    fn view(&self, tasks: (Tasks, bool), limit: Option<Limit>) -> Option<View> {
+        self.view_with(tasks, limit, &|_| Others::default())
+    }
+
+    fn view_with(
+        &self,
+        (tasks, is_same): (Tasks, bool),
+        limit: Option<Limit>,
+        find_others: &dyn Fn(&Tasks) -> Others,
+    ) -> Option<View> {
         let run = self.experimenter();
         let limit = limit.filter(|_| tasks.spinning.is_none() && !tasks.is_cut_off);
         let search = limit.map(|limit| Search { tasks: &tasks, run: &run, limit });
         let Diagnosis { cause, holders, doubt } = search.map(|search| search.diagnosis()).unwrap_or_default();
 
-        let writer = Writer { tasks: &tasks, cause, holders, node_name: self.node_name };
-        let mut view = writer.view()?;
+        // Any other cause is complete without them.
+        let has_others = matches!(cause, None | Some(Cause::Blocks(_)));
+        let others = if has_others { find_others(&tasks) } else { Others::default() };
+
+        let writer = Writer { tasks: &tasks, cause, holders, others, node_name: self.node_name };
+        let others = &writer.others;
+        let Some(mut view) = writer.view() else { return others.view() };
         view.lines.extend(doubt.map(|doubt| writer.note_of(doubt)));
         let hosts = &self.report.findings.hosts;
-        let unseen = hosts.programs.iter().filter(|node| !hosts.runtimes.contains(node));
+        let unseen = hosts
+            .programs
+            .iter()
+            .filter(|node| !hosts.runtimes.contains(node) && !others.nodes.contains(node));
         let unseen = sim_runtime::words::listed(unseen.map(|node| (self.node_name)(*node)), 5);
         view.lines
             .extend((!unseen.is_empty()).then(|| format!("note: the threads of {unseen} are not shown")));
@@ -342,7 +364,10 @@ impl Examiner<'_> {
     fn log(&self, mut plan: Plan) -> Option<(WaitLog, RunReport)> {
         let hosts = self.report.findings.hosts.clone();
         // Those of a server in another language are not ours to see, and its runs are long.
-        if hosts.runtimes.is_empty() && !hosts.programs.is_empty() {
+        // Beside a program in Rust, the view replaces the executor's list, and so needs the tasks of that list.
+        let has_list = self.report.findings.first().is_some_and(|first| first.details().stuck.is_some());
+        let replaces_list = has_list && !hosts.rust_programs.is_empty();
+        if hosts.runtimes.is_empty() && !hosts.programs.is_empty() && !replaces_list {
             return None;
         }
 

@@ -9,7 +9,7 @@ use crate::callers::relative;
 const MOST_PLACES: usize = 5;
 
 /// These only pass a wait on, so their lines explain nothing. Each is the start of the name of a crate.
-const PLUMBING: [&str; 12] = [
+const PLUMBING: [&str; 13] = [
     "tokio",
     "futures",
     "tracing",
@@ -19,9 +19,23 @@ const PLUMBING: [&str; 12] = [
     "async_stream",
     "async_task",
     "parking_lot",
+    "async_global_executor",
     "lock_api",
     "mio",
     "pin_project",
+];
+/// The same by their whole names, with which those of programs may begin.
+const PLUMBING_OF_SMOL: [&str; 10] = [
+    "async_executor",
+    "async_io",
+    "async_net",
+    "async_std",
+    "blocking",
+    "parking",
+    "polling",
+    "pollster",
+    "rustix",
+    "smol",
 ];
 const STD: [&str; 4] = ["core", "std", "alloc", "sim_"];
 
@@ -208,7 +222,7 @@ pub(super) struct Place {
 pub(super) struct Site {
     pub(super) frames: Frames,
     /// The innermost first.
-    calls: Vec<Call>,
+    pub(super) calls: Vec<Call>,
     /// The innermost first.
     pub(super) places: Vec<Place>,
     /// The rows of [`RESOURCES`] that match below the program's code.
@@ -217,7 +231,16 @@ pub(super) struct Site {
 
 impl Site {
     pub(super) fn of(frames: &Frames) -> Self {
-        let calls = frames.calls_above(POLL_FRAME);
+        Self::of_calls(frames.calls_above(POLL_FRAME), frames)
+    }
+
+    /// Whether a report may show this frame.
+    pub(super) fn is_place(call: &Call) -> bool {
+        place_of(call).is_some()
+    }
+
+    /// `calls` are some of `frames`.
+    pub(super) fn of_calls(calls: Vec<Call>, frames: &Frames) -> Self {
         let all = Vec::from_iter(calls.iter().map(place_of));
         let program = all.iter().position(|place| place.as_ref().is_some_and(|place| place.is_of_program));
 
@@ -289,7 +312,7 @@ impl Site {
     }
 
     /// Those below the innermost line of the program.
-    fn library_calls(&self) -> impl Iterator<Item = &Call> {
+    pub(super) fn library_calls(&self) -> impl Iterator<Item = &Call> {
         self.calls.iter().take_while(|call| place_of(call).is_none_or(|it| !it.is_of_program))
     }
 
@@ -391,12 +414,15 @@ fn is_plumbing(path: &str) -> bool {
     };
     match path.strip_prefix("tokio") {
         Some(rest) => is_of_tokio(rest),
-        None => PLUMBING.iter().any(|name| path.starts_with(name)),
+        None => {
+            let first = path.split(['/', ':']).next().unwrap_or_default();
+            PLUMBING.iter().any(|name| path.starts_with(name)) || PLUMBING_OF_SMOL.contains(&first)
+        }
     }
 }
 
 /// The file of a frame without the version of its crate, or else its function in the same form.
-fn path_of(call: &Call) -> String {
+pub(super) fn path_of(call: &Call) -> String {
     match &call.source {
         Some((Owner::Dependency, file, _)) => {
             let (package, rest) = file.split_once('/').unwrap_or((file, ""));
@@ -411,7 +437,7 @@ fn path_of(call: &Call) -> String {
 }
 
 /// A function without type arguments and the compiler's parts. `<Type as Trait>::method` becomes `Type::method`.
-fn name_of(function: &str) -> String {
+pub(super) fn name_of(function: &str) -> String {
     let (function, method) = match function.strip_prefix('<').and_then(|rest| rest.rsplit_once(">::")) {
         Some((inner, method)) => (inner.split(" as ").next().unwrap_or(inner), method),
         None => (function, ""),

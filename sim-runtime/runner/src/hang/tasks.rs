@@ -143,6 +143,10 @@ impl Tasks {
         }
     }
 
+    pub(super) fn shown(&self) -> impl Iterator<Item = &Task> {
+        self.all.values().filter(|task| task.is_shown())
+    }
+
     pub(super) fn awaited(&self) -> impl Iterator<Item = &Task> {
         self.all.values().filter(|task| task.log.is_awaited)
     }

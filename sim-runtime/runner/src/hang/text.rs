@@ -10,6 +10,7 @@ use super::View;
 use super::causes::{Cause, is_loop};
 use super::futurelock::{abandoned, left_when_woken};
 use super::lost_wake::Doubt;
+use super::others::Others;
 use super::search::Holders;
 use super::site::{Place, Resource};
 use super::tasks::{Located, Task, Tasks};
@@ -51,6 +52,7 @@ pub(super) struct Writer<'a> {
     pub(super) tasks: &'a Tasks,
     pub(super) cause: Option<Cause>,
     pub(super) holders: Holders,
+    pub(super) others: Others,
     /// The name of a node, if the view needs it.
     pub(super) node_name: &'a dyn Fn(NodeId) -> String,
 }
@@ -81,6 +83,7 @@ impl Writer<'_> {
             shown += group.count;
         }
         lines.extend((shown < all).then(|| format!("and {} more", grouped(all - shown))));
+        lines.extend(self.others.lines.iter().cloned());
         lines.extend(self.lines_of_threads());
 
         let mut places = self.tasks.all.values().flat_map(Task::places);
@@ -109,6 +112,7 @@ impl Writer<'_> {
             ));
         }
 
+        let all = all + self.others.tasks;
         let count = if all == 1 { "1 task waits".to_owned() } else { format!("{} tasks wait", grouped(all)) };
         Some(View {
             headline: self.headline().unwrap_or(count),
@@ -246,7 +250,7 @@ impl Writer<'_> {
         let mut shown =
             self.tasks.all.values().filter(|task| task.is_shown()).map(|task| task.log.owner.node);
         let first = shown.next();
-        if shown.all(|node| Some(node) == first) {
+        if shown.chain(self.others.nodes.iter().copied()).all(|node| Some(node) == first) {
             return String::new();
         }
         format!(" of {}", sim_runtime::words::listed(nodes.iter().map(|node| (self.node_name)(*node)), 5))

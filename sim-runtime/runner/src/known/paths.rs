@@ -21,7 +21,7 @@ pub(super) fn find_folders() {
 }
 
 /// For the place of a panic, as in `/libs/pool/src/lib.rs:3:5`.
-pub(super) fn portable_place(place: &str) -> String {
+pub(crate) fn portable_place(place: &str) -> String {
     let is_absolute = place.starts_with('/') || place.get(1..3) == Some(":/");
     if is_absolute { portable_source(place) } else { place.to_owned() }
 }

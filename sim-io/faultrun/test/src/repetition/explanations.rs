@@ -1,6 +1,7 @@
-//! Explains the failures of tests with tokio: their classes, which decisions they need, and which tasks wait.
+//! Explains the failures of tests in Rust: which tasks wait, and who has called a library that panics. With tokio, also their classes,
+//! and which decisions they need.
 //!
-//! All of that takes runs of one test alone, which are short.
+//! With tokio, all of that takes runs of one test alone, which are short.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -50,17 +51,19 @@ pub(super) fn explain(
             continue;
         }
 
-        let wants_class = classes::may_have_class(kind, outcome);
+        let wants_class = kind.has_tokio && classes::may_have_class(kind, outcome);
         let wants_waits = is_shown && wants_class || TestRun::is_of_waiting(&kind.failure);
         let repeats = !kind.example.is_unfinished && kind.failure.category != Category::Hung;
-        if !(kind.has_tokio && repeats && (wants_class || wants_waits)) {
+        let is_wanted = kind.has_tokio && (wants_class || wants_waits) || TestRun::lacks_line(&kind.failure);
+        if !(repeats && is_wanted) {
             continue;
         }
 
         let Ok(simulation) = saver.simulation_of(&kind.failure) else { continue };
         let timeline = campaign.timeline(kind.example.seed);
         let failure = kind.failure.clone();
-        let Some(run) = unless_interrupted(move || TestRun::of(simulation, &timeline, &failure))? else {
+        let find = if kind.has_tokio { TestRun::of } else { TestRun::with_all_tests };
+        let Some(run) = unless_interrupted(move || find(simulation, &timeline, &failure))? else {
             return Ok(());
         };
         cases.extend(run.map(|run| Case { kind, run: Arc::new(run), is_shown, wants_class, wants_waits }));
@@ -167,7 +170,9 @@ impl Case<'_> {
             && self.kind.class == FailureClass::TaskOrder
             && run.took() < LONGEST_RUN_FOR_DECISIONS;
         let wants_jobs = is_in_time && self.is_shown && self.kind.class == FailureClass::Race;
-        if !wants_waits && !wants_decisions && !wants_jobs {
+        let wants_callers = is_in_time && TestRun::lacks_line(&self.kind.failure);
+        let has_tokio = self.kind.has_tokio;
+        if !wants_waits && !wants_decisions && !wants_jobs && !wants_callers {
             return Ok(Some(()));
         }
 
@@ -175,8 +180,16 @@ impl Case<'_> {
             let waits = wants_waits.then(|| run.waits()).flatten();
             let decisions = if wants_decisions { run.decisions() } else { Vec::new() };
             let jobs = wants_jobs.then(|| run.late_jobs()).flatten();
-            let added = Vec::from_iter(waits.into_iter().chain(decisions).chain(jobs)).join("\n");
-            (!added.is_empty()).then(|| run.failure().details().clone().postscript(added))
+            let callers = if wants_callers { run.callers_of_panics() } else { Vec::new() };
+
+            let mut details = run.failure().details().clone();
+            if waits.is_some() && !has_tokio {
+                // The waits have the lines of those stacks.
+                details.stacks.clear();
+            }
+            let added =
+                Vec::from_iter(callers.into_iter().chain(waits).chain(decisions).chain(jobs)).join("\n");
+            (!added.is_empty()).then(|| details.postscript(added))
         })?;
         let Some(details) = details else { return Ok(None) };
         if let Some(details) = details {

@@ -204,7 +204,7 @@ fn report_kinds(
         let of_budget = campaign.review.kind_of(&kind.failure).and_then(|it| it.need.occurrence());
         kind.can_happen = kind.can_happen.or(of_budget);
     }
-    if kinds.iter().any(|kind| kind.has_tokio) {
+    if kinds.iter().any(|kind| kind.has_tokio || TestRun::lacks_line(&kind.failure)) {
         watch::with_progress("running the failed tests alone", watch::is_quiet(), || {
             explanations::explain(campaign, outcome, saver, &mut kinds)
         })?;

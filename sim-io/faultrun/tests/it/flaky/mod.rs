@@ -9,6 +9,7 @@ mod full_disk;
 mod holds;
 mod known;
 mod runners;
+mod rust_lines;
 mod secrets;
 mod strangers;
 mod surroundings;

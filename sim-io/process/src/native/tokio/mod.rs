@@ -117,7 +117,7 @@ impl Program {
 }
 
 /// The list of compilers has a few bytes. Testing it first spares other languages the search of their symbols.
-fn is_of_rust(elf: &Elf<&File>) -> bool {
+pub(super) fn is_of_rust(elf: &Elf<&File>) -> bool {
     has(elf, ".comment", b"rustc")
 }
 

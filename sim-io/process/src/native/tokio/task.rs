@@ -6,7 +6,7 @@
 //! ```
 
 use sim_tasks::layout::header::{COMPLETE, NEXT, NOTIFIED, STATE, SchedulerId, TABLE};
-use sim_tasks::layout::{Header, TABLE_WORDS, WORD};
+use sim_tasks::layout::{Header, TABLE_WORDS, TaskTable, WORD};
 
 use super::stub::{Call, Hook, SENTINELS, Stub};
 use crate::abi::Result;
@@ -54,12 +54,24 @@ impl Stub {
             address,
             scheduler,
             id,
-            code: self.program.code_of(functions.poll.value),
+            code: self
+                .program
+                .code_of(self.poll_of_erased(functions, address).unwrap_or(functions.poll.value)),
             poll: call(functions.poll.value),
             schedule: call(functions.schedule.value),
             shutdown: call(functions.shutdown.value),
             table,
         })
+    }
+
+    /// The address in the file of the `poll` of the future at `task`, if its `table` does not tell its type.
+    fn poll_of_erased(&self, table: &TaskTable, task: u64) -> Option<u64> {
+        let indices = table.is_erased.then(|| table.words_of_future())?;
+        let words = self.memory.array::<u64>(task + indices.start as u64 * WORD, indices.len()).ok()?;
+        let pointer = self.program.tables.poll_of_erased(self.base, words)?;
+        let function =
+            self.memory.get::<u64>(pointer).ok().filter(|function| self.text().contains(function))?;
+        Some(function - self.base)
     }
 
     /// The state and the header of any task.

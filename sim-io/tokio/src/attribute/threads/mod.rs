@@ -174,16 +174,18 @@ impl Forked {
         }
         // The heap of the test's own process does not know its free blocks.
         let needs_fork = course.has_switches || course.has_skipped_time || course.free.is_some();
+        let at_end =
+            || self.inquire(timeline, Inquiry { continuation: None, stacks: Some(Moment::End) }).1.stands;
         if !needs_fork && self.repeats_in_one_process(&failed) {
+            // The usual report has the tasks.
+            let lines = if is_stuck(&run.first) { text::of_own_threads(&at_end()) } else { String::new() };
             self.0.repeats_here.store(true, Ordering::Relaxed);
-            return String::new();
+            return lines;
         }
 
         let mut lines = String::new();
         if is_stuck(&run.first) {
-            let (_, course) =
-                self.inquire(timeline, Inquiry { continuation: None, stacks: Some(Moment::End) });
-            lines += &text::of_waits(&course.stands);
+            lines += &text::of_waits(&at_end());
         }
         if run.first.property == DIES && course.steps > 0 {
             let stacks = Some(Moment::Step(course.steps));

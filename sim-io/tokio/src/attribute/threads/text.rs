@@ -94,6 +94,15 @@ pub(super) fn of_waits(stands: &[Stand]) -> String {
     listed(blocked.chain(waits_of(stands)))
 }
 
+/// The threads that the program has started itself, and that wait at the end of a run.
+pub(super) fn of_own_threads(stands: &[Stand]) -> String {
+    let is_of_tokio = |thread: &Thread<'_>| {
+        thread.frames.iter().any(|frame| frame.function.starts_with("tokio::runtime::blocking::pool::"))
+    };
+    let own = threads_of(stands).filter(|it| it.number > 1 && it.is_at_work() && !is_of_tokio(it));
+    listed(own.map(|it| (format!("{} is blocked", it.name), it.frames)))
+}
+
 /// The tasks that have stopped running long before the end of a run that has used up its work.
 pub(super) fn of_resting_tasks(stands: &[Stand]) -> String {
     match listed(waits_of(stands)) {

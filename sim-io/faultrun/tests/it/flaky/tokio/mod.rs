@@ -378,7 +378,7 @@ fn slow_a_hang_has_its_waits_first_and_a_cause_only_with_evidence() {
                 ),
                 ("plain_parker", "but its future may end at any such poll"),
                 ("plain_main_as_parker", "but its future may end at any such poll"),
-                ("plain_without_a_waker", "no task of tokio is known to wait"),
+                ("plain_without_a_waker", "the test's thread blocks in `tokio::"),
                 ("plain_queued_job", "a job of `spawn_blocking` (`causes::plain_queued_job`) is queued"),
                 ("plain_wait_beside_a_blocked_runtime", "2 tasks wait\n"),
             ],

@@ -13,7 +13,7 @@ use sim_world::plan::HARSH_KINDS;
 use test_needs::quick;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 const MS: Duration = Duration::from_millis(1);
 
@@ -100,6 +100,30 @@ fn the_first_small_read_can_be_short() -> Simulation {
         .processes(1, |_| on_tokio_task(echo()))
         .workloads(1, |_| on_tokio_task(async { drop(greet().await) }))
         .faults(PlanConfig::all())
+}
+
+/// Both ends wait, until a crash or a reset ends the connection without a trace.
+#[sim_tokio::test(seeds = 100)]
+#[should_panic(expected = "no echo")]
+fn a_hang_after_a_lost_write_outlasts_the_other_faults() -> Simulation {
+    async fn ask() -> io::Result<()> {
+        let mut stream = connect().await?;
+        stream.write_all(b"head").await?;
+        drop(stream.try_write(b"body"));
+
+        if timeout(30_000 * MS, stream.read_exact(&mut [0; 8])).await.is_err() {
+            // Only a live connection answers, so a power loss is not taken for the bug.
+            stream.write_all(b"?").await?;
+            stream.read_exact(&mut [0]).await?;
+            panic!("no echo");
+        }
+        Ok(())
+    }
+    Simulation::new("hang")
+        .processes(1, |_| on_tokio_task(echo()))
+        .workloads(1, |_| on_tokio_task(async { drop(ask().await) }))
+        .faults(PlanConfig::all())
+        .grace(100_000 * MS)
 }
 
 /// tokio waits for an edge after each short read or write, so this hangs if one is missing.
@@ -191,7 +215,7 @@ fn a_blocking_write_is_whole() -> Simulation {
 }
 
 #[test]
-fn three_seeds_in_ten_have_harsh_links_and_all_keep_their_other_faults() {
+fn three_seeds_in_ten_have_harsh_links_and_one_of_them_keeps_its_connections() {
     let mut earlier = PlanConfig::all();
     earlier.kinds.retain(|kind, _| !HARSH_KINDS.contains(kind));
 
@@ -203,7 +227,11 @@ fn three_seeds_in_ten_have_harsh_links_and_all_keep_their_other_faults() {
             let mut faults = with.timeline(*seed).plan.faults;
             let harsh =
                 faults.extract_if(.., |fault| fault.action.is(|kind| HARSH_KINDS.contains(&kind))).count();
-            assert_eq!(faults, without.timeline(*seed).plan.faults, "seed {seed}");
+
+            let mut expected = without.timeline(*seed).plan.faults;
+            let ends_connections = |kind: FaultKind| kind.takes_down() || kind == FaultKind::ResetConnections;
+            expected.retain(|fault| seed % 10 != 7 || !fault.action.is(ends_connections));
+            assert_eq!(faults, expected, "seed {seed}");
             harsh > 0
         };
         assert_eq!(Vec::from_iter((1..=20).filter(is_harsh)), [4, 7, 10, 14, 17, 20]);

@@ -3,7 +3,7 @@
 //! They break code that mishandles a single call or datagram, so they must be active when that comes. Hence they cover much of a run, from
 //! its first handshake on, and only some seeds have them. The other seeds keep their links for the rest of the faults.
 //!
-//! Invariant: they change no other fault of a seed.
+//! Invariant: they change no other fault of a seed, except as [`spare_connections`] says.
 
 use sim_runtime::NodeId;
 use sim_runtime::rng::{Stream, mix};
@@ -11,7 +11,7 @@ use sim_runtime::rng::{Stream, mix};
 use super::fault::FaultDraws;
 use super::kind::DrawnKind;
 use super::rare_moments::is_in_share;
-use crate::plan::{Entry, FaultKind, Links, PlanConfig, Target, ids};
+use crate::plan::{Entry, FaultKind, Links, Plan, PlanConfig, Target, ids};
 
 const MS: u64 = 1_000_000;
 /// Many programs connect only once, at their start.
@@ -46,6 +46,17 @@ pub(super) fn sequence(kind: FaultKind, percent: u32, seed: u64, config: &PlanCo
         faults.push(fault);
     }
     faults
+}
+
+/// Removes the faults that end connections from the seeds 7, 17, 27 and so on, if they have harsh links. Incidents stay.
+///
+/// A lost write often leaves both ends waiting for each other. The next crash or reset would cure that before any check can see it.
+pub(super) fn spare_connections(plan: &mut Plan, seed: u64) {
+    if seed % 10 != 7 || !plan.faults.iter().any(|fault| fault.action.is(FaultKind::is_harsh)) {
+        return;
+    }
+    let ends_connections = |kind: FaultKind| kind.takes_down() || kind == FaultKind::ResetConnections;
+    plan.faults.retain(|fault| !fault.action.is(ends_connections) || ids::is_of_incident(fault.id));
 }
 
 impl FaultDraws<'_> {

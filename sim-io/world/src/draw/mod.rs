@@ -13,7 +13,7 @@
 //! | candidates | all | the nodes that a custom fault may strike: the traitors | `swarm: NAME` | |
 //! | plan: outages | all | times; one fault at each | `plan`; `planned fault` with its id | `sequences` |
 //! | plan: each other kind | all | times; one fault at each | the kind's name; the same with the fault's id | `sequences` |
-//! | plan: harsh links | three in ten by default | long bursts of jitter, short writes and short reads | as for each other kind | `harsh_links` |
+//! | plan: harsh links | three in ten by default | long bursts of jitter, short writes and short reads; a third of these seeds lose their crashes and resets | as for each other kind | `harsh_links` |
 //! | incidents | all | the faults of each | `incident: VARIANT` | `incidents` |
 //! | rare moments | every fourth by default | 8 strikes that wait for a class of calls | `faults at a rare moment` with an id | `rare_moments` |
 //! | premises | the same, unless the simulation has none | 24 faults that wait for a broken premise | the same | `rare_moments` |
@@ -171,6 +171,7 @@ impl Choices {
         if draws.compares_throughput {
             return (Plan { kinds: Vec::new(), ..plan.without_faults() }, draws, config);
         }
+        harsh_links::spare_connections(&mut plan, seed);
         let has_rare_moments = stages.has_rare_moments();
         if has_rare_moments {
             rare_moments::aim_at_classes(&mut plan, seed, usual);

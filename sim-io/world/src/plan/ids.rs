@@ -50,6 +50,10 @@ pub(crate) fn of_incident(incident: Incident) -> Range<u32> {
     block_from(BLOCK_SIZE * (FIRST_INCIDENT_BLOCK + incident as u32))
 }
 
+pub(crate) fn is_of_incident(id: u32) -> bool {
+    (BLOCK_SIZE * FIRST_INCIDENT_BLOCK..FIRST_AT_RARE_MOMENTS).contains(&id)
+}
+
 /// Whether this is the id of a step of a rolling deploy.
 pub(crate) fn is_of_deploy(id: u32) -> bool {
     of_incident(Incident::RollingDeploy).contains(&id)

@@ -66,22 +66,26 @@ fn stack_at(place: &str, stands: &[Stand]) -> Option<Frames> {
         return stand.frames();
     }
 
+    let place = portable_place(place);
+    let mut parts = place.rsplitn(3, ':');
+    let (_column, line, file) = (parts.next()?, parts.next()?.parse().ok()?, parts.next()?);
+
     let mut stacks = Vec::from_iter(with_place(None).into_iter().filter_map(Stand::frames));
-    if let Some(at) = stacks.iter().rposition(|frames| has_line(frames, place)) {
+    if let Some(at) = stacks.iter().rposition(|frames| lines_in(file, frames).contains(&line)) {
         return Some(stacks.swap_remove(at));
     }
-    // A library may have no lines. A guess between several panics could name a wrong caller.
-    stacks.retain(is_within_code_without_lines);
+    // A panic within a macro names the line that uses the macro, and its frame a line of the macro. A library may also have no lines.
+    // A guess between several panics could name a wrong caller.
+    stacks.retain(|frames| !lines_in(file, frames).is_empty() || is_within_code_without_lines(frames));
     stacks.dedup();
     (stacks.len() == 1).then(|| stacks.remove(0))
 }
 
-/// Whether a frame stands in the line of `place`, which also has a column. Their paths can begin differently.
-fn has_line(frames: &Frames, place: &str) -> bool {
-    let line = portable_place(place.rsplit_once(':').map_or(place, |(line, _)| line));
-    let mut sources = frames.calls_above("").into_iter().filter_map(|call| call.source);
-    sources
-        .any(|(owner, file, number)| owner != Owner::Program && format!("{file}:{number}").ends_with(&line))
+/// The lines of the frames in this `file` of a library. Their paths can begin differently.
+fn lines_in(file: &str, frames: &Frames) -> Vec<u32> {
+    let sources = frames.calls_above("").into_iter().filter_map(|call| call.source);
+    let in_file = sources.filter(|(owner, path, _)| *owner != Owner::Program && path.ends_with(file));
+    in_file.map(|(_, _, line)| line).collect()
 }
 
 fn is_within_code_without_lines(frames: &Frames) -> bool {

@@ -77,7 +77,11 @@ impl Site {
 pub(super) fn is_run_by_tokio(frames: &Frames) -> bool {
     let calls = frames.calls_above(POLL_FRAME);
     calls.iter().find(|call| is_of_executor(call)).is_some_and(|call| {
-        function_as_path(call).starts_with("tokio/") || path_of(call).starts_with("tokio/")
+        // Our own `block_on` lies between tokio's and the main future of a node.
+        let function = function_as_path(call);
+        function.starts_with("tokio/")
+            || function.starts_with("sim_tokio/")
+            || path_of(call).starts_with("tokio/")
     })
 }
 

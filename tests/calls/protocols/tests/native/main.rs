@@ -1,0 +1,2 @@
+#[path = "../mocks/mod.rs"]
+mod mocks;

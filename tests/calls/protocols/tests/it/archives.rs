@@ -8,10 +8,11 @@ use async_zip::error::ZipError;
 use async_zip::{Compression, ZipEntryBuilder};
 use futures_util::stream::try_unfold;
 use futures_util::{AsyncWrite, AsyncWriteExt, TryStreamExt};
-use sim_calls::{Object, Pipe, Search};
+use sim_calls::{Object, Pipe};
 use tokio::io::AsyncReadExt;
 use tokio_tar::{Archive, Builder, Entry, Header};
 
+use crate::search;
 use crate::session::Session;
 use crate::streams::add_stream;
 
@@ -52,7 +53,7 @@ fn tar() {
         });
         add_stream(object, "entries", futures_util::StreamExt::fuse(entries));
     };
-    Search::new(declaration).run();
+    search(declaration).run();
 }
 
 fn zip_entry() -> ZipEntryBuilder {
@@ -83,7 +84,7 @@ fn zip_whole_entries() {
         });
         add_stream(object, "entries", entries);
     };
-    Search::new(declaration).run();
+    search(declaration).run();
 }
 
 async fn write_streamed_zip(writer: impl AsyncWrite + Unpin, data: &[u8]) -> Result<(), ZipError> {
@@ -113,5 +114,5 @@ fn zip_streamed_entry() {
             })
             .must_end();
     };
-    Search::new(declaration).run();
+    search(declaration).run();
 }

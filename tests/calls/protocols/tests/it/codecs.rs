@@ -8,10 +8,11 @@ use capnp::serialize::OwnedSegments;
 use capnp_futures::{ReadStream, serialize, serialize_packed};
 use futures_util::stream::try_unfold;
 use futures_util::{AsyncWriteExt, StreamExt, TryStreamExt};
-use sim_calls::{Call, Object, Search};
+use sim_calls::{Call, Object};
 
 use crate::session::Session;
 use crate::streams::{add_sink, add_stream};
+use crate::{finds, search};
 
 fn capnp_message(call: &Call) -> Builder<HeapAllocator> {
     let mut message = Builder::new_default();
@@ -51,7 +52,7 @@ fn capnp_messages() {
         });
         add_stream(object, "reader", messages);
     };
-    Search::new(declaration).run();
+    finds(search(declaration), &["no rest: write of near"]);
 }
 
 #[test]
@@ -68,7 +69,7 @@ fn capnp_queue() {
             .must_end();
         add_stream(object, "reader", ReadStream::new(far, ReaderOptions::new()).map_ok(capnp_data));
     };
-    Search::new(declaration).run();
+    finds(search(declaration), &["src/read_stream.rs"]);
 }
 
 #[test]
@@ -79,7 +80,7 @@ fn bincode() {
         add_sink(object, "writer", AsyncBincodeWriter::from(near).for_async(), Call::text);
         add_stream(object, "reader", AsyncBincodeReader::<_, String>::from(far));
     };
-    Search::new(declaration).run();
+    finds(search(declaration), &["no rest: write of near"]);
 }
 
 #[test]
@@ -93,7 +94,7 @@ fn codec_of_lengths() {
             add_stream(object, names[1], rx);
         }
     };
-    Search::new(declaration).run();
+    search(declaration).run();
 }
 
 #[test]
@@ -110,5 +111,5 @@ fn codec_of_lines() {
             FramedRead::new(far, LinesCodec).map_ok(|line| line.trim_end().to_owned()),
         );
     };
-    Search::new(declaration).run();
+    search(declaration).run();
 }

@@ -3,11 +3,12 @@
 use async_imap::error::Error;
 use async_smtp::{Envelope, SendableEmail, SmtpClient, SmtpTransport};
 use futures_util::TryStreamExt;
-use sim_calls::{Object, Pipe, Search};
+use sim_calls::{Object, Pipe};
 use tokio::io::BufReader;
 
 use crate::mocks::mail::{self, MAILS};
 use crate::session::connect;
+use crate::{finds, search};
 
 #[test]
 fn smtp() {
@@ -29,7 +30,7 @@ fn smtp() {
             .op_once("quit", async |session, _| session.end(async |mut smtp| smtp.quit().await).await)
             .must_end();
     };
-    Search::new(declaration).run();
+    search(declaration).run();
 }
 
 type Imap = async_imap::Session<Pipe>;
@@ -86,5 +87,5 @@ fn imap() {
             .op_once("idle", async |session, _| session.end(idle).await)
             .must_end();
     };
-    Search::new(declaration).run();
+    finds(search(declaration).sequences(3_000), &["panic: tests/it/mail.rs"]);
 }

@@ -1,5 +1,7 @@
 //! Each test passes if its search reports the faults that it names, or none. `--nocapture` shows their stories.
 
+#[path = "../../../finds.rs"]
+mod finds;
 #[path = "../mocks/mod.rs"]
 mod mocks;
 
@@ -15,3 +17,11 @@ mod websockets;
 mod multiplexers;
 mod archives;
 mod codecs;
+
+use finds::finds;
+use sim_calls::{Object, Search};
+
+/// A tenth of the default keeps the suite short. The tests of rare faults ask for more.
+fn search(declaration: impl AsyncFn(&mut Object) + 'static) -> Search {
+    Search::new(declaration).sequences(1_000)
+}

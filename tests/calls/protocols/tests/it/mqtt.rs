@@ -2,12 +2,13 @@
 
 use mqrstt::error::ConnectionError;
 use mqrstt::packets::{Packet, QoS};
-use mqrstt::{AsyncEventHandler, MqttClient, NetworkBuilder};
-use sim_calls::{Object, Pipe, Search};
+use mqrstt::{AsyncEventHandler, ConnectOptions, MqttClient, NetworkBuilder};
+use sim_calls::{Object, Pipe};
 use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender};
 
 use crate::mocks::mqtt::broker;
 use crate::session::connect;
+use crate::{finds, search};
 
 struct Forward(UnboundedSender<Vec<u8>>);
 
@@ -22,7 +23,10 @@ impl AsyncEventHandler for Forward {
 async fn open(pipe: Pipe) -> Result<(MqttClient, UnboundedReceiver<Vec<u8>>), ConnectionError> {
     let (tx, rx) = mpsc::unbounded_channel();
     let mut handler = Forward(tx);
-    let (mut network, client) = NetworkBuilder::new_from_client_id("client").tokio_network();
+    // By default it prepares 65,535 packet identifiers, which takes most of the time of a sequence.
+    let mut options = ConnectOptions::new("client");
+    options.set_send_maximum(100).set_receive_maximum(100);
+    let (mut network, client) = NetworkBuilder::new_from_options(options).tokio_network();
     network.connect(pipe, &mut handler).await?;
     tokio::spawn(async move { network.run(&mut handler).await });
     Ok((client, rx))
@@ -37,7 +41,7 @@ fn handshake() {
             .op_once("connect", async |session, _| session.end(async |pipe| open(pipe).await.map(drop)).await)
             .must_end();
     };
-    Search::new(declaration).run();
+    search(declaration).run();
 }
 
 #[test]
@@ -59,5 +63,5 @@ fn messages() {
             })
             .receives();
     };
-    Search::new(declaration).run();
+    finds(search(declaration).sequences(5_000), &["not delivered: publish"]);
 }

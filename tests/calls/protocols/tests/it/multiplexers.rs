@@ -6,12 +6,13 @@ use async_smux::{MuxAcceptor, MuxBuilder, MuxConnector};
 use futures_util::AsyncReadExt;
 use futures_util::future::try_join;
 use multistream_select::{Version, dialer_select_proto, listener_select_proto};
-use sim_calls::{Object, Pipe, Search};
+use sim_calls::{Object, Pipe};
 use tokio::io::AsyncWriteExt;
 use tokio_util::compat::{FuturesAsyncReadCompatExt, TokioAsyncReadCompatExt};
 
 use crate::mocks::{Io, read_bytes, send};
 use crate::streams::{add_reader, add_writer};
+use crate::{finds, search};
 
 async fn echo(io: impl Io) -> io::Result<()> {
     let (mut reader, mut writer) = tokio::io::split(io);
@@ -35,7 +36,7 @@ fn multistream_handshake() {
             })
             .must_end();
     };
-    Search::new(declaration).run();
+    search(declaration).run();
 }
 
 #[test]
@@ -49,7 +50,7 @@ fn multistream_bytes() {
         add_writer(object, "writer", writer);
         add_reader(object, "reader", reader);
     };
-    Search::new(declaration).run();
+    finds(search(declaration), &["src/negotiated.rs", "lost wake-up"]);
 }
 
 fn smux(object: &mut Object) -> (MuxConnector<Pipe>, MuxAcceptor<Pipe>) {
@@ -76,7 +77,7 @@ fn smux_bytes() {
             add_reader(object, names[1], reader);
         }
     };
-    Search::new(declaration).run();
+    search(declaration).run();
 }
 
 #[test]
@@ -103,5 +104,5 @@ fn smux_streams() {
             .op_mut("close", async |connector, _| connector.close().await)
             .must_end();
     };
-    Search::new(declaration).run();
+    search(declaration).run();
 }

@@ -14,6 +14,7 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 use crate::mocks::proxies::{HOST, accept_http, accept_socks, connect_socks};
 use crate::mocks::{Io, read_bytes, send};
 use crate::session::connect;
+use crate::{finds, search};
 
 const GREETING: &[u8] = b"hello\n";
 
@@ -39,18 +40,17 @@ fn http_proxy() {
             .op_once("tunnel", async move |it, _| it.end(tunnel).await)
             .must_end();
     };
-    Search::new(declaration).run();
+    finds(search(declaration), &["panic: tests/it/session.rs"]);
 }
 
-#[test]
-fn socks_client() {
-    let declaration = async |object: &mut Object| {
+fn search_socks_client(prepare: fn(Pipe) -> Pipe) -> Search {
+    let declaration = async move |object: &mut Object| {
         let session = connect(object, async |mut pipe| {
             accept_socks(&mut pipe).await?;
             greet(pipe).await
         });
-        let tunnel = async |pipe: Pipe| {
-            let mut stream = Socks5Stream::use_stream(pipe, None, Config::default()).await?;
+        let tunnel = async move |pipe: Pipe| {
+            let mut stream = Socks5Stream::use_stream(prepare(pipe), None, Config::default()).await?;
             stream.request(Socks5Command::TCPConnect, TargetAddr::Domain(HOST.into(), 80)).await?;
             greet(stream).await.map_err(SocksError::from)
         };
@@ -59,26 +59,45 @@ fn socks_client() {
             .op_once("tunnel", async move |it, _| it.end(tunnel).await)
             .must_end();
     };
-    Search::new(declaration).run();
+    search(declaration)
 }
 
-#[test]
-fn socks_server() {
-    let declaration = async |object: &mut Object| {
+fn search_socks_server(prepare: fn(Pipe) -> Pipe) -> Search {
+    let declaration = async move |object: &mut Object| {
         let session = connect(object, async |mut pipe| {
             connect_socks(&mut pipe).await?;
             greet(pipe).await
         });
-        let serve = async |pipe: Pipe| {
+        let serve = async move |pipe: Pipe| {
             let (server, _, target) =
-                Socks5ServerProtocol::accept_no_auth(pipe).await?.read_command().await?;
+                Socks5ServerProtocol::accept_no_auth(prepare(pipe)).await?.read_command().await?;
             assert_eq!(target, TargetAddr::Domain(HOST.into(), 80));
             let pipe = server.reply_success(([127, 0, 0, 1], 80).into()).await?;
             greet(pipe).await.map_err(SocksError::from)
         };
         object.handle("server", session).op_once("serve", async move |it, _| it.end(serve).await).must_end();
     };
-    Search::new(declaration).run();
+    search(declaration)
+}
+
+#[test]
+fn socks_client() {
+    finds(search_socks_client(|pipe| pipe), &["not flushed: tunnel"]);
+}
+
+#[test]
+fn socks_client_without_a_buffer() {
+    finds(search_socks_client(Pipe::unbuffered), &["never ends: tunnel"]);
+}
+
+#[test]
+fn socks_server() {
+    finds(search_socks_server(|pipe| pipe), &["not flushed: serve"]);
+}
+
+#[test]
+fn socks_server_without_a_buffer() {
+    finds(search_socks_server(Pipe::unbuffered), &["never ends: serve"]);
 }
 
 #[test]
@@ -113,5 +132,5 @@ fn proxy_header() {
             })
             .must_end();
     };
-    Search::new(declaration).run();
+    search(declaration).run();
 }

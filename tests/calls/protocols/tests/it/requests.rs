@@ -6,11 +6,12 @@ use fastcgi_client::conn::KeepAlive;
 use fastcgi_client::response::Content;
 use fastcgi_client::{Client, ClientResult, Params, Request};
 use futures_util::TryStreamExt;
-use sim_calls::{Object, Pipe, Search};
+use sim_calls::{Object, Pipe};
 use tokio_modbus::client::{Client as _, Reader, Writer, tcp};
 
 use crate::mocks;
 use crate::session::connect;
+use crate::{finds, search};
 
 type FastCgi = Client<Pipe, KeepAlive>;
 
@@ -48,7 +49,7 @@ fn fastcgi() {
             })
             .must_end();
     };
-    Search::new(declaration).run();
+    finds(search(declaration), &["panic: tests/it/requests.rs"]);
 }
 
 #[test]
@@ -71,5 +72,5 @@ fn modbus() {
             .op_once("disconnect", async |session, _| session.end(async |mut it| it.disconnect().await).await)
             .must_end();
     };
-    Search::new(declaration).run();
+    search(declaration).run();
 }

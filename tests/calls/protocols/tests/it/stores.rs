@@ -3,10 +3,11 @@
 use std::io;
 
 use memcache_async::ascii::Protocol;
-use sim_calls::{Object, Pipe, Search};
+use sim_calls::{Object, Pipe};
 use tokio_postgres::{Client, Config, Error, NoTls, SimpleQueryMessage};
 
 use crate::mocks::stores;
+use crate::search;
 use crate::session::connect;
 
 type Memcache = Protocol<Pipe>;
@@ -52,7 +53,7 @@ fn memcache() {
             .op_mut("increment", async |session, _| session.call(increment).await)
             .must_end();
     };
-    Search::new(declaration).run();
+    search(declaration).run();
 }
 
 async fn open_postgres(pipe: Pipe) -> Result<Client, Error> {
@@ -82,7 +83,7 @@ fn postgres_handshake() {
             })
             .must_end();
     };
-    Search::new(declaration).run();
+    search(declaration).run();
 }
 
 #[test]
@@ -95,5 +96,5 @@ fn postgres_queries() {
             .op("query", async |client, call| query(client, call.text()).await)
             .must_end();
     };
-    Search::new(declaration).run();
+    search(declaration).run();
 }

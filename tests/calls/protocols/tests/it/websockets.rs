@@ -7,12 +7,13 @@ use fastwebsockets::{Frame, OpCode, Role, WebSocket, WebSocketError};
 use futures_util::future::try_join;
 use futures_util::stream::try_unfold;
 use futures_util::{StreamExt, TryStreamExt};
-use sim_calls::{Object, Pipe, Search};
+use sim_calls::{Object, Pipe};
 use soketto::connection::{Builder, Mode};
 use soketto::handshake::{self, server::Response};
 
 use crate::session::{Session, connect};
 use crate::streams::{add_reader, add_sink, add_stream, add_writer};
+use crate::{finds, search};
 
 async fn echo_frames(pipe: Pipe) -> Result<(), WebSocketError> {
     let mut server = WebSocket::after_handshake(pipe, Role::Server);
@@ -53,7 +54,7 @@ fn fastwebsockets_echo() {
             })
             .must_end();
     };
-    Search::new(declaration).run();
+    finds(search(declaration), &["not flushed: ping"]);
 }
 
 #[test]
@@ -74,7 +75,7 @@ fn fastwebsockets_frames() {
         });
         add_stream(object, "client", frames);
     };
-    Search::new(declaration).run();
+    finds(search(declaration).sequences(3_000), &["no rest: write of server"]);
 }
 
 #[test]
@@ -94,7 +95,7 @@ fn soketto_handshake() {
             })
             .must_end();
     };
-    Search::new(declaration).run();
+    search(declaration).run();
 }
 
 #[test]
@@ -127,7 +128,7 @@ fn soketto_messages() {
             add_stream(object, names[1], messages);
         }
     };
-    Search::new(declaration).run();
+    search(declaration).run();
 }
 
 #[test]
@@ -142,7 +143,7 @@ fn tungstenite_handshake() {
             })
             .must_end();
     };
-    Search::new(declaration).run();
+    finds(search(declaration), &["src/handshake/machine.rs"]);
 }
 
 async fn tungstenite_ends(object: &mut Object) -> [WebSocketStream<Pipe>; 2] {
@@ -172,7 +173,7 @@ fn tungstenite_messages() {
             add_stream(object, names[1], messages.fuse());
         }
     };
-    Search::new(declaration).run();
+    search(declaration).run();
 }
 
 #[test]
@@ -183,5 +184,5 @@ fn tungstenite_bytes() {
         add_writer(object, "writer", ByteWriter::new(client));
         add_reader(object, "reader", ByteReader::new(server));
     };
-    Search::new(declaration).run();
+    search(declaration).run();
 }

@@ -46,7 +46,7 @@ async fn select(imap: &mut Imap) -> Result<(), Error> {
     Ok(())
 }
 
-async fn search(imap: &mut Imap) -> Result<(), Error> {
+async fn search_all(imap: &mut Imap) -> Result<(), Error> {
     assert_eq!(imap.search("ALL").await?.len(), 2, "search misses mails");
     Ok(())
 }
@@ -76,7 +76,7 @@ fn imap() {
             .must_end()
             .op_mut("select", async |session, _| session.call(select).await)
             .must_end()
-            .op_mut("search", async |session, _| session.call(search).await)
+            .op_mut("search", async |session, _| session.call(search_all).await)
             .must_end()
             .op_mut("fetch", async |session, _| session.call(fetch).await)
             .must_end()

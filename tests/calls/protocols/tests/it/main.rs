@@ -22,6 +22,6 @@ use finds::finds;
 use sim_calls::{Object, Search};
 
 /// A tenth of the default keeps the suite short. The tests of rare faults ask for more.
-fn search(declaration: impl AsyncFn(&mut Object) + 'static) -> Search {
+fn search(declaration: impl AsyncFn(&mut Object) + Send + Sync + 'static) -> Search {
     Search::new(declaration).sequences(1_000)
 }

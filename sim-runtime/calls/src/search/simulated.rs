@@ -62,6 +62,7 @@ impl IntoFuture for Search {
             }
 
             _ = env::var_os(EXACT_TIME);
+            #[cfg(feature = "stores")]
             crate::parts::BEFORE_SEARCH.get().inspect(|prepare| prepare());
             self.setup.most_parks = Budget::Shrinking as u64;
             // They are simulated, so they run whenever time passes.

@@ -33,7 +33,9 @@ impl<'a> OwnLine<'a> {
     pub(crate) fn find(text: &'a str) -> Option<Self> {
         let of_panic =
             text.split("panicked at ").skip(1).find_map(|rest| Self::parse(rest.split(' ').next()?));
-        let mut words = text.split(|letter: char| letter.is_whitespace() || "()[]`'\",".contains(letter));
+        // The sentence about the caller of a library begins with a shortened path, which can look like one of the program.
+        let rest = text.split_once(" is within a call ").map_or(text, |(_, callers)| callers);
+        let mut words = rest.split(|letter: char| letter.is_whitespace() || "()[]`'\",".contains(letter));
         of_panic
             .or_else(|| words.find_map(Self::parse))
             .or_else(|| text.lines().rev().find_map(Self::of_python))
@@ -86,6 +88,7 @@ mod tests {
             ("at src/a.rs:1\n  panicked at tests/pool.rs:15:5\n  note: x", Some("tests/pool.rs:15")),
             ("panicked at /u/.cargo/registry/src/i/bytes-1.0.0/src/lib.rs:9:1", None),
             ("waits at mea-0.6.7/src/mutex.rs:80, at src/pool.rs:7", Some("src/pool.rs:7")),
+            ("the panic at core/src/time.rs:9:1 is within a call in `f` at src/a.rs:3", Some("src/a.rs:3")),
             ("pool_test.go:20: both got port 1", Some("pool_test.go:20")),
             ("at Coin.flip(Coin.java:9)", Some("Coin.java:9")),
             ("  File \"pool.py\", line 3, in take", Some("pool.py:3")),

@@ -1,4 +1,5 @@
 //! The report of a panic in a library or in std names the line of the program that has called it.
+#![allow(clippy::disallowed_methods, reason = "the threads of a node are simulated")]
 
 use std::time::Duration;
 

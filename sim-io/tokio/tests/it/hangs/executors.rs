@@ -1,4 +1,5 @@
 //! Hangs on executors other than tokio, and in the blocking calls of std.
+#![allow(clippy::disallowed_methods, reason = "the threads of a node are simulated")]
 
 use std::sync::{Condvar, Mutex, mpsc};
 use std::thread;

@@ -70,6 +70,13 @@ pub(crate) fn reader() -> Option<&'static FrameReader> {
     inventory::iter::<FrameReader>.into_iter().next()
 }
 
+/// In any run: the current node starts the executable `file`, or else a fork of the test.
+pub(crate) fn note_program(file: Option<&std::fs::File>) {
+    if reader().is_some() && file.is_none_or(crate::native::wakers::has_rust) {
+        sim_runtime::waits::passive::note_rust_program();
+    }
+}
+
 fn frames(thread: &Rc<Thread>, fault: Option<Fault>) -> Option<Frames> {
     let read = reader()?.of_thread;
     let (process, thread) = (ProcessView(thread.process.clone()), ThreadView(thread.clone()));

@@ -67,7 +67,7 @@ pub(crate) struct AddressSpace {
     pub(crate) futexes: Futexes,
     pub(crate) aio: AioContexts,
     pub(crate) holds: SpaceHolds,
-    pub(crate) wakers: RefCell<crate::run::passive::WakerWatch>,
+    pub(crate) wakers: RefCell<crate::native::wakers::WakerWatch>,
     pub(super) shown_clocks: ShownClocks,
     /// Its real memory, unless a thread has run since that was measured.
     pub(super) occupied_bytes: Cell<Option<u64>>,

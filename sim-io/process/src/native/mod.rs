@@ -29,6 +29,7 @@
 //! | `code` | the instructions before which a thread can be held |
 //! | `tokio` | redirects the functions of tokio's tasks and wakers in an executable |
 //! | `wakers` | finds the tables of the wakers of any executor |
+//! | `own_wakers` | replaces their functions in our own process |
 //! | `fresh` | removes the history of the test process from a fork |
 //! | `coverage` | adds the code coverage of forks to the simulator's |
 //! | `inherited` | removes the descriptors and file mappings that a fork inherits |
@@ -71,6 +72,7 @@ pub(crate) mod spin;
 pub(crate) mod code;
 pub(crate) mod tokio;
 pub(crate) mod wakers;
+pub(crate) mod own_wakers;
 pub(crate) mod traps;
 pub(crate) mod operand;
 pub(crate) mod unshared;

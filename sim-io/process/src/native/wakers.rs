@@ -35,6 +35,17 @@ pub(crate) struct WakerTable {
     pub(crate) is_of_tokio: bool,
 }
 
+/// What a run that looks for waits has done with an address space.
+#[derive(Clone, Default)]
+pub(crate) enum WakerWatch {
+    #[default]
+    New,
+    /// The dynamic linker has not filled in its tables yet. The number is that of its process in the run.
+    Loading(u32, Arc<Wakers>),
+    Watched(u32),
+    NotOfRust,
+}
+
 /// What the names of a function say. It has several if the compiler has merged equal functions.
 #[derive(Copy, Clone, Default)]
 struct Names {

@@ -17,34 +17,16 @@ use sim_runtime::waits::passive::{self, Stand, WakerCall};
 use sim_runtime::{Handle, NodeId, external};
 
 use crate::abi::SigInfo;
-use crate::inspect::{Location, crash};
+use crate::inspect::Location;
 use crate::machine::{AddressSpace, Process, Thread};
 use crate::native::seccomp::SystemCall;
 use crate::native::vdso;
-use crate::native::wakers::{FUNCTIONS, Wakers, has_rust};
+use crate::native::wakers::{FUNCTIONS, WakerWatch, Wakers};
 use crate::tokio_tasks::TestRole;
 
 /// Linux maps nothing here. Each function of a waker gets one instruction's worth of addresses.
 const TRAPS: Range<u64> = 0x2000..0x1_0000;
 const TRAP_BYTES: u64 = 4;
-
-/// What a run that looks for waits has done with an address space.
-#[derive(Clone, Default)]
-pub(crate) enum WakerWatch {
-    #[default]
-    New,
-    /// The dynamic linker has not filled in its tables yet. The number is that of its process in the run.
-    Loading(u32, Arc<Wakers>),
-    Watched(u32),
-    NotOfRust,
-}
-
-/// In any run: the current node starts the executable `file`, or else a fork of the test.
-pub(crate) fn note_program(file: Option<&File>) {
-    if crash::reader().is_some() && file.is_none_or(has_rust) {
-        passive::note_rust_program();
-    }
-}
 
 /// `thread` has not begun, or stands in `call`.
 pub(super) fn note_stop(thread: &Thread, call: Option<&SystemCall>) {

@@ -12,7 +12,7 @@ use sim_runtime::counter::RANDOM_ADDRESSES;
 
 use super::parking::Parking;
 use super::thread::live;
-use super::{call_trace, debugged, passive};
+use super::{call_trace, debugged};
 use crate::abi::{Fd, Signal};
 use crate::input::Input;
 use crate::machine::{Ended, Launch, Machine, Process, Role, Task, Thread, Work};
@@ -50,7 +50,7 @@ impl Running {
         // The first call scans our whole executable, which is no hang of the program.
         sim_runtime::external::without_watchdog(Replacements::in_own_code).apply(real.memory(), 0);
         if launch.executable.is_none() {
-            passive::note_program(None);
+            crate::inspect::crash::note_program(None);
         }
         let (machine, launch) = (Machine::current(), Rc::new(launch));
         let first = Process::new(&machine, launch.clone(), real.memory(), Rc::default(), None);

@@ -133,7 +133,7 @@ pub(super) async fn execveat(
         ctx.thread.give_up(Signal(libc::SIGSEGV));
     } else {
         super::tokio::note_program(ctx, &program.path, &program.file);
-        crate::run::passive::note_program(Some(&program.file));
+        crate::inspect::crash::note_program(Some(&program.file));
     }
     Ok(Answer::NoReturn)
 }

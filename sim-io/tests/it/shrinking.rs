@@ -125,6 +125,36 @@ fn large_reductions_leave_few_faults_after_few_runs_whatever_the_number_of_threa
     }
 }
 
+/// Any restart has a small chance to fail, which each earlier one draws anew.
+fn rarely_failing() -> Simulation {
+    let process = |me: Node| async move {
+        let (course, world) = (me.shared::<RefCell<Course>>(), Handle::current());
+        let digest = mix(mix(course.borrow().digest, world.now_ns()), world.seed());
+        course.borrow_mut().digest = digest;
+        assert!(me.incarnation == 1 || digest % 200 != 0, "a restart fails");
+        std::future::pending::<()>().await;
+    };
+    let faults = PlanConfig::only(&[FaultKind::Kill]);
+    Simulation::new("rare").processes(3, process).faults(faults).duration(Duration::from_secs(60))
+}
+
+#[test]
+fn a_late_failure_that_can_occur_at_any_time_moves_to_the_start() {
+    const SECOND: u64 = 1_000_000_000;
+    let simulation = rarely_failing();
+    let is_late =
+        |seed: &u64| simulation.run_seed(*seed).findings.first().is_some_and(|it| it.time_ns > 40 * SECOND);
+    let seeds: Vec<u64> = (1..200).filter(is_late).take(3).collect();
+    assert_eq!(seeds.len(), 3, "the defect is found");
+
+    for seed in seeds {
+        let settings = Settings { most: 150, ..Settings::default() };
+        let shrunk = shrink_large_first(&simulation, simulation.timeline(seed), &settings, &Watch::default());
+        let time_ns = shrunk.expect("it fails").failure.time_ns;
+        assert!(time_ns < 16 * SECOND, "seed {seed}: {time_ns}");
+    }
+}
+
 #[test]
 fn costly_runs_shrink_to_few_faults_in_dozens_of_runs_under_their_own_seed() {
     let simulation = chaotic().with_costly_runs().into_core();

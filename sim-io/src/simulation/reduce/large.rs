@@ -28,6 +28,15 @@ const MANY_OPERATIONS: u64 = 512;
 /// With more faults than this, the time between them stays.
 const SPARSE_FAULTS: usize = 8;
 
+/// A long run is divided into so many stretches, of which the last is tried alone.
+const STRETCHES: [u32; 2] = [16, 4];
+
+/// A stretch lasts at least so many of the program's timeouts.
+const LEAST_TIMEOUTS: u64 = 4;
+
+/// The probability that a failure needs more than the last stretch before it.
+const NEEDS_HISTORY: f64 = 0.3;
+
 impl Reductions<'_> {
     /// The large reductions of a timeline. Of equally promising ones, those of later faults come first.
     pub(in crate::simulation) fn large(
@@ -48,6 +57,13 @@ impl Reductions<'_> {
             let needed_ms = plan.heal_at_ns.min(failure.time_ns) / MS;
             removed.time("end", end_ms..needed_ms, 1.0 - (end_ms * MS) as f64 / plan.heal_at_ns as f64);
             large.push(reduction(cut, removed).keeping_the_beginning());
+        }
+        for stretches in STRETCHES {
+            let Some(last) = last_stretch(timeline, failure, stretches) else { continue };
+            let length_ms = last.plan.heal_at_ns / MS;
+            let gain = Removed::between(timeline, &last, failure).gain + GAIN_OF_ALL_TIME;
+            let parts = vec![Part::new(mix(hash_name("stretch"), length_ms.ilog2().into()), NEEDS_HISTORY)];
+            large.push(reduction(last, Removed { parts, gain }).as_one_of(stretches));
         }
         let less_work =
             if super::is_slowdown(failure) { Vec::new() } else { with_far_fewer_operations(config) };
@@ -128,6 +144,27 @@ impl Removed {
         }
         self.gain += GAIN_OF_ALL_TIME * share;
     }
+}
+
+/// Only the faults of the last of so many stretches before the failure, moved to the start. A failure that can occur at any time
+/// recurs there under some seed, for about the cost of one whole run. `None` if the stretch is too short.
+fn last_stretch(timeline: &CoreTimeline, failure: &Failure, stretches: u32) -> Option<CoreTimeline> {
+    let CoreTimeline { plan, config, .. } = timeline;
+    let end_ms = plan.heal_at_ns.min(failure.time_ns) / MS;
+    let length_ms = end_ms / u64::from(stretches);
+    let begin_ms = end_ms - length_ms;
+    // The program needs some time to start before the faults.
+    let lead_ms = config.faults.first_ms.min(length_ms);
+    if length_ms < config.timeout_ms.saturating_mul(LEAST_TIMEOUTS).max(1) || plan.faults.is_empty() {
+        return None;
+    }
+
+    let by_ms = begin_ms - lead_ms;
+    let mut last = ends_at(timeline, end_ms);
+    last.plan.faults.retain(|fault| fault.from_ns >= begin_ms * MS);
+    last.plan.faults.iter_mut().for_each(|fault| fault.from_ns -= by_ms * MS);
+    last.config.work_from_ms = config.work_from_ms.saturating_sub(by_ms);
+    Some(ends_at(&last, end_ms - by_ms))
 }
 
 /// Earlier ends of the faults: when the failure was seen, before some of the faults, after the last one, and after parts of the time.

@@ -41,6 +41,8 @@ pub struct LargeReduction<C, P> {
     parts: Vec<Part>,
     pub(super) gain: f64,
     keeps_beginning: bool,
+    /// So many of its runs cost as much as one of the timeline, and together have its chance to fail.
+    brevity: u32,
     /// No more seeds than this are tried.
     most_seeds: u32,
     /// Another seed applies from this time on. `None`: it replaces the seed of the timeline.
@@ -50,13 +52,20 @@ pub struct LargeReduction<C, P> {
 impl<C, P> LargeReduction<C, P> {
     /// `timeline` lacks `parts`, which is worth as much as `gain` faults less.
     pub fn new(timeline: Timeline<C, P>, parts: Vec<Part>, gain: f64) -> Self {
-        Self { timeline, parts, gain, keeps_beginning: false, most_seeds: MOST_SEEDS, reseeded_from_ns: None }
+        Self { timeline, parts, gain, keeps_beginning: false, brevity: 1, most_seeds: MOST_SEEDS, reseeded_from_ns: None }
     }
 
     /// It only cuts off the end: under its own seed, the run is the same up to there.
     #[must_use]
     pub fn keeping_the_beginning(self) -> Self {
         Self { keeps_beginning: true, ..self }
+    }
+
+    /// It is one of so many `stretches` of the run. It costs that much less and is that much less likely to fail, so it gets more seeds.
+    #[must_use]
+    pub fn as_one_of(self, stretches: u32) -> Self {
+        assert!(stretches > 0, "a run has at least one stretch");
+        Self { brevity: stretches, most_seeds: self.most_seeds * stretches, ..self }
     }
 
     /// Its run is unchanged before `from_ns`, so another seed applies only from then on. `most_seeds` includes its own.
@@ -72,12 +81,13 @@ impl<C, P> LargeReduction<C, P> {
 
     /// The same with another type of configuration.
     pub fn map<D>(self, convert: impl FnOnce(&Timeline<C, P>) -> Timeline<D, P>) -> LargeReduction<D, P> {
-        let Self { timeline, parts, gain, keeps_beginning, most_seeds, reseeded_from_ns } = self;
+        let Self { timeline, parts, gain, keeps_beginning, brevity, most_seeds, reseeded_from_ns } = self;
         LargeReduction {
             timeline: convert(&timeline),
             parts,
             gain,
             keeps_beginning,
+            brevity,
             most_seeds,
             reseeded_from_ns,
         }
@@ -124,7 +134,7 @@ impl Estimates {
                 reduction.parts.iter().map(|part| 1.0 - self.needed(part)).product::<f64>() * repeats;
             let worth = chance * reduction.gain;
             (worth >= LEAST_WORTH * self.repeats && seed < reduction.most_seeds)
-                .then_some((worth, seed, place, chance))
+                .then_some((worth, seed, place, chance / f64::from(reduction.brevity)))
         });
         let (_, seed, place, chance) = candidates.min_by(|a, b| b.0.total_cmp(&a.0).then(a.1.cmp(&b.1)))?;
         for part in &reductions[place].parts {
@@ -162,6 +172,17 @@ mod tests {
         let order: Vec<_> = std::iter::from_fn(|| estimates.next(&reductions)).collect();
         assert_eq!(order[..4], [(1, 0), (2, 0), (1, 1), (2, 1)]);
         assert!(order.contains(&(0, 0)) && order.len() < 3 * MOST_SEEDS as usize, "{order:?}");
+    }
+
+    #[test]
+    fn a_short_stretch_gets_as_many_more_seeds_as_it_is_shorter() {
+        let seeds = |reduction| {
+            let (reductions, mut estimates) = ([reduction], Estimates::new(0.5));
+            std::iter::from_fn(|| estimates.next(&reductions)).count()
+        };
+        let whole = seeds(without(&[1]));
+        let stretch = seeds(without(&[1]).as_one_of(16));
+        assert!((12 * whole..24 * whole).contains(&stretch), "{whole}, {stretch}");
     }
 
     #[test]

@@ -16,14 +16,14 @@
 //!
 //! Without one fault, the rest of a run takes another course, and a failure that needs a race is gone although the fault
 //! had no part in it. So every candidate is tried under several seeds, with the same configuration and plan. If no move
-//! helps, the coarse ones are tried under many more seeds ([`Scenario::coarse_reductions`]), and faults that wait for a moment
-//! are replaced by faults at a time ([`Scenario::concrete`]). That takes thousands of runs. [`shrink_large_first`] gets most
-//! of the way in a few hundred, before it does the same. `shrink_costly` makes only the large reductions, and ends on a plateau.
+//! helps, the coarse ones are tried under many more seeds ([`Scenario::coarse_reductions`]). That can take thousands of runs.
+//! [`shrink_large_first`] gets most of the way in a few hundred, before it does the same. `shrink_costly` makes only the large
+//! reductions, and ends on a plateau.
 //!
-//! The order of tasks and the dropped futures follow from the seed. At last, the timeline gets the few of them that matter.
+//! At last, the seed stays. Faults that wait for a moment are replaced by faults at a time ([`Scenario::concrete`]), and the
+//! timeline gets the few decisions that matter, such as the order of tasks and the dropped futures.
 //!
-//! Invariants: the result does not depend on the number of threads (of the candidates that may be kept, the first in order
-//! is). Shrinking a result again changes nothing, unless it has ended on a plateau.
+//! Invariant: the result does not depend on the number of threads (of the candidates that may be kept, the first in order is).
 //! Not here: which timelines are simpler ([`Scenario::reductions`]), the order of large reductions (`large.rs`), running candidates
 //! (`trial.rs`), the search among decisions (`decisions.rs`).
 
@@ -50,7 +50,7 @@ pub use disable::{disable_conditions, disable_in_part};
 use large::Estimates;
 pub use large::{LargeReduction, Part};
 pub use steered::Trials;
-use trial::{Candidates, Chosen, Failed, Runner, Seeded, Wanted};
+use trial::{Candidates, Chosen, Failed, InTurn, Runner, Seeded, Wanted};
 pub use watch::Watch;
 
 /// How to shrink.
@@ -219,32 +219,47 @@ where
     }
 
     fn run(&mut self, first_report: &RunReport) {
-        let Settings { seeds, many_seeds, .. } = *self.settings;
-        // A few seeds are enough for now: runs are still long.
-        self.wanted.controls = self.controls(seeds);
+        self.wanted.controls = self.controls(1);
         let start = self.best.clone();
         loop {
-            let steps_before = self.best.steps;
-            self.reduce_large();
-            self.reduce();
-            let has_moved = self.fix_moments() || self.reduce_decisions();
-            if self.is_stopped() && self.wanted.is_controlled {
+            self.search();
+            self.pin();
+            if self.wanted.is_controlled || self.controls(self.settings.many_seeds).is_subset(&self.wanted.controls) {
                 return;
             }
-            // Of the result, so that shrinking it again begins with the same.
-            let controls = self.controls(many_seeds);
-            if !self.wanted.is_controlled && !controls.is_subset(&self.wanted.controls) {
-                (self.best, self.left, self.wanted.is_controlled) = (start.clone(), self.settings.most, true);
-                self.watch.show(&self.best, first_report.clone());
+            (self.best, self.left, self.wanted.is_controlled) = (start.clone(), self.settings.most, true);
+            self.watch.show(&self.best, first_report.clone());
+        }
+    }
+
+    /// Makes the reductions that may change the seed.
+    fn search(&mut self) {
+        let Settings { seeds, many_seeds, .. } = *self.settings;
+        loop {
+            self.reduce_large();
+            // A few seeds are enough for now: runs may still be long.
+            if self.finds_faults_needless(seeds) {
                 continue;
             }
-            // Shrinking the result again would begin with new estimates, and could find more.
-            let has_moved = has_moved || self.order == Order::LargeFirst && self.best.steps > steps_before;
-            if self.is_stopped() || !has_moved && controls == self.wanted.controls {
+            self.reduce();
+            if !self.finds_faults_needless(many_seeds) {
                 return;
             }
-            self.wanted.controls = controls;
         }
+    }
+
+    /// Fixes the moments and decisions of the run. These fit only its own seed, so no other is tried after that.
+    fn pin(&mut self) {
+        while self.fix_moments() || self.reduce_decisions() {
+            self.reduce_under(0..1);
+        }
+    }
+
+    /// Whether the failure turns out to occur without faults, under one of so many seeds. Candidates may then do so too.
+    fn finds_faults_needless(&mut self, seeds: u32) -> bool {
+        let Wanted { failure, is_controlled, .. } = self.wanted;
+        let is_open = is_controlled && !self.is_stopped() && !self.wanted.controls.contains(&failure);
+        is_open && self.controls(seeds).contains(&failure) && self.wanted.controls.insert(failure)
     }
 
     fn run_to_plateau(&mut self, first_report: &RunReport) {
@@ -297,7 +312,7 @@ where
     /// Makes the first large reduction that may be kept. Whether there was one.
     fn large_step(&mut self, estimates: &mut Estimates) -> bool {
         /// So many candidates are chosen ahead, whatever the number of threads.
-        const AHEAD: usize = 256;
+        const AHEAD: usize = 64;
         let mut reductions = self.scenario.large_reductions(&self.best.timeline, &self.best.failure);
         reductions.retain(|reduction| self.may_fail(&reduction.timeline));
         estimates.forget_reductions();
@@ -333,8 +348,7 @@ where
             // Under its own seed, a candidate takes one run.
             self.reduce_under(0..1);
             // A step opens the way for the other reductions again.
-            let has_moved = self.reduce_under(1..seeds)
-                || self.step(S::coarse_reductions, 0..usize::MAX, seeds..many_seeds).is_some();
+            let has_moved = self.reduce_under(1..seeds) || self.coarse_step(seeds..many_seeds);
             if self.is_stopped() || !has_moved {
                 return;
             }
@@ -346,7 +360,7 @@ where
         let steps_before = self.best.steps;
         let mut places = 0..usize::MAX;
         loop {
-            places = match self.step(S::reductions, places.clone(), seeds.clone()) {
+            places = match self.step(places.clone(), seeds.clone()) {
                 // The reductions before this one had no effect a moment ago, so the others come first.
                 Some(place) => place..usize::MAX,
                 None if places.start == 0 => return self.best.steps > steps_before,
@@ -356,8 +370,8 @@ where
     }
 
     /// Makes the first reduction at one of `places` that may be kept under one of the seeds. Returns its place.
-    fn step(&mut self, reductions: Reduce<S>, places: Range<usize>, seeds: Range<u32>) -> Option<usize> {
-        let mut reductions = reductions(self.scenario, &self.best.timeline, &self.best.failure);
+    fn step(&mut self, places: Range<usize>, seeds: Range<u32>) -> Option<usize> {
+        let mut reductions = self.scenario.reductions(&self.best.timeline, &self.best.failure);
         reductions.retain(|reduced| self.may_fail(reduced));
         let each = seeds.len();
         let candidates = Seeded { reductions: &reductions, seeds };
@@ -365,6 +379,27 @@ where
         let (place, failure) = self.first_alike(&candidates, places)?;
         self.keep(candidates.get(place)?, failure);
         Some(place / each)
+    }
+
+    /// Makes a coarse reduction that may be kept under one of these seeds. Whether there was one.
+    fn coarse_step(&mut self, mut seeds: Range<u32>) -> bool {
+        let mut reductions = self.scenario.coarse_reductions(&self.best.timeline, &self.best.failure);
+        reductions.retain(|reduced| self.may_fail(reduced));
+        if reductions.is_empty() {
+            return false;
+        }
+
+        // A failure that repeats under none of the seeds rarely does so with less, so a quarter of them is enough.
+        let unchanged = [self.best.timeline.clone()];
+        let repeats = Seeded { reductions: &unchanged, seeds: seeds.clone() };
+        if self.first_alike(&repeats, 0..usize::MAX).is_none() {
+            seeds.end = seeds.start + seeds.len() as u32 / 4;
+        }
+
+        let candidates = InTurn { reductions: &reductions, seeds };
+        let Some((place, failed)) = self.first_alike(&candidates, 0..usize::MAX) else { return false };
+        self.keep(candidates.get(place).expect("it was run"), failed);
+        true
     }
 
     /// Replaces faults that wait for a moment by faults at a time, while the run fails alike. Whether there were any.
@@ -430,13 +465,6 @@ where
         (self.progress)(&self.best);
     }
 }
-
-/// A method of [`Scenario`] that makes reductions.
-type Reduce<S> = fn(
-    &S,
-    &Timeline<<S as Scenario>::Config, <S as Scenario>::Plan>,
-    &Failure,
-) -> Vec<Timeline<<S as Scenario>::Config, <S as Scenario>::Plan>>;
 
 #[cfg(test)]
 mod tests;

@@ -161,6 +161,25 @@ fn coarse_reductions_are_tried_under_many_seeds_and_what_is_concrete_is_kept_whe
     assert!(shrunk.timeline.seed.is_multiple_of(16));
 }
 
+#[test]
+fn a_result_is_run_without_its_faults_under_many_seeds_only_once() {
+    let controls = Arc::new(AtomicU64::new(0));
+    let counted = controls.clone();
+    let judge = move |timeline: &Numbers, found: &mut Findings| {
+        counted.fetch_add(timeline.plan.is_empty().into(), Ordering::Relaxed);
+        if timeline.plan.contains(&3) {
+            found.violation("no three", "three", String::new());
+        }
+    };
+    let toy = Toy { config: 0, plan: vec![1, 3], has_control: true, judge: Box::new(judge) };
+
+    let settings = Settings::default();
+    let shrunk = shrink_large_first(&toy, toy.timeline(1), &settings, &Watch::default()).expect("it fails");
+    assert_eq!(shrunk.timeline.plan, [3]);
+    let many = u64::from(settings.many_seeds);
+    assert!((many..2 * many).contains(&controls.load(Ordering::Relaxed)), "{controls:?}");
+}
+
 /// Fails when 3 is in the plan, and with a configuration of 0, which any program fails.
 fn fragile() -> Toy {
     let judge = |timeline: &Numbers, found: &mut Findings| {

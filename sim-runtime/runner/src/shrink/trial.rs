@@ -48,6 +48,23 @@ impl<C: Clone + Sync, P: Clone + Sync> Candidates<C, P> for Seeded<'_, C, P> {
     }
 }
 
+/// Timelines in turn: all under one seed, then all under the next.
+pub(super) struct InTurn<'a, C, P> {
+    pub(super) reductions: &'a [Timeline<C, P>],
+    pub(super) seeds: Range<u32>,
+}
+
+impl<C: Clone + Sync, P: Clone + Sync> Candidates<C, P> for InTurn<'_, C, P> {
+    fn len(&self) -> usize {
+        self.reductions.len() * self.seeds.len()
+    }
+
+    fn get(&self, place: usize) -> Option<Timeline<C, P>> {
+        let number = self.seeds.clone().nth(place.checked_div(self.reductions.len())?)?;
+        Some(under_seed(&self.reductions[place % self.reductions.len()], number))
+    }
+}
+
 /// Large reductions in the order of their worth.
 pub(super) struct Chosen<'a, C, P> {
     pub(super) reductions: &'a [LargeReduction<C, P>],

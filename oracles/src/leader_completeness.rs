@@ -11,8 +11,8 @@
 //!
 //! Both directions are needed: a deposed leader may commit after its successor was elected.
 //!
-//! Invariants: only the longest claimed logs of a term are kept, so an election costs one comparison per term with
-//! claims; a claim that is repeated in a later term is ignored.
+//! Invariants: only the longest claimed logs of a term are kept; a claim that is repeated in a later term is ignored. An
+//! election costs one comparison if the leader has all claimed entries, and otherwise one per term with claims.
 //! Not here: whether a claim is justified (`premises.rs`).
 
 use raft_async::trace::Became;
@@ -63,12 +63,19 @@ pub(crate) struct LeaderCompleteness {
     claims: Dense<Claim>,
     /// By term: the longest claimed logs, none of which begins with another.
     longest: OrderedMap<u64, Vec<Prefix>>,
+    /// The claimed log that begins with all others; `None` once two of them diverge.
+    all_claimed: Option<Prefix>,
     leaders: OrderedMap<u64, Vec<Leader>>,
 }
 
 impl Default for LeaderCompleteness {
     fn default() -> Self {
-        Self { claims: Dense::of(Claim::NONE), longest: OrderedMap::new(), leaders: OrderedMap::new() }
+        Self {
+            claims: Dense::of(Claim::NONE),
+            longest: OrderedMap::new(),
+            all_claimed: Some(Prefix::EMPTY),
+            leaders: OrderedMap::new(),
+        }
     }
 }
 
@@ -102,6 +109,7 @@ impl LeaderCompleteness {
         let longest = self.longest.entry(term).or_default();
         longest.retain(|other| !cluster.tree.begins_with(log, *other));
         longest.push(log);
+        self.all_claimed = self.all_claimed.and_then(|all| longer(&cluster.tree, log, all));
 
         let later = self.leaders.range(term + 1..);
         for (leaders_term, leader) in later.flat_map(|(term, all)| all.iter().map(move |l| (*term, *l))) {
@@ -126,6 +134,10 @@ impl LeaderCompleteness {
         let Some(log) = server.log_to(became.last_index).filter(|_| !server.log_unknown) else { return };
         let leader = Leader { node: server.node(), log, record: report.record() };
         self.leaders.entry(became.term).or_default().push(leader);
+        if self.all_claimed.is_some_and(|all| cluster.tree.begins_with(log, all)) {
+            return;
+        }
+
         for claimed in self.longest.range(..became.term).rev().flat_map(|(_, logs)| logs) {
             if !contains(&cluster.tree, log, *claimed) {
                 let shape = "a leader is elected without an entry that was claimed in an earlier term";
@@ -170,6 +182,11 @@ impl LeaderCompleteness {
             )
         });
     }
+}
+
+/// The log that begins with the other one; `None` if they diverge.
+fn longer(tree: &LogTree, a: Prefix, b: Prefix) -> Option<Prefix> {
+    if tree.begins_with(a, b) { Some(a) } else { tree.begins_with(b, a).then_some(b) }
 }
 
 /// Whether `log` has the last entry of `entry`. Entries are compared by index and term, as in the paper.

@@ -39,11 +39,6 @@ impl<T: Copy> Dense<T> {
         let room = (at + 1).next_power_of_two().max(FIRST_LEN);
         self.items.resize(room, self.blank);
     }
-
-    /// Resets all elements and keeps the capacity.
-    pub(crate) fn clear(&mut self) {
-        self.items.clear();
-    }
 }
 
 #[cfg(test)]
@@ -59,7 +54,5 @@ mod tests {
             *list.entry(at) = at;
             assert_eq!((list.get(at), list.get(at + 1)), (at, 7));
         }
-        list.clear();
-        assert_eq!(list.get(0), 7);
     }
 }

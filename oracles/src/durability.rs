@@ -8,10 +8,10 @@
 use sim_runtime::NodeId;
 
 use crate::cluster::Cluster;
-use crate::executions::Executions;
 use crate::operation_names::operation;
 use crate::property::{Property, Report};
 use crate::records::Acknowledged;
+use crate::states::States;
 
 #[derive(Copy, Clone, Debug)]
 struct Write {
@@ -37,12 +37,12 @@ impl Durability {
         }
     }
 
-    /// The cluster has settled. `tables` has one element for each server.
-    pub fn settled(&self, cluster: &Cluster, tables: &[Executions], report: &mut Report<'_>) {
-        let living = || cluster.servers().iter().zip(tables).filter(|(server, _)| server.up);
-        let Some(furthest) = living().map(|(server, _)| server.applied).max() else { return };
-        for (server, table) in living().filter(|(server, _)| server.applied == furthest) {
-            let is_lost = |p: &&Write| table.get(p.session, p.sequence).index == 0;
+    /// The cluster has settled.
+    pub fn settled(&self, cluster: &Cluster, states: &States, report: &mut Report<'_>) {
+        let living = || cluster.servers().iter().enumerate().filter(|(_, server)| server.up);
+        let Some(furthest) = living().map(|(_, server)| server.applied).max() else { return };
+        for (at, server) in living().filter(|(_, server)| server.applied == furthest) {
+            let is_lost = |p: &&Write| states.get(at, p.session, p.sequence).index == 0;
             let Some(first) = self.writes.iter().find(is_lost) else { continue };
             report.because([first.record]).violation(Property::Durability, "an acknowledged write is gone", || {
                 let count = self.writes.iter().filter(is_lost).count();

@@ -9,11 +9,11 @@
 use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 
-use crate::executions::Executions;
 use crate::instrumented::{FORGOTTEN, NO_REPLY};
 use crate::operation_names::operation;
 use crate::property::{Property, Report};
 use crate::records::{Acknowledged, Applied, Executed, Invoked};
+use crate::states::States;
 
 /// The number of writes that clients requested.
 #[derive(Debug, Default)]
@@ -23,9 +23,15 @@ pub(crate) struct ExactlyOnce {
 
 impl ExactlyOnce {
     /// An operation takes effect in the state of `node`.
-    pub fn executes(table: &mut Executions, node: NodeId, executed: &Executed, report: &mut Report<'_>) {
+    pub fn executes(
+        states: &mut States,
+        at: usize,
+        node: NodeId,
+        executed: &Executed,
+        report: &mut Report<'_>,
+    ) {
         let Executed { session, sequence, index } = *executed;
-        let known = table.entry(session, sequence);
+        let known = states.entry(at, session, sequence);
         if known.index != 0 {
             report_repetition(node, executed, known.index, report);
         }
@@ -33,12 +39,12 @@ impl ExactlyOnce {
     }
 
     /// An entry, possibly a retry, is applied to the state of `node`.
-    pub fn applies(table: &mut Executions, node: NodeId, applied: &Applied, report: &mut Report<'_>) {
+    pub fn applies(states: &mut States, at: usize, node: NodeId, applied: &Applied, report: &mut Report<'_>) {
         let Applied { session, sequence, reply, index, .. } = *applied;
         if reply == NO_REPLY || reply == FORGOTTEN {
             return;
         }
-        let known = table.entry(session, sequence);
+        let known = states.entry(at, session, sequence);
         if known.reply == NO_REPLY {
             known.reply = reply;
         } else if known.reply != reply {
@@ -48,19 +54,6 @@ impl ExactlyOnce {
                     operation(session, sequence)
                 )
             });
-        }
-    }
-
-    /// The state of a server was replaced by that after the entries `applied`: their operations have taken effect in it.
-    pub fn restores(table: &mut Executions, applied: impl Iterator<Item = Applied>) {
-        table.clear();
-        for Applied { session, sequence, index, reply, .. } in applied {
-            if reply != NO_REPLY && reply != FORGOTTEN {
-                let known = table.entry(session, sequence);
-                if known.index == 0 {
-                    (known.index, known.reply) = (index, reply);
-                }
-            }
         }
     }
 

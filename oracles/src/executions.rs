@@ -1,9 +1,8 @@
-//! Operations executed by each server in its current state, with their results.
+//! A table of executed operations, with their results.
 //!
-//! A server begins with an empty state after each boot, and so does its table. A restored snapshot replaces both. Clients number their operations
-//! densely, so the table is an array.
+//! Clients number their operations densely, so the table of a session is an array.
 //!
-//! Not here: the checks (`exactly_once.rs`, `durability.rs`).
+//! Not here: the table of each server (`states.rs`), the checks (`exactly_once.rs`, `durability.rs`).
 
 use sim_ordered::OrderedMap;
 
@@ -16,6 +15,13 @@ pub(crate) struct Execution {
     pub index: u64,
     /// Digest of its first reply; 0 while there is none.
     pub reply: u32,
+}
+
+impl Execution {
+    /// The operation in the state after entry `index`.
+    pub fn as_of(self, index: u64) -> Self {
+        if self.index <= index { self } else { Self::default() }
+    }
 }
 
 /// Numbers below this are kept in an array.
@@ -37,7 +43,7 @@ impl Session {
 /// Size of the session cache. There are about as many active sessions as clients.
 const CACHED_SESSIONS: usize = 16;
 
-/// The operations of all sessions at one server.
+/// The operations of all sessions.
 #[derive(Debug, Default)]
 pub(crate) struct Executions {
     sessions: Vec<Session>,
@@ -88,12 +94,10 @@ impl Executions {
         }
     }
 
-    /// Clears the table for a new incarnation, and keeps its capacity.
+    /// Removes all sessions. If they stayed, each later call would visit those of the whole run.
     pub fn clear(&mut self) {
-        for session in &mut self.sessions {
-            session.dense.clear();
-            session.sparse.clear();
-        }
+        self.sessions.clear();
+        self.places.clear();
     }
 }
 

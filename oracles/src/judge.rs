@@ -46,6 +46,7 @@ use crate::records::{Acknowledged, Applied, Executed, Invoked};
 use crate::replica::HardState;
 use crate::session_ends::SessionEnds;
 use crate::state_machine_safety::StateMachineSafety;
+use crate::states::States;
 use crate::{leader_append_only, log_matching, premises};
 
 mod checks;
@@ -69,7 +70,7 @@ struct Checkers {
     options: linearizability::Options,
     disabled: Names,
     cluster: Cluster,
-    executions: Vec<Executions>,
+    states: States,
     /// Operations that any server has ever executed.
     executed: Executions,
     election_safety: ElectionSafety,
@@ -101,7 +102,7 @@ impl Judge {
             options: config.linearizability,
             disabled: Names::of(&config.disabled),
             cluster: Cluster::new(&config.servers),
-            executions: (0..servers).map(|_| Executions::default()).collect(),
+            states: States::new(servers),
             executed: Executions::default(),
             election_safety: ElectionSafety::default(),
             leader_completeness: LeaderCompleteness::default(),
@@ -477,7 +478,7 @@ impl Checkers {
         server.applied = applied.index;
         let (node, term) = (server.node(), server.hard.term);
         self.state_machine_safety.applies(node, &applied, report);
-        ExactlyOnce::applies(&mut self.executions[at], node, &applied, report);
+        ExactlyOnce::applies(&mut self.states, at, node, &applied, report);
         if let Some(sessions) = &mut self.session_ends {
             sessions.applies(node, record.time_ns, &applied, report);
         }
@@ -490,7 +491,7 @@ impl Checkers {
     fn executed(&mut self, at: usize, record: &Record, report: &mut Report<'_>) {
         let executed: Executed = decode(record);
         self.judged.add(Topic::Sessions, 1);
-        ExactlyOnce::executes(&mut self.executions[at], record.node, &executed, report);
+        ExactlyOnce::executes(&mut self.states, at, record.node, &executed, report);
         self.executed.entry(executed.session, executed.sequence).index = executed.index;
     }
 
@@ -518,6 +519,6 @@ impl Checkers {
         self.has_settled = true;
 
         self.liveness.settled(&self.cluster, record.time_ns, report);
-        self.durability.settled(&self.cluster, &self.executions, report);
+        self.durability.settled(&self.cluster, &self.states, report);
     }
 }

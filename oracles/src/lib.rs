@@ -50,7 +50,7 @@
 //! | `disk_state` | contents of the disks |
 //! | `replica`, `log_tree`, `chosen`, `cluster` | model of the servers and their logs; stories and the explorer read it, too |
 //! | `snapshots` | snapshots in that model |
-//! | `executions` | operations executed by each server |
+//! | `executions`, `states` | operations executed by each server |
 //! | `dense` | list with integer keys |
 //! | `property` | names of the properties |
 //! | `checks` | the rows in the table of checks, and the design that each rule assumes |
@@ -74,6 +74,7 @@ mod replica;
 mod cluster;
 mod snapshots;
 mod executions;
+mod states;
 mod election_safety;
 mod leader_append_only;
 mod log_matching;

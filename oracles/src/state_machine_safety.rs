@@ -81,9 +81,9 @@ impl StateMachineSafety {
         }
     }
 
-    /// The entries up to `index`, as they were first applied.
-    pub fn applied_up_to(&self, index: u64) -> impl Iterator<Item = Applied> {
-        (1..=index).filter_map(|index| self.first.get(index as usize).map(|first| first.applied))
+    /// Entry `index` as it was first applied, if any server has applied it.
+    pub fn first_applied(&self, index: u64) -> Option<Applied> {
+        self.first.get(index as usize).map(|first| first.applied)
     }
 
     /// A server saved its state after it had applied entry `index`.

@@ -11,7 +11,6 @@ use crate::cluster::Source;
 use crate::disk_state::DiskState;
 use crate::election_safety::Evidence;
 use crate::event::{Event, decode};
-use crate::exactly_once::ExactlyOnce;
 use crate::fidelity::Fidelity;
 use crate::monotonicity::Monotonicity;
 use crate::property::{Property, Report};
@@ -33,7 +32,7 @@ impl Checkers {
         match event {
             Event::NodeUp => {
                 self.cluster.server_mut(at).booted(record.incarnation);
-                self.executions[at].clear();
+                self.states.clear(at);
                 self.liveness.booted(at);
             }
             Event::NodeDown => {
@@ -179,7 +178,6 @@ impl Checkers {
         let server = self.cluster.server_mut(at);
         server.applied = restored.index;
         self.state_machine_safety.restores(server.node(), restored, report);
-        let applied = self.state_machine_safety.applied_up_to(restored.index);
-        ExactlyOnce::restores(&mut self.executions[at], applied);
+        self.states.restore(at, restored.index, |index| self.state_machine_safety.first_applied(index));
     }
 }

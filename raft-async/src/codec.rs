@@ -265,7 +265,14 @@ pub(crate) trait Put {
     /// The elements of a value that is a list.
     fn put_items(&mut self, value: Option<&Value>) {
         if let Some(Value::List(items)) = value {
-            items.iter().for_each(|item| self.put_u64(*item));
+            // A capacity check for each item would take 2 % of a long run.
+            let mut words = [[0; 8]; 64];
+            for items in items.chunks(words.len()) {
+                for (word, item) in words.iter_mut().zip(items) {
+                    *word = item.to_le_bytes();
+                }
+                self.put(words[..items.len()].as_flattened());
+            }
         }
     }
 }

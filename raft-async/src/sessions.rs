@@ -195,19 +195,20 @@ impl<M: Store> StateMachine for Sessions<M> {
     }
 
     fn restore(&mut self, _index: Index, state: &[u8]) -> Result<(), Malformed> {
-        let (mut r, mut sessions) = (Reader(state), BTreeMap::new());
+        let (mut r, mut sessions) = (Reader(state), Vec::new());
         let time = ClusterTime(r.u64()?);
         for _ in 0..r.u32()? {
             let (id, ack_below, since) = (SessionId(r.u64()?), Sequence(r.u64()?), ClusterTime(r.u64()?));
-            let mut session =
-                Session { ack_below, replies: Vec::new(), idle_since: (since != IN_USE).then_some(since) };
+            // Most sessions in a snapshot are idle, and keep one reply.
+            let replies = Vec::with_capacity(1);
+            let mut session = Session { ack_below, replies, idle_since: (since != IN_USE).then_some(since) };
             for _ in 0..r.u32()? {
                 session.replies.push((Sequence(r.u64()?), r.reply()?));
             }
-            sessions.insert(id, session);
+            sessions.push((id, session));
         }
         self.machine.restore(r.0)?;
-        (self.sessions, self.time) = (sessions, time);
+        (self.sessions, self.time) = (BTreeMap::from_iter(sessions), time);
         Ok(())
     }
 }

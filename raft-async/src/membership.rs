@@ -63,15 +63,8 @@ impl Members {
 
     /// Their number.
     pub fn len(self) -> usize {
-        // Without `popcnt`, `count_ones` takes 34 instructions for both words, and clusters are small.
-        let mut count = 0_usize;
-        for mut word in self.0 {
-            while word != 0 {
-                word &= word - 1;
-                count = count.wrapping_add(1);
-            }
-        }
-        count
+        // A loop over the set bits is a little shorter for five servers, but takes 12 % of a run with 50.
+        (self.0[0].count_ones() + self.0[1].count_ones()) as usize
     }
 
     /// Whether there are none.

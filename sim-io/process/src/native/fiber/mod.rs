@@ -45,6 +45,8 @@ use std::sync::LazyLock;
 use std::sync::atomic::{AtomicI32, Ordering};
 use std::{env, io, thread};
 
+use sim_guard::real_threads::unlisted;
+
 pub(crate) use self::arguments::{Buffer, Word};
 pub(crate) use self::housekeeping::{
     PROCESSORS, generates_untrapped_code, map_file, real_variable, signal_real_event, write_to_terminal,
@@ -361,7 +363,9 @@ fn create_thread_of_std(name: &str, stack_bytes: usize, main: Box<dyn FnOnce()>)
     let main = OnFiber(main);
     let builder = thread::Builder::new().name(name.to_owned()).stack_size(stack_bytes);
     // The braces move the whole of `main` into the closure, and not only its field.
-    builder.spawn(move || ({ main }.0)()).map(drop)
+    let start = move || ({ main }.0)();
+    // It is no real thread, so the guard need not take a backtrace of its start.
+    unlisted(|| builder.spawn(start)).map(drop)
 }
 
 #[cfg(test)]

@@ -28,6 +28,8 @@ use std::ptr::null_mut;
 use std::sync::{Once, OnceLock};
 use std::{fs, io};
 
+use sim_guard::real_threads::unlisted;
+
 use self::rseq::{Rseq, StaysRegistered};
 use super::exec::AuxiliaryVector;
 use super::limits::STACK_BYTES;
@@ -83,7 +85,8 @@ pub(super) unsafe fn reset_for_task_node() {
         // Where the system forbids it, addresses differ.
         #[cfg(target_arch = "x86_64")]
         let _ = redirect::apply();
-        reset_stacks();
+        // Otherwise the guard takes a backtrace, for which each fork would map the tables of the unwinder anew.
+        unlisted(|| reset_stacks());
     }
 }
 

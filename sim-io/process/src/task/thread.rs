@@ -314,7 +314,9 @@ impl Kernel for TaskThread {
         let (origin, name) = match self.node.threading {
             Threading::Jobs if !is_job => {
                 HAS_REFUSED_THREAD.store(true, Ordering::Relaxed);
-                self.refuse("starts a thread")
+                // The test starts again with threads, and shows no line. To find one, it would read debug information.
+                Fiber::call_outside(&mut || needs_process("starts a thread"));
+                self.abandon()
             }
             Threading::InTurns { .. } if !is_job => {
                 (Origin::Spawned(self.site_of_spawn.get()), THREAD_OF_NODE)

@@ -14,7 +14,7 @@ use std::ffi::{CStr, c_int};
 use std::ops::Range;
 use std::slice;
 
-use iced_x86::{ConstantOffsets, Decoder, Instruction, Mnemonic, OpKind, Register};
+use iced_x86::{Decoder, Instruction, Mnemonic, OpKind, Register};
 use sim_binary::{Symbol, SymbolTable, find as find_text, without_arguments};
 use sim_ordered::OrderedSet;
 
@@ -29,8 +29,6 @@ const LOCK: u8 = 0xf0;
 const EXCHANGE_BYTE: u8 = 0x86;
 const EXCHANGE: u8 = 0x87;
 const PAUSE: [u8; 2] = [0xf3, 0x90];
-
-pub(super) type Decoded = (Instruction, ConstantOffsets);
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Kind {
@@ -53,7 +51,7 @@ impl Kind {
 pub(super) struct Site {
     pub(super) kind: Kind,
     /// The first is at the site.
-    pub(super) replaced: Vec<Decoded>,
+    pub(super) replaced: Vec<Instruction>,
 }
 
 /// What the name of a function says.
@@ -200,9 +198,11 @@ fn is_in_distance(code: &[u8], at: usize) -> bool {
 }
 
 struct Function {
-    code: Vec<Decoded>,
+    code: Vec<Instruction>,
+    /// The indexes of its atomic operations and pauses.
+    operations: Vec<(usize, Kind)>,
     /// Where its jumps lead. `None` if one is indirect, as that of a `match` is.
-    targets: Option<OrderedSet<u64>>,
+    targets: Option<Vec<u64>>,
     /// The end of the unused bytes after it.
     room_end: u64,
 }
@@ -211,7 +211,9 @@ impl Function {
     /// `after` has the bytes up to the next aligned address. `None` if the function has data within it.
     fn decode(bytes: &[u8], start: u64, after: &[u8]) -> Option<Self> {
         let mut decoder = Decoder::with_ip(64, bytes, start, 0);
-        let (mut code, mut targets) = (Vec::new(), Some(OrderedSet::new()));
+        let mut code = Vec::new();
+        let mut operations = Vec::new();
+        let mut targets = Some(Vec::new());
         while decoder.can_decode() {
             let instruction = decoder.decode();
             if instruction.is_invalid() {
@@ -219,25 +221,28 @@ impl Function {
             }
             match (&mut targets, instruction.near_branch_target()) {
                 (_, 0) if is_jump_through_table(&instruction) => targets = None,
-                (Some(targets), target @ 1..) => _ = targets.insert(target),
+                (Some(targets), target @ 1..) => targets.push(target),
                 _ => {}
             }
-            code.push((instruction, decoder.get_constant_offsets(&instruction)));
+            if let Some(kind) = kind_of(&instruction) {
+                operations.push((code.len(), kind));
+            }
+            code.push(instruction);
         }
 
         // A function with a smaller alignment can begin there.
         let padding = Decoder::new(64, after, 0).into_iter();
         let padding = padding.take_while(|it| matches!(it.mnemonic(), Mnemonic::Int3 | Mnemonic::Nop));
         let room_end = start + (bytes.len() + padding.map(|it| it.len()).sum::<usize>()) as u64;
-        Some(Self { code, targets, room_end })
+        Some(Self { code, operations, targets, room_end })
     }
 
     fn sites(&self, name: Name) -> Vec<Site> {
-        let kinds = Vec::from_iter(self.code.iter().map(|(instruction, _)| kind_of(instruction)));
+        let has_update = self.operations.iter().any(|(_, kind)| *kind == Kind::Update);
         let at_entry = match name {
             Name::Load => Some(Kind::EntryOfLoad),
             Name::Store => Some(Kind::EntryOfUpdate),
-            Name::OfAtomics if kinds.contains(&Some(Kind::Update)) => Some(Kind::EntryOfUpdate),
+            Name::OfAtomics if has_update => Some(Kind::EntryOfUpdate),
             Name::OfAtomics | Name::OfLocks | Name::Other => None,
         };
         if let Some(kind) = at_entry
@@ -246,10 +251,9 @@ impl Function {
             return Vec::from_iter(self.site(0, kind));
         }
 
-        let mut sites =
-            Vec::from_iter(kinds.iter().enumerate().filter_map(|(at, kind)| self.site(at, (*kind)?)));
+        let mut sites = Vec::from_iter(self.operations.iter().filter_map(|(at, kind)| self.site(*at, *kind)));
         // Code that is not optimised calls the functions of `core`.
-        if name == Name::OfLocks && kinds[0].is_none() && !self.stores_first_argument() {
+        if name == Name::OfLocks && kind_of(&self.code[0]).is_none() && !self.stores_first_argument() {
             sites.extend(self.site(0, Kind::EntryOfLock));
         }
         sites
@@ -258,7 +262,7 @@ impl Function {
     /// Code that is not optimised does that at once. An optimiser may remove or reorder the arguments.
     fn stores_first_argument(&self) -> bool {
         const FIRST_INSTRUCTIONS: usize = 12;
-        self.code.iter().take(FIRST_INSTRUCTIONS).any(|(it, _)| {
+        self.code.iter().take(FIRST_INSTRUCTIONS).any(|it| {
             it.mnemonic() == Mnemonic::Mov
                 && matches!(it.memory_base(), Register::RSP | Register::RBP)
                 && it.op0_kind() == OpKind::Memory
@@ -267,11 +271,11 @@ impl Function {
     }
 
     fn site(&self, at: usize, kind: Kind) -> Option<Site> {
-        let first = &self.code[at].0;
+        let first = &self.code[at];
         let needed_end = first.ip() + JUMP_BYTES;
         let mut end = at + 1;
         loop {
-            let last = &self.code[end - 1].0;
+            let last = &self.code[end - 1];
             let is_last_of_function = end == self.code.len();
             if last.next_ip() >= needed_end || is_last_of_function && self.room_end >= needed_end {
                 return Some(Site { kind, replaced: self.code[at..end].to_vec() });
@@ -281,7 +285,7 @@ impl Function {
                 return None;
             }
 
-            let next = &self.code[end].0;
+            let next = &self.code[end];
             // No table leads into the instructions that set up a frame.
             let may_be_target =
                 self.targets.as_ref().map_or(!kind.is_entry(), |all| all.contains(&next.ip()));
@@ -295,19 +299,24 @@ impl Function {
 
 /// A jump to another function, through a pointer at a fixed address, is none.
 fn is_jump_through_table(instruction: &Instruction) -> bool {
-    instruction.mnemonic() == Mnemonic::Jmp && !instruction.is_ip_rel_memory_operand()
+    matches!(instruction.mnemonic(), Mnemonic::Jmp) && !instruction.is_ip_rel_memory_operand()
 }
 
 fn kind_of(instruction: &Instruction) -> Option<Kind> {
-    if instruction.mnemonic() == Mnemonic::Pause {
-        return Some(Kind::Pause);
+    // Each instruction comes here, in users' builds without optimisation, and nearly all are no operation.
+    let mnemonic = instruction.mnemonic();
+    match mnemonic {
+        Mnemonic::Pause => return Some(Kind::Pause),
+        Mnemonic::Xchg => {}
+        _ if instruction.has_lock_prefix() => {}
+        _ => return None,
     }
-    let is_atomic = instruction.has_lock_prefix() || instruction.mnemonic() == Mnemonic::Xchg;
-    let is_fence = instruction.mnemonic() == Mnemonic::Or && instruction.memory_base() == Register::RSP;
+
+    let is_fence = mnemonic == Mnemonic::Or && instruction.memory_base() == Register::RSP;
     // A thread-local is no other thread's business, and its address would need the segment.
     let is_shared =
         instruction.op0_kind() == OpKind::Memory && instruction.segment_prefix() == Register::None;
-    if is_atomic && is_shared && !is_fence { Some(Kind::Update) } else { None }
+    if is_shared && !is_fence { Some(Kind::Update) } else { None }
 }
 
 /// A call would return into the trampoline, which an unwinder does not know. The others have no form with a longer distance.
@@ -334,7 +343,7 @@ mod tests {
     fn sites(parts: &[&[u8]], after: &[u8], name: Name) -> Vec<(u64, Kind, usize)> {
         let function = Function::decode(&parts.concat(), 4_096, after).unwrap();
         let sites = function.sites(name).into_iter();
-        sites.map(|site| (site.replaced[0].0.ip() - 4_096, site.kind, site.replaced.len())).collect()
+        sites.map(|site| (site.replaced[0].ip() - 4_096, site.kind, site.replaced.len())).collect()
     }
 
     #[test]
@@ -396,7 +405,7 @@ mod tests {
             let Some(function) = Function::decode(&bytes, 4_096, &[]) else { continue };
             let mut free = 4_096;
             for site in function.sites(Name::Other) {
-                let (start, end) = (site.replaced[0].0.ip(), site.replaced.last().unwrap().0.next_ip());
+                let (start, end) = (site.replaced[0].ip(), site.replaced.last().unwrap().next_ip());
                 assert!(free <= start && start + JUMP_BYTES <= end, "{bytes:x?}");
                 (free, count) = (end, count + 1);
             }

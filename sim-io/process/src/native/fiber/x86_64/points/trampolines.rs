@@ -13,9 +13,9 @@
 use std::ffi::c_void;
 use std::ops::Range;
 
-use iced_x86::{Instruction, Register};
+use iced_x86::{ConstantOffsets, Decoder, Instruction, Register};
 
-use super::sites::{Decoded, JUMP_BYTES, Kind, Site, bytes_at};
+use super::sites::{JUMP_BYTES, Kind, Site, bytes_at};
 
 const PAGE_BYTES: u64 = 4_096;
 /// No trampoline is longer.
@@ -50,7 +50,7 @@ pub(super) unsafe fn write(sites: &[Site], text: &Range<u64>, stubs: [u64; 2]) -
 
     let mut code = Code { start: room, bytes: stubs.map(u64::to_le_bytes).concat() };
     let jumps = Vec::from_iter(sites.iter().map(|site| {
-        let mut jump = Code { start: site.replaced[0].0.ip(), bytes: Vec::new() };
+        let mut jump = Code { start: site.replaced[0].ip(), bytes: Vec::new() };
         jump.add_relative(JUMP, code.add_trampoline(site));
         jump
     }));
@@ -106,7 +106,7 @@ impl Code {
 
     /// Returns its address. The addresses of the two stubs are at the start.
     fn add_trampoline(&mut self, site: &Site) -> u64 {
-        let (first, _) = &site.replaced[0];
+        let first = &site.replaced[0];
         let of_site = self.end();
         self.bytes.extend_from_slice(&first.ip().to_le_bytes());
 
@@ -124,9 +124,9 @@ impl Code {
         self.bytes.extend_from_slice(RESTORE);
 
         let mut next = first.ip();
-        for decoded in &site.replaced {
-            self.add_moved(decoded);
-            next = decoded.0.next_ip();
+        for instruction in &site.replaced {
+            self.add_moved(instruction);
+            next = instruction.next_ip();
         }
         self.add_relative(JUMP, next);
         entry
@@ -164,23 +164,31 @@ impl Code {
             .extend_from_slice(&instruction.memory_displacement32().wrapping_add(skipped).to_le_bytes());
     }
 
-    fn add_moved(&mut self, (instruction, offsets): &Decoded) {
+    fn add_moved(&mut self, instruction: &Instruction) {
         // SAFETY: it was decoded there, and no jump is written yet.
         let bytes = unsafe { bytes_at(instruction.ip(), instruction.len() as u64) };
         let target = instruction.near_branch_target();
         if target != 0 {
             // The distance is the last part of a jump, and the last byte of its opcode has the condition.
-            return match bytes[bytes.len() - offsets.immediate_size() - 1] {
+            return match bytes[bytes.len() - offsets_in(bytes).immediate_size() - 1] {
                 0xe9 | 0xeb => self.add_relative(JUMP, target),
                 opcode => self.add_relative(&[0x0f, 0x80 | opcode & 15], target),
             };
         }
 
-        let at = self.bytes.len() + offsets.displacement_offset();
+        let start = self.bytes.len();
         self.bytes.extend_from_slice(bytes);
         if instruction.is_ip_rel_memory_operand() {
+            let at = start + offsets_in(bytes).displacement_offset();
             let distance = instruction.ip_rel_memory_address().wrapping_sub(self.end()) as u32;
             self.bytes[at..at + 4].copy_from_slice(&distance.to_le_bytes());
         }
     }
+}
+
+/// Where the distances are in the `bytes` of one instruction. Only the decoder knows that, and few instructions need it.
+fn offsets_in(bytes: &[u8]) -> ConstantOffsets {
+    let mut decoder = Decoder::new(64, bytes, 0);
+    let instruction = decoder.decode();
+    decoder.get_constant_offsets(&instruction)
 }

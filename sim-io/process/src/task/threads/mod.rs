@@ -299,7 +299,8 @@ impl Threads {
 
     /// After anything that may have called the waker of a thread.
     pub(super) fn take_wakes(&self) {
-        for number in self.wakes.take() {
+        let Some(woken) = self.wakes.take() else { return };
+        for number in woken {
             if self.all.borrow()[number].is_some() {
                 self.state.borrow_mut().schedule.wake(number);
             }

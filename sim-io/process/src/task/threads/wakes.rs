@@ -1,5 +1,6 @@
 //! The wakers of the threads of a node, which all lead to its one task.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Wake, Waker};
 
@@ -11,8 +12,15 @@ struct State {
     task: Option<Waker>,
 }
 
+#[derive(Default)]
+struct Shared {
+    state: Mutex<State>,
+    /// Whether [`State::threads`] has any. Each switch and each system call asks, and without optimisation the lock is dear.
+    has_threads: AtomicBool,
+}
+
 #[derive(Clone, Default)]
-pub(super) struct Wakes(Arc<Mutex<State>>);
+pub(super) struct Wakes(Arc<Shared>);
 
 impl Wakes {
     pub(super) fn waker_of(&self, thread: usize) -> Waker {
@@ -24,12 +32,18 @@ impl Wakes {
         self.lock().task = task.cloned();
     }
 
-    pub(super) fn take(&self) -> Vec<usize> {
-        std::mem::take(&mut self.lock().threads)
+    /// `None` if no waker was called.
+    pub(super) fn take(&self) -> Option<Vec<usize>> {
+        if !self.0.has_threads.load(Ordering::Relaxed) {
+            return None;
+        }
+        let mut state = self.lock();
+        self.0.has_threads.store(false, Ordering::Relaxed);
+        Some(std::mem::take(&mut state.threads))
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -42,6 +56,7 @@ impl Wake for ThreadWaker {
     fn wake(self: Arc<Self>) {
         let mut state = self.wakes.lock();
         state.threads.push(self.thread);
+        self.wakes.0.has_threads.store(true, Ordering::Relaxed);
         if let Some(task) = state.task.take() {
             drop(state);
             task.wake();

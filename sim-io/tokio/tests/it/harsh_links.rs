@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use sim_tokio::nemesis::faults::{Isolate, ShortWrites};
 use sim_tokio::nemesis::{Fault, Links, PlannedFault, Target, When};
 use sim_tokio::net::NetConfig;
+use sim_tokio::runner::shrink::{Settings, Watch, shrink_large_first};
 use sim_tokio::{FaultKind, NodeId, PlanConfig, Scenario, Simulation, on_tokio, on_tokio_task, process};
 use sim_world::plan::HARSH_KINDS;
 use test_needs::quick;
@@ -69,6 +70,22 @@ fn marks(faults: PlanConfig) -> Simulation {
 #[should_panic(expected = "the mark is not sent")]
 fn a_small_write_can_be_refused() -> Simulation {
     marks(PlanConfig::all())
+}
+
+#[sim_tokio::test]
+fn shrinking_leaves_only_the_short_writes_and_the_story_tells_them() {
+    let simulation = marks(PlanConfig::all());
+    let fails = |seed: &u64| simulation.run_seed(*seed).findings.category().is_failure();
+    let start = simulation.timeline((1..=100).find(fails).expect("a seed fails"));
+    assert!(start.plan.faults.len() > 1, "{:?}", start.plan);
+
+    let settings = Settings { jobs: 1, seeds: 2, many_seeds: 2, most: 100, ..Settings::default() };
+    let shrunk = shrink_large_first(&simulation, start, &settings, &Watch::default()).expect("it fails");
+    let kinds = Vec::from_iter(shrunk.timeline.plan.faults.iter().map(|fault| fault.action.kind()));
+    assert_eq!(kinds, [Some(FaultKind::ShortWrites)]);
+
+    let told = simulation.tell(&shrunk.timeline).1.faults().join("\n");
+    assert!(told.contains("writes are short or meet `WouldBlock`"), "{told}");
 }
 
 #[sim_tokio::test(seeds = 10)]

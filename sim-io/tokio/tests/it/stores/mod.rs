@@ -180,6 +180,23 @@ fn slow_a_process_that_spins_in_open_hangs_unless_it_has_a_timeout_or_gets_on() 
 
 #[sim_tokio::test]
 #[ignore = "its caller runs it"]
+fn has_endless_seeds() {
+    log(Defect::None).seeds(1_000_000).run();
+}
+
+#[test]
+fn a_search_ends_at_its_time_limit() {
+    // Whether it has enough seeds for a pass by then depends on the machine.
+    let mut command = std::process::Command::new(std::env::current_exe().unwrap());
+    command.args(["stores::has_endless_seeds", "--exact", "--ignored", "--show-output"]);
+    let output = command.env("SIM_SEARCH_TIME", "1").output().unwrap();
+
+    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert_has(&text, &["the time limit of 1 s has ended the search after"]);
+}
+
+#[sim_tokio::test]
+#[ignore = "its caller runs it"]
 fn loses_power_after_a_sync() {
     files(Defect::None).replay("call 1: store.put(\"a\")\nlose power").run();
 }

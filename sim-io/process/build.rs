@@ -1,16 +1,13 @@
 //! Sets `cfg(supported)` where nodes can run, and otherwise `NEEDS`, which says what is missing. The build
-//! scripts of dependent crates get that as `DEP_SIM_PROCESS_NEEDS`. `cfg(optimised)` says that atomic loads have no functions.
+//! scripts of dependent crates get that as `DEP_SIM_PROCESS_NEEDS`.
 #![allow(clippy::disallowed_methods, reason = "cargo tells build scripts by variables")]
 
 use std::env;
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
-    println!("cargo::rustc-check-cfg=cfg(supported, optimised)");
+    println!("cargo::rustc-check-cfg=cfg(supported)");
     let is = |name: &str, value: &str| env::var(name).is_ok_and(|found| found == value);
-    if !is("OPT_LEVEL", "0") {
-        println!("cargo::rustc-cfg=optimised");
-    }
     let has_glibc = is("CARGO_CFG_TARGET_OS", "linux") && is("CARGO_CFG_TARGET_ENV", "gnu");
     let is_static = env::var("CARGO_CFG_TARGET_FEATURE").is_ok_and(|found| found.contains("crt-static"));
     let needs = if !has_glibc {

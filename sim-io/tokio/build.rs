@@ -1,8 +1,12 @@
-//! Sets `cfg(nodes)` where `sim-process` can run nodes. Elsewhere, `NEEDS` says what is missing.
+//! Sets `cfg(nodes)` where `sim-process` can run nodes. Elsewhere, `NEEDS` says what is missing. `cfg(optimised)` says that atomic
+//! loads have no functions.
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
-    println!("cargo::rustc-check-cfg=cfg(nodes)");
+    println!("cargo::rustc-check-cfg=cfg(nodes, optimised)");
+    if std::env::var_os("OPT_LEVEL").is_some_and(|level| level != "0") {
+        println!("cargo::rustc-cfg=optimised");
+    }
     match std::env::var_os("DEP_SIM_PROCESS_NEEDS") {
         None => println!("cargo::rustc-cfg=nodes"),
         Some(needs) => {

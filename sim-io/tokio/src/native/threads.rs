@@ -3,6 +3,7 @@
 //! Not here: that scheduler (`task/threads` in crate `sim-process`).
 
 use std::future::poll_fn;
+use std::hint::black_box;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::Poll;
@@ -21,13 +22,15 @@ use super::{PREPARED, THREAD_NAME, block_on, build, report_panic, workers};
 static HAS_THREADS: AtomicBool = AtomicBool::new(false);
 
 /// Before the first run with threads, while no other thread of this process runs.
-pub(crate) fn prepare_threads() -> Result<threads::Visibility, &'static str> {
+pub(crate) fn prepare_threads() -> Result<(), &'static str> {
     if !PREPARED.statics.can_seed() {
         return Err("this executable is stripped, or its tokio is not supported");
     }
-    let visibility = threads::install()?;
+    let probes: [threads::Probe; 2] =
+        [|value| _ = black_box(value.load(Ordering::Acquire)), |value| value.store(0, Ordering::Release)];
+    threads::install(if cfg!(optimised) { &[] } else { &probes })?;
     HAS_THREADS.store(true, Ordering::Relaxed);
-    Ok(visibility)
+    Ok(())
 }
 
 /// Whether the caller is a thread of such a node. Each poll asks, also in tests without any.

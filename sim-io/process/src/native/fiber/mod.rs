@@ -42,7 +42,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::ptr::{null, null_mut};
 use std::rc::{Rc, Weak};
 use std::sync::LazyLock;
-use std::sync::atomic::{AtomicI32, Ordering};
+use std::sync::atomic::{AtomicI32, AtomicU64, Ordering};
 use std::{env, io, thread};
 
 use sim_guard::real_threads::unlisted;
@@ -90,14 +90,8 @@ pub(crate) enum Origin {
     Infrastructure,
 }
 
-/// Which atomic operations of the executable are points.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Visibility {
-    /// Also loads and stores.
-    All,
-    /// Optimised code has plain instructions for loads, and for most stores.
-    OnlyUpdates,
-}
+/// A function with one atomic operation, which must become a point.
+pub type Probe = fn(&AtomicU64);
 
 /// What a fiber takes for Linux. All methods are called on the fiber, and may [suspend](Fiber::suspend) it.
 pub(crate) trait Kernel {

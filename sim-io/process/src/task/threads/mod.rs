@@ -62,7 +62,7 @@ use self::stacks::Stacks;
 pub use self::stacks::{Frame, Stand};
 use self::wakes::Wakes;
 use super::thread::{TaskThread, Wait};
-pub use crate::native::fiber::Visibility;
+pub use crate::native::fiber::Probe;
 pub use crate::native::fiber::points::install;
 use crate::native::fiber::{Access, Caller, Fiber, Origin, points};
 use crate::native::fork::{self, Progress};

@@ -33,7 +33,7 @@ use sim_io::runtime::verdict::{Failure, RunReport, UNFIT_MACHINE};
 use sim_io::runtime::work;
 use sim_io::simulation::{Core, CoreTimeline};
 use sim_io::{Category, Scenario};
-use sim_process::task::threads::{self, Course, Ending, Inquiry, Moment, Timing, Visibility};
+use sim_process::task::threads::{self, Course, Ending, Inquiry, Moment, Timing};
 use sim_runner::campaign::{FailedRun, Settings};
 use sim_runner::hang::is_stuck;
 use sim_runner::isolation::{as_repeat, isolated};
@@ -61,7 +61,9 @@ const STEPS_OF_START: u64 = 5_000;
 
 /// Returns why this machine or this build cannot have threads in a task node.
 pub(super) fn prepare(test: &Test) -> Result<(), &'static str> {
-    if native::prepare_threads()? == Visibility::OnlyUpdates {
+    native::prepare_threads()?;
+    // This crate stands for the other dependencies: the manual's profile optimises the simulator, but not this part of it.
+    if cfg!(optimised) {
         print_for_test(
             &test.path(),
             "warning: not covered: switches of threads at atomic loads and stores, which an optimised build hides: \

@@ -1,9 +1,9 @@
 //! The code of AArch64 is not decoded, so its atomic operations are no points. A test with threads runs as a process there.
 
-use super::{Caller, Origin, Visibility};
+use super::{Caller, Origin, Probe};
 
 /// It always fails.
-pub fn install() -> Result<Visibility, &'static str> {
+pub fn install(_probes: &[Probe]) -> Result<(), &'static str> {
     Err("threads in a task node need an x86-64 processor")
 }
 

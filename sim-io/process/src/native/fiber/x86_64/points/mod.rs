@@ -32,7 +32,7 @@ use sim_binary::Elf;
 use sim_guard::watch::if_watched;
 
 pub(crate) use self::origins::origin_of;
-use super::{Access, CURRENT, Caller, Visibility};
+use super::{Access, CURRENT, Caller, Probe};
 use crate::native::fresh::freed;
 
 /// A trampoline sets this bit of the address if its operation only reads. No address of a program has it.
@@ -200,15 +200,21 @@ pub(in crate::native) fn replace_gate(is_open: bool) -> bool {
 }
 
 /// Makes points of the executable's atomic operations, once. No other thread may be running meanwhile.
-pub fn install() -> Result<Visibility, &'static str> {
-    static RESULT: LazyLock<Result<Visibility, &str>> = LazyLock::new(|| {
+///
+/// The `probes` are loads and stores of code that is not optimised. A compiler could give its functions for these other names.
+pub fn install(probes: &[Probe]) -> Result<(), &'static str> {
+    static RESULT: LazyLock<Result<(), &str>> = LazyLock::new(|| {
         if !std::is_x86_feature_detected!("xsave") {
             return Err("the processor lacks the instruction `xsave`");
         }
         patch_executable().ok_or("the executable has no symbols, or its code cannot be changed")?;
-        self_test()
+        let finds_updates = is_point(|value| _ = black_box(value.fetch_add(1, Ordering::AcqRel)));
+        finds_updates.then_some(()).ok_or("the atomic operations of this executable were not found")
     });
-    *RESULT
+    (*RESULT)?;
+
+    let finds_all = probes.iter().copied().all(is_point);
+    finds_all.then_some(()).ok_or("this compiler's functions for atomic loads and stores are not known")
 }
 
 #[expect(clippy::disallowed_methods, reason = "the executable is a real file")]
@@ -229,27 +235,9 @@ fn patch_executable() -> Option<()> {
     }
 }
 
-/// A compiler could give its functions for atomics other names, and an optimised build has none for loads and stores.
-fn self_test() -> Result<Visibility, &'static str> {
-    let value = AtomicU64::new(0);
-    let is_point = |operation: fn(&AtomicU64)| {
-        set_gate(true);
-        black_box(operation)(&value);
-        set_gate(false);
-        COUNTED.take() == 1
-    };
-
-    if !is_point(|value| _ = black_box(value.fetch_add(1, Ordering::AcqRel))) {
-        return Err("the atomic operations of this executable were not found");
-    }
-    // It may still call the functions of a crate that is not optimised, here and there.
-    if cfg!(optimised) {
-        return Ok(Visibility::OnlyUpdates);
-    }
-    let has_loads = is_point(|value| _ = black_box(value.load(Ordering::Acquire)));
-    if has_loads && is_point(|value| value.store(0, Ordering::Release)) {
-        Ok(Visibility::All)
-    } else {
-        Err("this compiler's functions for atomic loads and stores are not known")
-    }
+fn is_point(probe: Probe) -> bool {
+    set_gate(true);
+    black_box(probe)(&AtomicU64::new(0));
+    set_gate(false);
+    COUNTED.take() == 1
 }

@@ -52,7 +52,15 @@ pub struct LargeReduction<C, P> {
 impl<C, P> LargeReduction<C, P> {
     /// `timeline` lacks `parts`, which is worth as much as `gain` faults less.
     pub fn new(timeline: Timeline<C, P>, parts: Vec<Part>, gain: f64) -> Self {
-        Self { timeline, parts, gain, keeps_beginning: false, brevity: 1, most_seeds: MOST_SEEDS, reseeded_from_ns: None }
+        Self {
+            timeline,
+            parts,
+            gain,
+            keeps_beginning: false,
+            brevity: 1,
+            most_seeds: MOST_SEEDS,
+            reseeded_from_ns: None,
+        }
     }
 
     /// It only cuts off the end: under its own seed, the run is the same up to there.
@@ -133,8 +141,12 @@ impl Estimates {
             let chance =
                 reduction.parts.iter().map(|part| 1.0 - self.needed(part)).product::<f64>() * repeats;
             let worth = chance * reduction.gain;
-            (worth >= LEAST_WORTH * self.repeats && seed < reduction.most_seeds)
-                .then_some((worth, seed, place, chance / f64::from(reduction.brevity)))
+            (worth >= LEAST_WORTH * self.repeats && seed < reduction.most_seeds).then_some((
+                worth,
+                seed,
+                place,
+                chance / f64::from(reduction.brevity),
+            ))
         });
         let (_, seed, place, chance) = candidates.min_by(|a, b| b.0.total_cmp(&a.0).then(a.1.cmp(&b.1)))?;
         for part in &reductions[place].parts {

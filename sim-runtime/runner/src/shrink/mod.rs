@@ -224,7 +224,9 @@ where
         loop {
             self.search();
             self.pin();
-            if self.wanted.is_controlled || self.controls(self.settings.many_seeds).is_subset(&self.wanted.controls) {
+            if self.wanted.is_controlled
+                || self.controls(self.settings.many_seeds).is_subset(&self.wanted.controls)
+            {
                 return;
             }
             (self.best, self.left, self.wanted.is_controlled) = (start.clone(), self.settings.most, true);

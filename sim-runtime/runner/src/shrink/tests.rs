@@ -1,5 +1,7 @@
 //! Shrinking of scenarios whose smallest timeline is known.
 
+use std::sync::atomic::AtomicU64;
+
 use super::*;
 use sim_runtime::Options;
 use sim_runtime::observer::RunContext;

@@ -5,10 +5,10 @@ use std::future::pending;
 use std::io::{self, ErrorKind, Write};
 use std::time::{Duration, Instant};
 
+use sim_runner::shrink::{Settings, Watch, shrink_large_first};
 use sim_tokio::nemesis::faults::{Isolate, ShortWrites};
 use sim_tokio::nemesis::{Fault, Links, PlannedFault, Target, When};
 use sim_tokio::net::NetConfig;
-use sim_tokio::runner::shrink::{Settings, Watch, shrink_large_first};
 use sim_tokio::{FaultKind, NodeId, PlanConfig, Scenario, Simulation, on_tokio, on_tokio_task, process};
 use sim_world::plan::HARSH_KINDS;
 use test_needs::quick;

@@ -131,7 +131,7 @@ fn rarely_failing() -> Simulation {
         let (course, world) = (me.shared::<RefCell<Course>>(), Handle::current());
         let digest = mix(mix(course.borrow().digest, world.now_ns()), world.seed());
         course.borrow_mut().digest = digest;
-        assert!(me.incarnation == 1 || digest % 200 != 0, "a restart fails");
+        assert!(me.incarnation == 1 || !digest.is_multiple_of(200), "a restart fails");
         std::future::pending::<()>().await;
     };
     let faults = PlanConfig::only(&[FaultKind::Kill]);

@@ -167,7 +167,7 @@ fn measure(
 
     let status = status(&defects, interrupted);
     status.note();
-    write_json(file, &report.to_json())?;
+    write_json(file, || report.to_json())?;
     Ok(status)
 }
 

@@ -35,13 +35,14 @@ pub(super) fn as_page(story: &Story, told: &BTreeSet<u64>, title: &str) -> Strin
     let operations = [TimedOperation::of_entries(entries), story.operations.clone()].concat();
     let opening = Opening::of(story);
     let verdict = opening.rule.first().map_or("No failure.", String::as_str);
-    let data = json!({
+    let mut data = json!({
         "nodes": entries.names().iter().map(|(node, name)| json!([node.0, name])).collect::<Vec<_>>(),
-        "records": entries.iter().map(|(ordinal, entry)| record(ordinal, entry, told)).collect::<Vec<_>>(),
-        "spans": spans(entries).iter().map(|span| lasting(entries, span)).collect::<Vec<_>>(),
         "roots": proof.roots,
-        "operations": operations.iter().map(plotted).collect::<Vec<_>>(),
     });
+    // The macro would copy these long lists.
+    data["records"] = entries.iter().map(|(ordinal, entry)| record(ordinal, entry, told)).collect();
+    data["spans"] = spans(entries).iter().map(|span| lasting(entries, span)).collect();
+    data["operations"] = operations.iter().map(plotted).collect();
     let overlap = story.diagnosis.overlap.as_ref().map(SideBySide::html).unwrap_or_default();
     let parts = [
         ("title", escaped(title)),
@@ -51,7 +52,7 @@ pub(super) fn as_page(story: &Story, told: &BTreeSet<u64>, title: &str) -> Strin
         ("certainty", certainty_section(story)),
         ("failure", explanation(&opening, proof) + &overlap),
         // A text in a run must not end the script.
-        ("data", data.to_string().replace('<', "\\u003c")),
+        ("data", serde_json::to_string(&data).expect("its keys are texts").replace('<', "\\u003c")),
     ];
     // In one pass: a text in a run may look like a placeholder.
     let fill = |piece: &str| match piece.split_once("}}") {

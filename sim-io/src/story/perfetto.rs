@@ -30,7 +30,8 @@ pub fn as_trace_events(entries: &TimelineEntries) -> Value {
             "ph": "M", "name": "process_name", "pid": node.0, "tid": 0, "args": { "name": name },
         }));
     }
-    json!({ "displayTimeUnit": "ns", "traceEvents": writer.events })
+    // `json!` would copy the events.
+    Value::from_iter([("displayTimeUnit", Value::from("ns")), ("traceEvents", writer.events.into())])
 }
 
 #[derive(Default)]

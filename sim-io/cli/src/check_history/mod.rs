@@ -67,10 +67,10 @@ pub fn run(args: &CheckHistoryArgs, out: &mut Out) -> Result<Status, Error> {
         print(path, judgement, *wall_ms, out);
     }
     if let Some((_, text)) = drawn {
-        write_text(page, &text)?;
+        write_text(page, || text)?;
     }
     let results = files.iter().map(|(path, judgement, wall_ms)| result(path, judgement, *wall_ms));
-    write_json(output, &json!({ "files": results.collect::<Vec<_>>() }))?;
+    write_json(output, || json!({ "files": results.collect::<Vec<_>>() }))?;
     let occurs = |status: &Status| files.iter().any(|(_, judgement, _)| judgement.status == *status);
     Ok([Status::Failed, Status::NotAPass].into_iter().find(occurs).unwrap_or(Status::Clean))
 }

@@ -135,7 +135,7 @@ impl BenchOptions {
             0 => Status::Clean,
         };
         status.note();
-        write_json(file, &result)?;
+        write_json(file, || result)?;
         Ok(status)
     }
 }

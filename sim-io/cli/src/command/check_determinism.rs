@@ -80,7 +80,7 @@ impl CheckDeterminismOptions {
         let (status, value) =
             check(program.build_for_seeds(&mut outputs)?, self, &program.words, settings, out)?;
         status.note();
-        write_json(file, &value)?;
+        write_json(file, || value)?;
         Ok(status)
     }
 }

@@ -218,7 +218,7 @@ impl ExploreOptions {
 
         let mut value = as_json(&explored, &scenario, &files);
         value["checks"] = json!(whole_runs.checks);
-        write_json(file, &value)?;
+        write_json(file, || value)?;
         Ok(Status::of(conclusion.ending))
     }
 }

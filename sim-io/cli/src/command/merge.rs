@@ -213,5 +213,5 @@ fn write(file: Option<Destination>, value: &Value, out: &mut Out) -> Result<(), 
     if file.is_none() {
         out.verbatim(format_args!("{value:#}"));
     }
-    write_json(file, value)
+    write_json(file, || value.clone())
 }

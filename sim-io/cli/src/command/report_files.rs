@@ -108,8 +108,8 @@ impl ReportFiles {
             let path = path.as_deref().filter(|path| path.is_file() || !path.exists());
             Outputs::default().open(path, kind).ok().flatten().filter(chosen)
         };
-        let _ = write_text(open(&self.junit, Kind::JUnit), &junit::without_result(why));
-        let _ = write_text(open(&self.html, Kind::Page), &page::without_result(why));
+        let _ = write_text(open(&self.junit, Kind::JUnit), || junit::without_result(why));
+        let _ = write_text(open(&self.html, Kind::Page), || page::without_result(why));
     }
 }
 
@@ -122,13 +122,8 @@ pub struct Reports {
 impl Reports {
     pub(crate) fn write(self, outcome: &Outcome, verdict: &Verdict) -> Result<(), Error> {
         take_expected();
-        if self.junit.is_some() {
-            write_text(self.junit, &junit::of(outcome, verdict))?;
-        }
-        if self.html.is_some() {
-            write_text(self.html, &page::of(outcome, verdict))?;
-        }
-        Ok(())
+        write_text(self.junit, || junit::of(outcome, verdict))?;
+        write_text(self.html, || page::of(outcome, verdict))
     }
 
     /// For a repeated command, whose runs have `named` these tests.
@@ -139,14 +134,14 @@ impl Reports {
         named: &[NamedResult],
     ) -> Result<(), Error> {
         take_expected();
-        write_text(self.junit, &junit::of_tests(outcome, verdict, named))
+        write_text(self.junit, || junit::of_tests(outcome, verdict, named))
     }
 
     /// For a campaign that has no result. The first line of `why` is its verdict.
     pub fn write_without_result(self, why: &str) -> Result<(), Error> {
         take_expected();
-        write_text(self.junit, &junit::without_result(why))?;
-        write_text(self.html, &page::without_result(why))
+        write_text(self.junit, || junit::without_result(why))?;
+        write_text(self.html, || page::without_result(why))
     }
 }
 

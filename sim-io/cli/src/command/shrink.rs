@@ -125,7 +125,7 @@ impl ShrinkOptions {
                 tell_briefly(&story, out);
             }
             let state = if shrunk.timeline == start.timeline() { "" } else { ", shrunk" };
-            write_text(page, &story.page(&format!("{}, seed {seed}{state}", simulation.name())))?;
+            write_text(page, || story.page(&format!("{}, seed {seed}{state}", simulation.name())))?;
         } else if page.is_some() {
             print_error("warning: no time was left for the page; `replay --html` writes it");
         }
@@ -155,7 +155,7 @@ impl ShrinkOptions {
         if let Some(occurrence) = causes.iter().find_map(|cause| cause.can_happen) {
             value["can_happen"] = json!(occurrence);
         }
-        write_json(json_file, &value)?;
+        write_json(json_file, || value)?;
         Ok(Status::Failed)
     }
 

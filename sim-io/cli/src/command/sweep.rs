@@ -165,14 +165,14 @@ impl SweepOptions {
         finds.finish();
         let shard = self.shard.unwrap_or(Shard::WHOLE);
         let part = self.shard.map(|shard| format!(", shard {shard}")).unwrap_or_default();
-        write_text(page, &report.page(&format!("{}, sweep of {}{part}", simulation.name(), self.what)))?;
+        write_text(page, || report.page(&format!("{}, sweep of {}{part}", simulation.name(), self.what)))?;
         let mut value = report.to_json();
         (value["shard"], value["timelines"]) = (json!(shard.to_string()), json!(paths));
         if file.is_some() {
             value["scheduler"] = json!(self.shard.and_then(|_| Scheduler::current()));
             value["setup"] = json!(self.setup(&origin));
         }
-        write_json(file, &value)?;
+        write_json(file, || value)?;
         if self.shrink {
             self.shrink_findings(
                 &report,

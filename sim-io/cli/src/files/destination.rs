@@ -59,6 +59,20 @@ impl Destination {
         matches!(&self.sink, Sink::File(target) if !target.exists())
     }
 
+    pub(super) fn write(mut self, text: &str) -> Result<(), Error> {
+        // A campaign takes hours, in which another file may have got the name.
+        self.check_replaceable()?;
+        let written = match self.sink {
+            Sink::Stream(mut terminal) if terminal.is_terminal() => terminal.write_all(data(text).as_bytes()),
+            Sink::Stream(mut file) => file.write_all(text.as_bytes()),
+            Sink::File(target) => replace(&target, text.as_bytes()),
+        };
+        match written {
+            Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(Error::Write(self.path, error)),
+            _ => Ok(()),
+        }
+    }
+
     /// Refuses a file that has content, unless it is an earlier output of the same kind.
     fn check_replaceable(&mut self) -> Result<(), Error> {
         let Sink::File(target) = &self.sink else { return Ok(()) };
@@ -140,32 +154,20 @@ fn check_folder_of(file: &Path) -> io::Result<()> {
     temporary_beside(file)?.close()
 }
 
-/// Writes a result as JSON.
+/// Writes a result as JSON. It is made only if it has a destination.
 ///
 /// # Errors
 /// [`Error::Write`], except for a closed pipe.
-pub fn write_json(to: Option<Destination>, value: &serde_json::Value) -> Result<(), Error> {
-    write_text(to, &data(&format!("{value:#}\n")))
+pub fn write_json(to: Option<Destination>, value: impl FnOnce() -> serde_json::Value) -> Result<(), Error> {
+    write_text(to, || data(&format!("{:#}\n", value())))
 }
 
-/// Writes a result as it is.
+/// Writes a result as it is. It is made only if it has a destination: the page of a run costs several times as much as its story.
 ///
 /// # Errors
 /// [`Error::Write`], except for a closed pipe.
-pub fn write_text(to: Option<Destination>, text: &str) -> Result<(), Error> {
-    let Some(mut destination) = to else { return Ok(()) };
-    // A campaign takes hours, in which another file may have got the name.
-    destination.check_replaceable()?;
-    let Destination { path, sink, .. } = destination;
-    let written = match sink {
-        Sink::Stream(mut terminal) if terminal.is_terminal() => terminal.write_all(data(text).as_bytes()),
-        Sink::Stream(mut file) => file.write_all(text.as_bytes()),
-        Sink::File(target) => replace(&target, text.as_bytes()),
-    };
-    match written {
-        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(Error::Write(path, error)),
-        _ => Ok(()),
-    }
+pub fn write_text(to: Option<Destination>, text: impl FnOnce() -> String) -> Result<(), Error> {
+    to.map_or(Ok(()), |destination| destination.write(&text()))
 }
 
 /// Replaces the content of `target`, or creates it. The folder is not synced: after a power loss, either content is whole.
@@ -206,6 +208,12 @@ mod tests {
     }
 
     #[test]
+    fn an_output_that_nobody_has_asked_for_is_not_made() {
+        write_text(None, || panic!("a text is made")).expect("nothing is written");
+        write_json(None, || panic!("a value is made")).expect("nothing is written");
+    }
+
+    #[test]
     fn checking_a_path_creates_and_changes_nothing() {
         let temporary = tempfile::tempdir().expect("a folder");
         let folder = temporary.path();
@@ -217,7 +225,7 @@ mod tests {
             (vec!["old".into()], JUNIT_HEAD.as_bytes().to_vec())
         );
         for destination in checked {
-            write_text(destination, "new\n").expect("written");
+            write_text(destination, || "new\n".into()).expect("written");
         }
         assert_eq!(names(folder), ["new", "old"]);
         assert_eq!(fs::read(&old).expect("readable"), fs::read(&new).expect("readable"));
@@ -234,7 +242,7 @@ mod tests {
         fs::write(&file, JUNIT_HEAD).expect("written");
         fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).expect("its owner may");
         symlink("file", &link).expect("linked");
-        write_text(open(&link), "new").expect("written");
+        write_text(open(&link), || "new".into()).expect("written");
         assert!(fs::symlink_metadata(&link).expect("a link").is_symlink());
         assert_eq!(fs::read(&file).expect("readable"), b"new");
         assert_eq!(fs::metadata(&file).expect("readable").permissions().mode() & 0o777, 0o640);

@@ -5,7 +5,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::destination::{Destination, check_folder, is_stdout, refusal, write_text};
+use super::destination::{Destination, check_folder, is_stdout, refusal};
 use super::identity::Identity;
 use super::kind::Kind;
 use crate::status::Error;
@@ -64,7 +64,7 @@ impl Outputs {
 /// # Errors
 /// If it cannot be written, or is a file of another kind.
 pub fn save(path: &Path, kind: Kind, text: &str) -> Result<(), Error> {
-    write_text(Some(Destination::open(path, kind)?), text)
+    Destination::open(path, kind)?.write(text)
 }
 
 fn replaces_input(output: &Path, input: &Path) -> Error {

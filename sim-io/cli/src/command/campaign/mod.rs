@@ -150,10 +150,8 @@ pub(crate) fn run(
     if !options.quiet || options.time.is_some() || !is_plain_pass {
         say!(out, "{}", verdict.last_line());
     }
-    write_json(file, &outcome.to_json())?;
-    if summary_file.is_some() {
-        write_text(summary_file, &pull_request::summary(&campaign.simulation, &outcome, &verdict))?;
-    }
+    write_json(file, || outcome.to_json())?;
+    write_text(summary_file, || pull_request::summary(&campaign.simulation, &outcome, &verdict))?;
     Ok(status)
 }
 

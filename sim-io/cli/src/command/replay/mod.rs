@@ -167,7 +167,7 @@ pub(crate) fn run(options: &ReplayOptions, program: &Configured<'_>, out: &mut O
         value["nearby"] = tried;
     }
     status.note();
-    write_json(file, &value)?;
+    write_json(file, || value)?;
     Ok(status)
 }
 
@@ -211,8 +211,8 @@ fn tell(
     if report.findings.category().is_failure() {
         note_find();
     }
-    write_text(page, &story.page(&format!("{}, {}", simulation.name(), options.what)))?;
-    write_json(trace_events, &story.trace_events())?;
+    write_text(page, || story.page(&format!("{}, {}", simulation.name(), options.what)))?;
+    write_json(trace_events, || story.trace_events())?;
     if options.trace {
         let limit = Limit { all: options.all, until: options.until, lines: options.lines };
         let lines = match options.format {

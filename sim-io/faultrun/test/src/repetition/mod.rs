@@ -182,7 +182,7 @@ fn repeat(
     if !options.quiet || options.time.is_some() || status != Status::Clean {
         say!(out, "{}", last_line(&outcome, &verdict));
     }
-    write_json(file, &outcome.to_json())?;
+    write_json(file, || outcome.to_json())?;
     Ok(status)
 }
 

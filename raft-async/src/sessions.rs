@@ -111,10 +111,10 @@ impl<M> Sessions<M> {
 
     fn end_idle(&mut self, idle_ms: u64) {
         let now = self.now();
-        self.sessions.retain(|id, session| {
-            id.opened_by().is_none()
-                || now.0.saturating_sub(session.idle_since.get_or_insert(now).0) < idle_ms
-        });
+        let has_ended = |_: &SessionId, session: &mut Session| {
+            now.0.saturating_sub(session.idle_since.get_or_insert(now).0) >= idle_ms
+        };
+        self.sessions.extract_if(SessionId::opened_at(Index(0)).., has_ended).for_each(drop);
     }
 }
 
@@ -195,7 +195,8 @@ impl<M: Store> StateMachine for Sessions<M> {
     }
 
     fn restore(&mut self, _index: Index, state: &[u8]) -> Result<(), Malformed> {
-        let (mut r, mut sessions) = (Reader(state), Vec::new());
+        let mut r = Reader(state);
+        let mut sessions = Vec::new();
         let time = ClusterTime(r.u64()?);
         for _ in 0..r.u32()? {
             let (id, ack_below, since) = (SessionId(r.u64()?), Sequence(r.u64()?), ClusterTime(r.u64()?));
@@ -208,7 +209,8 @@ impl<M: Store> StateMachine for Sessions<M> {
             sessions.push((id, session));
         }
         self.machine.restore(r.0)?;
-        (self.sessions, self.time) = (BTreeMap::from_iter(sessions), time);
+        self.sessions = BTreeMap::from_iter(sessions);
+        self.time = time;
         Ok(())
     }
 }

@@ -15,6 +15,9 @@ use sim_runtime::{Handle, NodeId};
 
 use super::parameters::Node;
 
+/// A count of the table reads every session, so larger tables are counted less often. Otherwise a run would cost the square of its length.
+const SESSIONS_PER_ENTRY: u64 = 8;
+
 /// The latest time in the applied log of each server that is known to have sessions which can end.
 #[derive(Default)]
 pub(super) struct SessionTimes(RefCell<BTreeMap<NodeId, ClusterTime>>);
@@ -43,6 +46,8 @@ pub(super) struct CheckedSessions<S> {
     timeout_ms: Option<u64>,
     /// A client with one operation at a time needs only the latest reply, whatever the entries say.
     has_one_lane: bool,
+    /// The first entry at which the table may be counted again.
+    next_count: Index,
     time: ClusterTime,
     times: Rc<SessionTimes>,
 }
@@ -57,6 +62,7 @@ impl<S> CheckedSessions<S> {
             needed: Some(BTreeMap::new()),
             timeout_ms: me.parameters().raft.session_timeout_ms,
             has_one_lane: me.parameters().outstanding == 1,
+            next_count: Index(0),
             time: ClusterTime(0),
             times,
         }
@@ -98,18 +104,23 @@ impl<S> CheckedSessions<S> {
                 self.time = now;
 
                 let idle_ms = self.timeout_ms.unwrap_or(u64::MAX);
-                needed.retain(|id, known| {
-                    id.opened_by().is_none()
-                        || now.0 < known.idle_since.get_or_insert(now).0.saturating_add(idle_ms)
-                });
+                let has_ended = |_: &SessionId, known: &mut Needed| {
+                    now.0 >= known.idle_since.get_or_insert(now).0.saturating_add(idle_ms)
+                };
+                needed.extract_if(SessionId::opened_at(Index(0)).., has_ended).for_each(drop);
             }
             Command::Noop | Command::Configure(_) => {}
         }
-        if needed.keys().any(|id| id.opened_by().is_some()) {
+        if needed.range(SessionId::opened_at(Index(0))..).next().is_some() {
             self.times.0.borrow_mut().insert(self.node, self.time);
         } else {
             self.times.0.borrow_mut().remove(&self.node);
         }
+        if index < self.next_count {
+            return;
+        }
+        self.next_count = Index(index.0 + needed.len() as u64 / SESSIONS_PER_ENTRY);
+
         let replies: u64 =
             needed.values().map(|known| known.end_of_replies.saturating_sub(known.ack_below.0)).sum();
         for (what, kept, most) in [

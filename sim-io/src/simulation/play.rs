@@ -9,6 +9,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
+use sim_ordered::OrderedSet;
 use sim_runner::isolation::isolated;
 use sim_runner::scenario::Scenario;
 use sim_runtime::check::{Check, CheckHandle, Reason, State};
@@ -322,7 +323,8 @@ impl Core {
         };
         let tape = recording.map(|recording| recording.into_tape(faults())).unwrap_or_default();
         if self.stored_form.is_some() {
-            struck.faults.retain(|fault| timeline.plan.faults.iter().any(|planned| planned.id == fault.id));
+            let planned = OrderedSet::from_iter(timeline.plan.faults.iter().map(|planned| planned.id));
+            struck.faults.retain(|fault| planned.contains(&fault.id));
         }
         let stored_form = self.stored_form.clone();
         (Recorded { timeline: timeline.clone(), report, tape, run, struck, cut_off, stored_form }, threads)

@@ -17,6 +17,7 @@ impl NodeId {
     pub const HOST: Self = Self(0);
 
     /// As an index.
+    #[inline]
     pub fn index(self) -> usize {
         usize::from(self.0)
     }

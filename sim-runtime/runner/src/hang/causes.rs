@@ -18,6 +18,7 @@ use sim_runtime::waits::{POLLS_PER_SAMPLE, SAMPLES, TaskKind, TokioTask};
 
 use super::futurelock::Futurelock;
 use super::lost_wake::Doubt;
+use super::others::Others;
 use super::search::{Deadline, Holders, MOST_SUSPECTS, Search};
 use super::site::Resource;
 use super::tasks::{Located, Task};
@@ -46,10 +47,11 @@ pub(super) struct Diagnosis {
 }
 
 impl Search<'_> {
-    pub(super) fn diagnosis(&self) -> Diagnosis {
+    /// `find_others` is called only for a task that blocks in `block_on`.
+    pub(super) fn diagnosis<'a>(&self, find_others: &dyn Fn() -> &'a Others) -> Diagnosis {
         if let Some(task) = self.tasks.all.values().find(|task| blocks_thread_of_test(task)) {
             // No experiment can run beside it.
-            let cause = self.stops_other_work(task).then_some(Cause::Blocks(task.index));
+            let cause = self.stops_other_work(task, find_others).then_some(Cause::Blocks(task.index));
             return Diagnosis { cause, ..Diagnosis::default() };
         }
 
@@ -101,7 +103,7 @@ impl Search<'_> {
     }
 
     /// Whether it matters that `blocked` keeps its thread. Otherwise it would wait as long on another one.
-    fn stops_other_work(&self, blocked: &Task) -> bool {
+    fn stops_other_work<'a>(&self, blocked: &Task, find_others: &dyn Fn() -> &'a Others) -> bool {
         let Some(site) = &blocked.blocked_at else { return false };
         // A time limit can fall into any short call.
         if blocked.log.polled_ns > self.limit.rests_since_ns {
@@ -120,6 +122,10 @@ impl Search<'_> {
             !task.is_job() && (is_queued || task.log.is_woken || needs_driver)
         };
         if others().any(is_starved) || site.has_other_futures() {
+            return true;
+        }
+        // The future in `block_on` may itself wait for a timer or a socket of the runtime that it has stopped.
+        if site.is_block_on() && find_others().awaiting_driver.contains(&blocked.log.owner.node) {
             return true;
         }
 

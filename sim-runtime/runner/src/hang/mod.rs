@@ -48,6 +48,7 @@ mod dropped;
 mod busy;
 mod idle;
 
+use std::cell::LazyCell;
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::Ordering;
@@ -318,11 +319,13 @@ impl Examiner<'_> {
         let run = self.experimenter();
         let limit = limit.filter(|_| tasks.spinning.is_none() && !tasks.is_cut_off);
         let search = limit.map(|limit| Search { tasks: &tasks, run: &run, limit });
-        let Diagnosis { cause, holders, doubt } = search.map(|search| search.diagnosis()).unwrap_or_default();
+        let others = LazyCell::new(|| find_others(&tasks));
+        let Diagnosis { cause, holders, doubt } =
+            search.map(|search| search.diagnosis(&|| &others)).unwrap_or_default();
 
         // Any other cause is complete without them.
         let has_others = matches!(cause, None | Some(Cause::Blocks(_)));
-        let others = if has_others { find_others(&tasks) } else { Others::default() };
+        let others = if has_others { (*others).clone() } else { Others::default() };
 
         let writer = Writer { tasks: &tasks, cause, holders, others, node_name: self.node_name };
         let others = &writer.others;

@@ -1,4 +1,5 @@
-//! The threads of processes, and the tasks of executors other than ours and tokio. They are only shown: no cause depends on them.
+//! The threads of processes, and the tasks of executors other than ours and tokio. They are shown, and tell whether a
+//! `block_on` within tokio is the cause of a hang.
 //!
 //! ```text
 //!   a passive run: which clones of wakers may be stored? ──► again, with their stacks ──► the waits of each task ──► lines
@@ -31,10 +32,12 @@ const MOST_LINES_OF_THREADS: usize = 8;
 const MOST_NODES: usize = 5;
 
 /// What a passive run has found beside the tasks of an examined one.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Others {
     /// The nodes that it has seen.
     pub(super) nodes: Vec<NodeId>,
+    /// Those on which such a task waits for the driver of tokio.
+    pub(super) awaiting_driver: OrderedSet<NodeId>,
     pub(super) tasks: u64,
     threads: u64,
     pub(super) lines: Vec<String>,
@@ -65,6 +68,7 @@ struct Key {
     is_spawned: bool,
     /// The words before and after the verb.
     words: Vec<(String, String)>,
+    awaits_driver: bool,
 }
 
 #[derive(Default)]
@@ -153,7 +157,9 @@ impl Examiner<'_> {
         let mut lines = waits.lines((MOST_LINES_OF_TASKS, "further task"), &of_nodes, lines_of_tasks);
         lines.extend(threads.lines((MOST_LINES_OF_THREADS, "further thread"), &of_nodes, line_of_threads));
 
-        Others { nodes, tasks: waits.count(), threads: threads.count(), lines }
+        let awaiting_driver = waits.0.iter().filter(|(key, _)| key.awaits_driver);
+        let awaiting_driver = awaiting_driver.flat_map(|(_, group)| group.nodes.iter().copied()).collect();
+        Others { nodes, awaiting_driver, tasks: waits.count(), threads: threads.count(), lines }
     }
 
     /// One run finds the clones that may be stored, and the next takes their stacks.
@@ -218,6 +224,7 @@ fn grouped_by_lines(stands: &[Stand], is_new: &dyn Fn(&Stand, &Site) -> bool) ->
                 is_uncertain: false,
                 is_spawned: !site.is_of_harness(),
                 words: vec![(String::new(), call + &at(&site.places))],
+                awaits_driver: false,
             };
             threads.add(key, stand);
         }
@@ -242,6 +249,7 @@ fn grouped_by_lines(stands: &[Stand], is_new: &dyn Fn(&Stand, &Site) -> bool) ->
             is_uncertain: !is_certain,
             is_spawned,
             words: current.iter().map(words).collect(),
+            awaits_driver: current.iter().any(|wait| wait.site.resource_of_any_executor().is_of_driver()),
         };
         tasks.add(key, latest.stand);
     }

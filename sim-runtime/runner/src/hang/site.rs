@@ -304,11 +304,15 @@ impl Site {
         self.blocking_call().is_some_and(|call| parts.iter().any(|part| call.contains(part)))
     }
 
-    /// For a thread that blocks: whether its task has other futures, which that stops. They are beside the call, or within it.
+    /// For a thread that blocks: whether its task has other futures, which that stops.
     pub(super) fn has_other_futures(&self) -> bool {
         const FILES: [&str; 2] = ["maybe_done", "futures_unordered"];
         self.calls.iter().any(|call| FILES.iter().any(|file| path_of(call).contains(file)))
-            || self.blocking_call().is_some_and(|call| call.ends_with("block_on"))
+    }
+
+    /// For a thread that blocks: whether it runs another executor.
+    pub(super) fn is_block_on(&self) -> bool {
+        self.blocking_call().is_some_and(|call| call.ends_with("block_on"))
     }
 
     /// Those below the innermost line of the program.

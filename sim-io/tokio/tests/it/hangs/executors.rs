@@ -136,6 +136,32 @@ async fn body_with_a_thread() {
     waiter.join().unwrap();
 }
 
+#[sim_tokio::test(seeds = 2)]
+#[ignore = "is run for its report"]
+async fn body_with_a_channel_in_block_on() {
+    block_on(wait_in_vain());
+}
+
+#[sim_tokio::test(seeds = 2)]
+#[ignore = "is run for its report"]
+async fn body_with_a_timer_in_block_on() {
+    block_on(async {
+        tokio::time::sleep(Duration::from_millis(5)).await; // the timer
+    });
+}
+
+#[test]
+fn block_on_is_the_cause_only_if_its_future_needs_the_runtime() {
+    let output = |body| output_in(".".as_ref(), &format!("hangs::executors::{body}"), &[], false);
+
+    let text = output("body_with_a_channel_in_block_on");
+    assert_line(&text, "waits for a oneshot value at", "in vain");
+    assert_lacks(&text, &["blocks the only thread"]);
+
+    let text = output("body_with_a_timer_in_block_on");
+    assert_has(&text, &["blocks the only thread", &line("the timer")]);
+}
+
 #[test]
 fn the_body_of_a_test_has_the_awaits_of_its_threads() {
     let text = output_in(".".as_ref(), "hangs::executors::body_with_a_thread", &[], false);

@@ -222,10 +222,35 @@ defects! {
 }
 
 #[test]
+fn a_flush_without_its_mark_is_pointed_out() {
+    let declaration = async |object: &mut Object| {
+        let (near, far) = object.pipe("near", "far");
+        object.require_delivery();
+        object
+            .handle("writer", near)
+            .op_mut("write", async |writer, call| writer.write(&call.bytes()).await)
+            .op_mut("flush", async |writer, _| writer.flush().await);
+        object
+            .handle("reader", far)
+            .op_mut("read", async |reader, call| {
+                let mut bytes = [0; 8_192];
+                reader.read(&mut bytes).await.map(|count| call.received(&bytes[..count]))
+            })
+            .receives();
+    };
+    let report = report(Search::new(declaration).replay("call 1: writer.write(20 bytes)"));
+    assert!(report.contains("mark that operation with `flushes()`"), "{report}");
+
+    let story = "call 1: writer.write(20 bytes)\ncall 2: writer.flush()";
+    let report = self::report(writer(Style::Counts, Some(Defect::KeepsFlushToItself)).replay(story));
+    assert!(report.contains("not delivered") && !report.contains("`flushes()`"), "{report}");
+}
+
+#[test]
 fn a_story_replays() {
     let story = "stall the writes of near after 1 byte\ncall 1: writer.send(20 bytes)\nresume near";
     let report = report(writer(Style::Messages, Some(Defect::RestartsAfterStall)).replay(story));
-    assert!(report.contains("receives the value of call 1 twice"), "{report}");
+    assert!(report.contains("receives the start of the value of call 1 twice"), "{report}");
 }
 
 #[test]

@@ -126,7 +126,9 @@ impl Messages {
         } else {
             format!(", which {first} has already received")
         };
-        let evidence = format!("{receiver} receives {}{again}", message.name());
+        // A value that begins again may not have arrived whole.
+        let part = if message.is_token { "" } else { "the start of " };
+        let evidence = format!("{receiver} receives {part}{}{again}", message.name());
         Err(alarm(world, Rule::DeliveredTwice, receiver, evidence))
     }
 

@@ -47,6 +47,18 @@ pub(super) async fn expect_delivery(world: &mut World<'_>) -> Result<(), Alarm> 
     Ok(())
 }
 
+/// If the kind of the operation `send` seems to have a flush that the declaration has not marked.
+fn hint_at_flush(world: &World<'_>, send: usize) -> Option<String> {
+    let operations = &world.object.operations;
+    let mut of_kind = operations.iter().filter(|operation| operation.kind == operations[send].kind);
+    if of_kind.clone().any(|operation| operation.flushes) {
+        return None;
+    }
+
+    let flush = of_kind.find(|operation| operation.name.contains("flush"))?;
+    Some(format!(". If messages wait for `{}`, mark that operation with `flushes()`", flush.name))
+}
+
 /// Returns whether a message had to arrive, and all that had to have arrived.
 async fn judge(world: &mut World<'_>) -> Result<bool, Alarm> {
     let mut calls_left = MOST_ADDED_CALLS;
@@ -64,13 +76,10 @@ async fn judge(world: &mut World<'_>) -> Result<bool, Alarm> {
 
         if last_answers.is_some() {
             if has_had_all_timers {
-                let entry = log(world).entry(missing.origin.call);
-                let evidence = missing.evidence_of_loss(promise, has_ended);
-                return Err(Alarm::new(
-                    Rule::Undelivered,
-                    world.object.operations[entry.operation].name,
-                    evidence,
-                ));
+                let send = log(world).entry(missing.origin.call).operation;
+                let hint = hint_at_flush(world, send).unwrap_or_default();
+                let evidence = missing.evidence_of_loss(promise, has_ended) + &hint;
+                return Err(Alarm::new(Rule::Undelivered, world.object.operations[send].name, evidence));
             }
             has_had_all_timers = true;
         }

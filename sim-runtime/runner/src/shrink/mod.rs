@@ -384,18 +384,18 @@ where
     }
 
     /// Makes a coarse reduction that may be kept under one of these seeds. Whether there was one.
-    fn coarse_step(&mut self, mut seeds: Range<u32>) -> bool {
+    fn coarse_step(&mut self, seeds: Range<u32>) -> bool {
         let mut reductions = self.scenario.coarse_reductions(&self.best.timeline, &self.best.failure);
         reductions.retain(|reduced| self.may_fail(reduced));
         if reductions.is_empty() {
             return false;
         }
 
-        // A failure that repeats under none of the seeds rarely does so with less, so a quarter of them is enough.
+        // A failure that repeats under none of the seeds rarely does so with less.
         let unchanged = [self.best.timeline.clone()];
         let repeats = Seeded { reductions: &unchanged, seeds: seeds.clone() };
         if self.first_alike(&repeats, 0..usize::MAX).is_none() {
-            seeds.end = seeds.start + seeds.len() as u32 / 4;
+            return false;
         }
 
         let candidates = InTurn { reductions: &reductions, seeds };

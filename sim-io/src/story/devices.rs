@@ -59,18 +59,18 @@ impl<'a> Devices<'a> {
         }
     }
 
-    pub(crate) fn describe(&mut self, ordinal: u64, record: &Record) -> Description {
-        let description = self.of_record(ordinal, record);
+    /// `None` for a record that is not theirs.
+    pub(crate) fn describe(&mut self, ordinal: u64, record: &Record) -> Option<Description> {
+        let description = self.of_record(ordinal, record)?;
         let origin = if description.origin == Origin::Fault { Origin::Fault } else { Origin::Device };
-        description.by(origin)
+        Some(description.by(origin))
     }
 
-    fn of_record(&mut self, ordinal: u64, record: &Record) -> Description {
+    fn of_record(&mut self, ordinal: u64, record: &Record) -> Option<Description> {
         self.of_nodes(ordinal, record)
             .or_else(|| self.of_faults(ordinal, record))
             .or_else(|| self.of_disks(ordinal, record))
             .or_else(|| self.of_network(ordinal, record))
-            .unwrap_or_else(|| Description::new(Weight::Detail, format!("records {}", record.in_words())))
     }
 
     fn of_nodes(&mut self, ordinal: u64, record: &Record) -> Option<Description> {

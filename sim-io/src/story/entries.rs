@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 use std::ops::{Index, Range};
 
-use sim_ordered::OrderedMap;
+use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
 use sim_runtime::trace::Record;
 use sim_world::net::Contents;
@@ -17,7 +17,7 @@ use sim_world::records as io;
 
 use super::cited::Cited;
 use super::connections::Connections;
-use super::description::{Description, Program, Seen, Weight, describe};
+use super::description::{Description, Origin, Program, Seen, Weight, describe};
 use super::devices::{Devices, lost};
 use super::files::FileHistory;
 use super::frames::Frame;
@@ -109,10 +109,14 @@ impl TimelineEntries {
             let passage = reader.follow(&mut seen);
             seen.arrives = matches!(passage, Passage::Received { .. });
             // The devices follow every record, also those for which the program has words.
-            let usual = event.is_none().then(|| reader.devices.describe(ordinal, record));
+            let usual = event.is_none().then(|| reader.devices.describe(ordinal, record)).flatten();
             let mut description = program.describe(&seen).unwrap_or_else(|| {
                 let told = |event| Description::new(Weight::Scene, describe(event)).labelled(Label::Event);
-                let mut usual = usual.or_else(|| event.map(told)).unwrap_or_default();
+                let raw = || {
+                    Description::new(Weight::Detail, format!("records {}", record.in_words()))
+                        .by(Origin::Device)
+                };
+                let mut usual = usual.or_else(|| event.map(told)).unwrap_or_else(raw);
                 program.amend(&seen, &mut usual);
                 usual
             });
@@ -126,8 +130,8 @@ impl TimelineEntries {
             let Record { time_ns, node, incarnation, .. } = *record;
             reader.all.push(TimelineEntry { time_ns, node, incarnation, description, passage });
         }
-        let nodes = tape.records.iter().map(|record| record.node);
-        let names = nodes.map(|node| (node, program.name(node))).collect();
+        let nodes = OrderedSet::from_iter(tape.records.iter().map(|record| record.node));
+        let names = nodes.into_iter().map(|node| (node, program.name(node))).collect();
         let began = |(_, record): &(u64, &Record)| record.get::<io::FaultBegan>().is_some();
         let faults = (0..).zip(&tape.records).filter(began).map(|(ordinal, _)| ordinal).collect();
         let Devices { mut files, connections, mut cited, .. } = reader.devices;

@@ -103,6 +103,8 @@ pub(super) struct TaskThread {
     waker: RefCell<Waker>,
     /// Set while it is suspended in [`TaskThread::wait`].
     pub(super) wait: Cell<Option<Wait>>,
+    /// Its latest turn only looked at a lock, and ran no code of the program.
+    has_only_looked: Cell<bool>,
     pub(super) pace: Pace,
     pub(super) may_start_thread: Cell<bool>,
     /// Of the thread that it is about to spawn.
@@ -131,6 +133,7 @@ impl TaskThread {
                 member: Member::default(),
                 waker: RefCell::new(Waker::noop().clone()),
                 wait: Cell::new(None),
+                has_only_looked: Cell::new(false),
                 pace: Pace::default(),
                 may_start_thread: Cell::new(false),
                 site_of_spawn: Cell::new(0),
@@ -165,6 +168,7 @@ impl TaskThread {
         {
             let mut future = pin!(future);
             let since_ns = self.node.world.now_ns();
+            let mut is_resumed = false;
             while !self.node.is_over.get() {
                 if let Poll::Ready(output) =
                     future.as_mut().poll(&mut Context::from_waker(&self.waker.borrow()))
@@ -176,6 +180,7 @@ impl TaskThread {
                     sim_runtime::waits::note_block();
                 }
                 self.wait.set(Some(wait));
+                self.has_only_looked.set(is_resumed && wait == Wait::Lock);
                 match &self.node.threads {
                     Some(threads) => threads.suspend(),
                     None if self.is_spawned() && wait != Wait::EventLoop => {
@@ -184,6 +189,7 @@ impl TaskThread {
                     }
                     None => Fiber::suspend(),
                 }
+                is_resumed = true;
                 self.wait.set(None);
                 self.pace.note_wait();
             }
@@ -372,7 +378,10 @@ impl Future for ThreadFuture {
             needs_process(&format!("cannot go on, because {error}"));
         }
         thread.let_real_threads_run();
-        thread.node.all.waiters.wake_changed();
+        // Each of many waiters looks many times, and would read the words of all others.
+        if !thread.has_only_looked.take() {
+            thread.node.all.waiters.wake_changed();
+        }
 
         if let Some(wait) = thread.wait.get() {
             thread.node.world.note_wait(cx.waker(), wait.reason());

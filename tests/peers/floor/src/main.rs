@@ -1,11 +1,16 @@
 //! The floor: a queue of events and a `match`, no tasks, no futures, no sockets. Nothing that does the same can be
 //! much faster, and nothing that is written as `async fn` gets quite there.
+//!
+//! The floor of spawning is `async-task`, in which our tasks are stored, with a list for its scheduler.
 
+use std::cell::RefCell;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use async_task::Runnable;
+use futures::FutureExt;
 use workload::{Message, NODES, Net, Peer};
 
 /// Events in order of time, then of insertion.
@@ -79,12 +84,23 @@ impl Peer for Floor {
     }
 
     fn spawn() -> Duration {
+        thread_local! {
+            static READY: RefCell<Vec<Runnable>> = const { RefCell::new(Vec::new()) };
+        }
+        let schedule = |task| READY.with_borrow_mut(|ready| ready.push(task));
+
         for batch in 0..workload::BATCHES {
-            let tasks: Vec<Box<dyn FnOnce() -> u64>> = (0..workload::BATCH)
-                .map(|n| Box::new(move || batch + n) as Box<dyn FnOnce() -> u64>)
-                .collect();
+            let spawn = |n| {
+                let (runnable, task) = async_task::spawn(async move { batch + n }, schedule);
+                runnable.schedule();
+                task
+            };
+            let tasks: Vec<_> = (0..workload::BATCH).map(spawn).collect();
+            for task in READY.take() {
+                task.run();
+            }
             for task in tasks {
-                workload::note(task());
+                workload::note(task.now_or_never().expect("it has run"));
             }
         }
         Duration::ZERO

@@ -100,3 +100,40 @@ fn keep_first(known: &mut Execution, applied: &Applied) {
         *known = Execution { index: applied.index, reply: applied.reply };
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use sim_runtime::rng::Stream;
+
+    use super::*;
+
+    /// Few operations, so that most entries are retries. Some entries were never applied.
+    #[test]
+    fn a_restored_state_has_the_first_execution_of_each_operation_up_to_its_index() {
+        for seed in 0..50 {
+            let mut stream = Stream::derive(seed, "states");
+            let entry = |index| {
+                let reply = *stream.pick(&[NO_REPLY, FORGOTTEN, 1_000 + index as u32]);
+                let applied =
+                    Applied { index, term: 1, digest: 0, session: 1, sequence: stream.below(8), reply };
+                (stream.below(30) > 0).then_some(applied)
+            };
+            let log = Vec::from_iter((1..=30).map(entry));
+
+            let mut states = States::new(2);
+            let mut restored = [0; 2];
+            for _ in 0..10 {
+                let server = stream.below(2) as usize;
+                restored[server] = stream.below(31);
+                states.restore(server, restored[server], |index| log[index as usize - 1]);
+
+                for (server, sequence) in (0..2).flat_map(|server| (0..8).map(move |it| (server, it))) {
+                    let mut applied = log[..restored[server] as usize].iter().flatten();
+                    let first = applied.find(|it| it.sequence == sequence && has_effect(it));
+                    let expected = first.map(|it| Execution { index: it.index, reply: it.reply });
+                    assert_eq!(states.get(server, 1, sequence), expected.unwrap_or_default(), "seed {seed}");
+                }
+            }
+        }
+    }
+}

@@ -53,6 +53,8 @@ const MAYBE: u32 = 4;
 const LATEST: u32 = 2;
 /// With at most this many faults before the violation, all are shown, and what they destroyed: after shrinking, each one matters.
 pub const FEW_FAULTS: usize = 8;
+/// One fault can cut hundreds of writes. A stream whose writer ignores that breaks at once, so the latest ones are shown with the faults.
+const LATEST_CUT_WRITES: usize = 3;
 
 /// Which entries are shown, so that `height` of them is within reach.
 pub fn select(
@@ -141,8 +143,11 @@ fn ranked(entries: &TimelineEntries, proof: &Proof, steps: &OrderedMap<u64, u32>
     let last = proof.roots.iter().copied().max().unwrap_or(entries.len());
     let until = proof.noticed.unwrap_or(last).min(entries.len());
     let few_faults = entries.faults().take_while(|fault| *fault < until).count() <= FEW_FAULTS;
+    let cut_writes = &entries.cut_writes[..entries.cut_writes.partition_point(|write| *write < until)];
+    let cut_writes = &cut_writes[cut_writes.len().saturating_sub(LATEST_CUT_WRITES)..];
     let is_needed = |entry: &u64| {
-        few_faults && (entries[*entry].description.origin == Origin::Fault || entries.is_loss(*entry))
+        let is_fault = || entries[*entry].description.origin == Origin::Fault;
+        few_faults && (is_fault() || entries.is_loss(*entry) || cut_writes.contains(entry))
     };
     let by_reasons =
         steps.iter().map(|(entry, steps)| (if is_needed(entry) { 1.min(*steps) } else { *steps }, *entry));

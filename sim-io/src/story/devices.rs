@@ -10,6 +10,7 @@ use sim_runtime::probe::Moment;
 use sim_runtime::trace::{
     Down, FailPointFired, FutureCancelled, NodeDown, NodePaused, NodeUp, Record, TaskPanicked, WindowHit,
 };
+use sim_runtime::words::counted;
 use sim_world::records as io;
 
 use super::cited::Cited;
@@ -187,6 +188,10 @@ impl<'a> Devices<'a> {
             format!("datagram {id} to {} is gone: {}", name(to), lost(why))
         } else if let Some(io::FlightLost { connection, to, why, .. }) = record.get() {
             format!("a piece of stream {connection} to {} is gone: {}", name(to), lost(why))
+        } else if let Some(io::WriteCut { to, taken, fitting }) = record.get() {
+            let (bytes, to) = (counted(fitting, "byte"), name(to));
+            let text = format!("can write {taken} of {bytes} to {to}: its send buffer is full");
+            return Some(Description::new(Weight::Cause, text).counted("short writes"));
         } else {
             return self.connections.describe(ordinal, record, &self.tape.contents, name);
         };

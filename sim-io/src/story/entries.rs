@@ -11,7 +11,7 @@ use std::ops::{Index, Range};
 
 use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
-use sim_runtime::trace::Record;
+use sim_runtime::trace::{Payload, Record};
 use sim_world::net::Contents;
 use sim_world::records as io;
 
@@ -73,6 +73,8 @@ pub struct TimelineEntries {
     names: BTreeMap<NodeId, String>,
     /// Where faults began.
     faults: Vec<u64>,
+    /// Where a fault has cut or refused a write to a stream.
+    pub(super) cut_writes: Vec<u64>,
     /// The descriptions of the devices that have a brief form.
     cited: OrderedMap<u64, Cited>,
     pub(super) files: FileHistory,
@@ -132,14 +134,17 @@ impl TimelineEntries {
         }
         let nodes = OrderedSet::from_iter(tape.records.iter().map(|record| record.node));
         let names = nodes.into_iter().map(|node| (node, program.name(node))).collect();
-        let began = |(_, record): &(u64, &Record)| record.get::<io::FaultBegan>().is_some();
-        let faults = (0..).zip(&tape.records).filter(began).map(|(ordinal, _)| ordinal).collect();
+        let of_kind = |kind| {
+            let records = (0..).zip(&tape.records).filter(|(_, record)| record.kind == kind);
+            records.map(|(ordinal, _)| ordinal).collect()
+        };
         let Devices { mut files, connections, mut cited, .. } = reader.devices;
         cited.extend(std::mem::take(&mut files.history.cited));
         Self {
             all: reader.all,
             names,
-            faults,
+            faults: of_kind(io::FaultBegan::KIND),
+            cut_writes: of_kind(io::WriteCut::KIND),
             cited,
             files: files.history,
             connections,

@@ -84,8 +84,10 @@ fn shrinking_leaves_only_the_short_writes_and_the_story_tells_them() {
     let kinds = Vec::from_iter(shrunk.timeline.plan.faults.iter().map(|fault| fault.action.kind()));
     assert_eq!(kinds, [Some(FaultKind::ShortWrites)]);
 
-    let told = simulation.tell(&shrunk.timeline).1.faults().join("\n");
-    assert!(told.contains("writes are short or meet `WouldBlock`"), "{told}");
+    let story = simulation.explain(&shrunk.timeline).1.join(" ");
+    let story = Vec::from_iter(story.split_whitespace().filter(|word| *word != "│")).join(" ");
+    assert!(story.contains("writes are short or meet `WouldBlock`"), "{story}");
+    assert!(story.contains("n2 can write 0 of "), "{story}");
 }
 
 #[sim_tokio::test(seeds = 10)]

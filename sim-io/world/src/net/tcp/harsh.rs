@@ -15,6 +15,7 @@ use super::connection::{CLIENT, Connection, Outside, SERVER};
 use super::{PARTIAL_READ, PARTIAL_WRITE, Tcp};
 use crate::moments::Fate;
 use crate::net::LinkFault;
+use crate::records::WriteCut;
 
 /// With nothing unacknowledged, Linux takes this much however short it is of memory: the minimum of `net.ipv4.tcp_wmem`.
 const CERTAIN_BYTES: usize = 4_096;
@@ -102,6 +103,8 @@ impl Connection {
         (half.stalls.full_until, half.stalls.since_ns) = (full_until, Some(now_ns));
         out.kernel.counts.writes_cut += u64::from(count > 0);
         out.kernel.counts.writes_refused += u64::from(count == 0);
+        let record = WriteCut { to: self.way(side).1, taken: count as u64, fitting: fits as u64 };
+        out.world.emit_for(self.sides[side].end.owner, record);
         // Otherwise a refusal, which moves no byte, would not be noticed, and its end would be no edge.
         if let Some(socket) = &mut self.sides[side].end.socket {
             socket.note_new_settings();

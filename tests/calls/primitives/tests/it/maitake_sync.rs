@@ -152,6 +152,6 @@ fn wait_map() {
             .op("wake", async |map, call| map.wake(&call.choose(0..=1), call.token()))
             .op("close", async |map, _| map.close());
     };
-    // A second waiter for a key is documented to fail, and nothing promises that a value outlives its cancelled waiter.
-    Search::new(declaration).known_failure("second call: wait").known_failure("token lost: wait").run();
+    // Nothing promises that a value outlives its cancelled waiter.
+    Search::new(declaration).known_failure("token lost: wait").run();
 }

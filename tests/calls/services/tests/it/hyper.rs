@@ -210,8 +210,7 @@ fn http1_bodies() {
             },
         );
     };
-    // A false alarm: the oracle cancels the first request, which closes the connection, as hyper documents.
-    Search::new(declaration).known_failure("second call: request").run();
+    Search::new(declaration).run();
 }
 
 #[test]
@@ -224,9 +223,7 @@ fn http2_bodies() {
             response.map(|response| call.keep("body", response.into_body()))
         });
     };
-    // A false alarm: a server that shuts down, or has no listener, refuses new requests while old ones wait for a response.
-    let search = Search::new(declaration).known_failure("second call: request");
-    finds(search, &[PANIC_OF_H2]);
+    finds(Search::new(declaration), &[PANIC_OF_H2]);
 }
 
 #[test]

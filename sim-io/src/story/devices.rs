@@ -189,8 +189,8 @@ impl<'a> Devices<'a> {
         } else if let Some(io::FlightLost { connection, to, why, .. }) = record.get() {
             format!("a piece of stream {connection} to {} is gone: {}", name(to), lost(why))
         } else if let Some(io::WriteCut { to, taken, fitting }) = record.get() {
-            let (bytes, to) = (counted(fitting, "byte"), name(to));
-            let text = format!("can write {taken} of {bytes} to {to}: its send buffer is full");
+            let bytes = counted(fitting, "byte");
+            let text = format!("can write {taken} of {bytes} to {}: its send buffer is full", name(to));
             return Some(Description::new(Weight::Cause, text).counted("short writes"));
         } else {
             return self.connections.describe(ordinal, record, &self.tape.contents, name);

@@ -20,6 +20,7 @@
 
 use crate::mutant::Mutant;
 use crate::planted::Planted;
+use crate::trace::inputs::Backlog;
 use crate::trace::{CONNECTION_LOST, MALFORMED_FRAME};
 use crate::wire::{self, FRAME_HEADER_BYTES, MAX_FRAME_BYTES, TYPICAL_FRAME_BYTES};
 use futures::io::{AsyncReadExt, AsyncWriteExt};
@@ -38,6 +39,9 @@ use std::time::Duration;
 
 /// Capacity of the outbox of a connection.
 const OUTBOX_BYTES: usize = 4 * MAX_FRAME_BYTES;
+
+/// With more unsent bytes than this, a connection reports a [`Backlog`]: they take many round trips through a small window.
+const BACKLOG_BYTES: usize = MAX_FRAME_BYTES / 4;
 
 /// Maximum number of received frames in the queue, for all connections together. Then reading pauses.
 const ARRIVALS: usize = 1_024;
@@ -62,6 +66,8 @@ const SHORT_FRAME_BYTES: usize = 120;
 struct Outbox {
     bytes: RefCell<Vec<u8>>,
     filled: Notify,
+    /// The bytes that were taken last, until the writer asks for more.
+    taken: Cell<usize>,
     /// When the connection was accepted or last had a frame, by [`Arrivals::tick`].
     used_at: Cell<u64>,
     has_received: Cell<bool>,
@@ -80,10 +86,15 @@ impl Outbox {
         }
     }
 
+    fn unsent(&self) -> usize {
+        self.taken.get() + self.bytes.borrow().len()
+    }
+
     /// Waits for data, and swaps it with the buffer `empty`.
     async fn take(&self, empty: &mut Vec<u8>) {
         loop {
             std::mem::swap(&mut *self.bytes.borrow_mut(), empty);
+            self.taken.set(empty.len());
             if !empty.is_empty() {
                 return;
             }
@@ -232,6 +243,10 @@ impl Streams {
     #[inline(never)]
     pub(crate) fn transmit(&self, frame: &[u8], to: SocketAddr) {
         if let Some(connection) = self.incoming.borrow().get(&Peer(to)) {
+            let bytes = connection.outbox.unsent() + frame.len();
+            if bytes > BACKLOG_BYTES {
+                sim_runtime::trace::emit(Backlog { bytes: bytes as u64 });
+            }
             return connection.outbox.push(frame);
         }
         if let Some(connection) = self.outgoing.borrow().get(&Peer(to)) {

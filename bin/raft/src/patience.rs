@@ -16,7 +16,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use raft_async::Transport;
-use raft_async::trace::inputs::{RequestAnswered, RequestRead};
+use raft_async::trace::inputs::{Backlog, RequestAnswered, RequestRead};
 use sim_io::simulation::{Draws, Phase, Run};
 use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::time::sleep;
@@ -41,8 +41,8 @@ pub(super) struct Requests {
     attempts: RefCell<BTreeMap<Call, Attempt>>,
     /// The number of attempts so far.
     count: Cell<u64>,
-    /// When a connection of each node has last ended.
-    ended_ns: RefCell<BTreeMap<NodeId, u64>>,
+    /// When a connection of each node has last ended, or had a backlog. Either can lose a reply.
+    disturbed_ns: RefCell<BTreeMap<NodeId, u64>>,
 }
 
 /// One sending of a request.
@@ -90,10 +90,10 @@ impl Attempt {
 impl Requests {
     fn is_owed(&self, attempt: &Attempt) -> bool {
         let may_lose_reply = |since_ns| {
-            let ended_ns = self.ended_ns.borrow();
+            let disturbed_ns = self.disturbed_ns.borrow();
             [attempt.client, attempt.server]
                 .iter()
-                .any(|node| ended_ns.get(node).is_some_and(|at| *at >= since_ns))
+                .any(|node| disturbed_ns.get(node).is_some_and(|at| *at >= since_ns))
         };
         match attempt.state {
             State::Read { .. } => true,
@@ -176,7 +176,14 @@ impl Invariant for RequestWatch {
     }
 
     fn concerns(&self, kind: Kind) -> bool {
-        matches!(kind, RequestRead::KIND | RequestAnswered::KIND | ConnectionEnded::KIND | NodeDown::KIND)
+        matches!(
+            kind,
+            RequestRead::KIND
+                | RequestAnswered::KIND
+                | Backlog::KIND
+                | ConnectionEnded::KIND
+                | NodeDown::KIND
+        )
     }
 
     fn observe(&mut self, view: &View<'_>, _found: &mut Findings) {
@@ -193,7 +200,10 @@ impl Invariant for RequestWatch {
                     view.count(JUDGED, 1);
                 }
             } else if record.kind == ConnectionEnded::KIND {
-                requests.ended_ns.borrow_mut().insert(node, record.time_ns);
+                requests.disturbed_ns.borrow_mut().insert(node, record.time_ns);
+            } else if record.kind == Backlog::KIND {
+                requests.disturbed_ns.borrow_mut().insert(node, record.time_ns);
+                view.count("replies to patient clients in a backlog", 1);
             } else if record.kind == NodeDown::KIND {
                 let mut attempts = requests.attempts.borrow_mut();
                 attempts.values_mut().filter(|attempt| attempt.server == node).for_each(Attempt::release);

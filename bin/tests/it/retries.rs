@@ -107,6 +107,15 @@ fn patient_clients_count_their_requests() {
     assert_eq!(has_judged, [false, true]);
 }
 
+/// The lists are long by then, and a partition has held back many copies of a read. Their replies fill the server's outbox.
+#[test]
+fn a_patient_client_asks_again_if_its_reply_meets_a_backlog() {
+    let raft = Raft { duration_ms: Some(40_000), ..Raft::of(Profile::Swarm) }.simulation();
+    let report = raft.run_seed(9);
+    assert_eq!(report.findings.first(), None);
+    assert!(report.coverage.get("replies to patient clients in a backlog") > 0);
+}
+
 #[test]
 fn patient_clients_are_a_parameter_that_is_read_from_files_and_shrunk() {
     let raft = Raft::of(Profile::Swarm).simulation();

@@ -24,6 +24,8 @@ sim_runtime::records! {
     RequestRead = 236 { session, sequence }
     /// A server sends its reply to a client: a result, or a redirection.
     RequestAnswered = 237 { session, sequence }
+    /// With a reply, so many bytes wait on one connection that it will be late, or is dropped. The client must ask again.
+    Backlog = 238 { bytes }
 }
 
 /// The kind of message in a [`MessageRead`].

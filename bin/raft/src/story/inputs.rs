@@ -66,6 +66,8 @@ fn of_requests(record: &Record) -> Option<String> {
         format!("reads the request {}", words::call((session, sequence)))
     } else if let Some(inputs::RequestAnswered { session, sequence }) = record.get() {
         format!("replies to {}", words::call((session, sequence)))
+    } else if let Some(inputs::Backlog { bytes }) = record.get() {
+        format!("has {} of replies to send on one connection", counted(bytes, "byte"))
     } else if let Some(inputs::ReadConfirmed { index, commit, .. }) = record.get() {
         format!("confirms a read at index {index} (its commit index was {commit} when the read arrived)")
     } else {

@@ -5,6 +5,8 @@
 //!                                    └────── a fault separates the server ──► released: the client asks again
 //! ```
 //!
+//! A client also asks again if its reply may be lost: as a datagram, with a connection that ends, or in a backlog of the server.
+//!
 //! A retry hides a request that a server has forgotten. So does the request of another client, whose work can wake the first. That is
 //! why some of these seeds have only one operation at a time.
 //!

@@ -24,7 +24,7 @@ use crate::condition::ConditionKey;
 use crate::context;
 use crate::handle::Handle;
 use crate::rng::Stream;
-use crate::task::Runnable;
+use crate::task::{Runnable, TasksOfNode};
 use crate::time::NodeClock;
 use crate::trace::NodeDown;
 
@@ -77,6 +77,7 @@ pub(crate) struct Node {
     pub(crate) hold_quantum_ns: u64,
     pub(crate) release_armed: bool,
     pub(crate) held: Vec<Runnable>,
+    pub(crate) tasks: TasksOfNode,
     pub(crate) clock: NodeClock,
     /// The program's own randomness, of this incarnation.
     pub(crate) stream: Stream,
@@ -112,6 +113,7 @@ impl Node {
             hold_quantum_ns: 0,
             release_armed: false,
             held: Vec::new(),
+            tasks: TasksOfNode::default(),
             clock: NodeClock::default(),
             stream,
             shutdown: Shutdown::default(),

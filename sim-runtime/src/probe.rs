@@ -13,6 +13,8 @@
 //! somebody waits for them.
 //! Not here: choosing faults (sim-io's nemesis).
 
+mod waiters;
+
 use std::future::Future;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -22,6 +24,7 @@ pub use sim_hooks::probe::{Moment, point};
 use sim_ordered::{CompactSort, OrderedSet};
 use slab::Slab;
 
+use self::waiters::Waiters;
 #[doc(hidden)]
 pub use crate::activity::Activity;
 use crate::context;
@@ -74,12 +77,6 @@ struct Open {
     opened_ns: u64,
 }
 
-struct Waiter {
-    name: &'static str,
-    node: Option<NodeId>,
-    tell: oneshot::Sender<Opened>,
-}
-
 struct Count {
     name: &'static str,
     opened: u64,
@@ -97,30 +94,12 @@ pub(crate) struct Windows {
     counts: Vec<Count>,
     /// Where in `counts` a name was found lately, by its address: a guess, which the name there confirms or not.
     guesses: [u8; GUESSES],
-    waiters: Vec<Waiter>,
-    /// The [`filter_bit`] of each waiter, and perhaps of former ones. It spares most moments a search: 1 % of a Raft seed.
-    filter: u128,
+    waiters: Waiters,
     /// What somebody has waited for. One that no code uses is reported as never reached.
     awaited: OrderedSet<&'static str>,
-    /// With so many waiters it is time to look who has stopped waiting.
-    sweep_at: usize,
 }
-
-/// Fewer waiters than this are not worth a look.
-const SWEEP_FROM: usize = 32;
-
-/// More waiters than this are searched at every moment.
-const CROWD: usize = 1_024;
 
 const GUESSES: usize = 64;
-
-/// A bit for those who wait for `name` on `node`, or anywhere.
-#[inline]
-fn filter_bit(name: &str, node: Option<NodeId>) -> u128 {
-    let place = node.map_or(0, |node| node.index() + 1);
-
-    1 << (name.len().wrapping_add(place * 37) % 128)
-}
 
 impl Default for Windows {
     fn default() -> Self {
@@ -128,10 +107,8 @@ impl Default for Windows {
             open: Slab::new(),
             counts: Vec::new(),
             guesses: [0; GUESSES],
-            waiters: Vec::new(),
-            filter: 0,
+            waiters: Waiters::default(),
             awaited: OrderedSet::new(),
-            sweep_at: SWEEP_FROM,
         }
     }
 }
@@ -157,25 +134,11 @@ impl Windows {
         at
     }
 
-    fn wait(&mut self, waiter: Waiter) {
-        if self.waiters.len() >= self.sweep_at {
-            // Those who have stopped waiting have dropped their receivers.
-            self.waiters.retain(|waiter| !waiter.tell.is_closed());
-            self.sweep_at = SWEEP_FROM.max(2 * self.waiters.len());
+    fn wait(&mut self, name: &'static str, node: Option<NodeId>, tell: oneshot::Sender<Opened>) {
+        if !is_unexpected(name) {
+            self.awaited.insert(name);
         }
-        if !is_unexpected(waiter.name) {
-            self.awaited.insert(waiter.name);
-        }
-        self.filter |= filter_bit(waiter.name, waiter.node);
-        self.waiters.push(waiter);
-    }
-
-    /// Whether the waiters must be searched at this moment. A crowd always is, so that those who have stopped waiting go.
-    #[inline]
-    fn may_be_awaited(&self, name: &str, node: NodeId) -> bool {
-        let bits = filter_bit(name, None) | filter_bit(name, Some(node));
-
-        self.filter & bits != 0 || self.waiters.len() > CROWD
+        self.waiters.add(name, node, tell);
     }
 
     /// A hash of the names of the windows that are open on a node.
@@ -247,7 +210,7 @@ impl Handle {
                 count.latest_ns.resize(at + 1, None);
             }
             count.latest_ns[at] = Some(opened.opened_ns);
-            windows.may_be_awaited(name, node)
+            windows.waiters.may_await(name, node)
         };
         self.core.observed(|observer| observer.on_moment(name, opened.node));
         if is_awaited {
@@ -256,24 +219,7 @@ impl Handle {
     }
 
     fn tell_waiters(&self, name: &'static str, opened: Opened) {
-        let told: Vec<Waiter> = {
-            let mut windows = self.core.windows.borrow_mut();
-            // Of a crowd, those who have stopped waiting are not gone through again.
-            let is_crowd = windows.waiters.len() > SWEEP_FROM;
-            let wanted = |waiter: &Waiter| {
-                waiter.name == name && waiter.node.is_none_or(|node| node == opened.node)
-                    || is_crowd && waiter.tell.is_closed()
-            };
-            // Usually none is wanted, and a search is cheaper than an extraction.
-            let first = windows.waiters.iter().position(wanted).unwrap_or(windows.waiters.len());
-            let told = windows.waiters.extract_if(first.., |waiter| wanted(waiter)).collect();
-            let bits = windows.waiters.iter().map(|waiter| filter_bit(waiter.name, waiter.node));
-            windows.filter = bits.fold(0, |filter, bit| filter | bit);
-            if is_crowd {
-                windows.sweep_at = SWEEP_FROM.max(2 * windows.waiters.len());
-            }
-            told
-        };
+        let told = self.core.windows.borrow_mut().waiters.take(name, opened.node);
         for waiter in told {
             // Who has stopped waiting has dropped the receiver.
             let _ = waiter.tell.send(opened);
@@ -316,7 +262,7 @@ pub fn open_window(world: &Handle, owner: Owner, moment: Moment, expected_ns: Op
     let (slot, is_awaited) = {
         let mut windows = world.core.windows.borrow_mut();
         windows.count(name).opened += 1;
-        (windows.open.insert(Open { name, owner, opened_ns }), windows.may_be_awaited(name, owner.node))
+        (windows.open.insert(Open { name, owner, opened_ns }), windows.waiters.may_await(name, owner.node))
     };
     world.core.observed(|observer| observer.on_moment(name, owner.node));
     if is_awaited {
@@ -388,40 +334,12 @@ fn point_of_process(moment: Moment) {
 pub fn next(moment: Moment, node: Option<NodeId>) -> impl Future<Output = Opened> + use<> {
     let handle = context::current();
     let (tell, told) = oneshot::channel();
-    handle.core.windows.borrow_mut().wait(Waiter { name: moment.name(), node, tell });
+    handle.core.windows.borrow_mut().wait(moment.name(), node, tell);
     async move {
         match told.await {
             Ok(opened) => opened,
             // The world ends: whoever waits is about to be dropped.
             Err(_) => std::future::pending().await,
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::{Options, World};
-
-    const X: Moment = Moment::new("x");
-
-    #[test]
-    fn a_crowd_that_has_stopped_waiting_is_let_go_of() {
-        let mut world = World::new(1, Options::default());
-        let handle = world.handle();
-        let waiters = move || handle.core.windows.borrow().waiters.len();
-        world
-            .run(async move {
-                let crowd: Vec<_> = (0..10_000).map(|_| next(X, Some(NodeId(9)))).collect();
-                let _one = next(Moment::new("y"), None);
-                assert_eq!(waiters(), 10_001);
-                drop(crowd);
-                drop(window(Moment::new("w"), None));
-                assert_eq!(waiters(), 1);
-                // And where no window ever opens.
-                (0..10_000).for_each(|_| drop(next(X, None)));
-                assert!(waiters() <= SWEEP_FROM + 1);
-            })
-            .expect("nothing is said in vain");
     }
 }

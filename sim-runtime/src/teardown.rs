@@ -5,10 +5,9 @@
 
 use std::task::Waker;
 
-use sim_ordered::CompactSort;
-
 use crate::context;
 use crate::device::DeviceApi;
+use crate::executor::ExecutorState;
 use crate::handle::Handle;
 use crate::node::{NodeId, Owner};
 use crate::panics::{capture_panics, catch_in_drop};
@@ -82,14 +81,11 @@ impl Handle {
             let held = std::mem::take(&mut executor.nodes[owner.node.index()].held);
             let ready = executor.take_ready_of(owner);
             executor.dead_tasks.extend(held.into_iter().chain(ready));
-            let tasks = executor.tasks.iter().filter(|(_, task)| task.info.owner == owner);
-            let mut wakers: Vec<(u64, Waker)> =
-                tasks.map(|(_, task)| (task.born, task.waker.clone())).collect();
-            wakers.compact_sort_by_key(|(born, _)| *born);
-            wakers
+            let ExecutorState { nodes, tasks, .. } = &mut *executor;
+            nodes[owner.node.index()].tasks.wakers(owner, tasks)
         };
         // A task that is woken while its incarnation is dead goes to `dead_tasks`.
-        wakers.into_iter().for_each(|(_, waker)| waker.wake());
+        wakers.into_iter().for_each(Waker::wake);
         self.drop_dead_tasks();
     }
 

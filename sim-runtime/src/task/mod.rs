@@ -25,8 +25,9 @@ use async_task::FallibleTask;
 
 use self::future::{NoResult, TaskFuture};
 pub(crate) use self::inbox::{OutsideWake, WorldNumber, is_any_woken_outside, take_woken_outside};
-pub(crate) use self::table::{Metadata, Runnable, TaskEntry, TaskKey, TaskTable};
+pub(crate) use self::table::{Metadata, Runnable, TaskEntry, TaskKey, TaskTable, TasksOfNode};
 use crate::context;
+use crate::executor::ExecutorState;
 use crate::handle::Handle;
 use crate::node::Owner;
 use crate::observer::SpawnedTask;
@@ -210,6 +211,7 @@ impl Handle {
                 mix(info.identity, core.spawn_outside_tasks.get())
             }
         };
+        let born = core.born.replace(core.born.get() + 1);
         let entry = executor.tasks.vacant_entry();
         let id = u32::try_from(entry.key()).expect("fewer than 2^32 tasks are alive at once");
         let metadata = Metadata { world: core.number, id, info };
@@ -226,7 +228,7 @@ impl Handle {
             step: 0,
             spawn: 0,
             marked_futures: 0,
-            born: core.born.replace(core.born.get() + 1),
+            born,
             name,
             key,
             place,
@@ -237,6 +239,8 @@ impl Handle {
             is_aborted: false,
             is_detached: false,
         });
+        let ExecutorState { nodes, tasks, .. } = &mut *executor;
+        nodes[owner.node.index()].tasks.push(TaskKey { id, born }, tasks);
         drop(executor);
         core.observed(|observer| observer.on_spawn(id, SpawnedTask { owner, name, key, place }));
         if let Some(log) = &core.decisions {

@@ -13,6 +13,7 @@ use std::task::Waker;
 use slab::Slab;
 
 use super::inbox::WorldNumber;
+use crate::node::Owner;
 use crate::rng::mix;
 use crate::schedule::{Contender, TaskInfo, next_in_bucket};
 
@@ -42,6 +43,41 @@ impl TaskKey {
     #[inline]
     pub(crate) fn entry(self, tasks: &mut TaskTable) -> Option<&mut TaskEntry> {
         tasks.get_mut(self.id as usize).filter(|task| task.born == self.born)
+    }
+}
+
+/// The tasks of one node in the order of their spawning, so that a crash need not look at those of other nodes.
+///
+/// Ended tasks stay until the list is full, which spares the end of a task any work here.
+#[derive(Default)]
+pub(crate) struct TasksOfNode(Vec<TaskKey>);
+
+impl TasksOfNode {
+    #[inline]
+    pub(crate) fn push(&mut self, key: TaskKey, table: &mut TaskTable) {
+        if self.0.len() == self.0.capacity() {
+            self.make_room(table);
+        }
+        self.0.push(key);
+    }
+
+    /// At least half of the list is free afterwards, so a spawn pays for two entries at most.
+    #[cold]
+    fn make_room(&mut self, table: &mut TaskTable) {
+        self.forget_ended(table);
+        self.0.reserve(self.0.len().max(16));
+    }
+
+    fn forget_ended(&mut self, table: &mut TaskTable) {
+        self.0.retain(|key| key.entry(table).is_some());
+    }
+
+    /// The wakers of the tasks of one incarnation.
+    pub(crate) fn wakers(&mut self, owner: Owner, table: &mut TaskTable) -> Vec<Waker> {
+        self.forget_ended(table);
+        let tasks = self.0.iter().map(|key| &table[key.id as usize]);
+
+        tasks.filter(|task| task.info.owner == owner).map(|task| task.waker.clone()).collect()
     }
 }
 
@@ -85,5 +121,26 @@ impl TaskEntry {
     /// Names its next poll in a timeline.
     pub(crate) fn key_of_next_step(&self, now_ns: u64) -> u64 {
         mix(self.instance, next_in_bucket(self.step, now_ns))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{NodeId, Options, World, spawn};
+
+    #[test]
+    fn a_node_lists_few_ended_tasks_and_none_of_another_node() {
+        let mut world = World::new(1, Options::default());
+        let handle = world.handle();
+        let node = handle.add_node("idle", std::future::pending::<()>);
+        handle.boot(node);
+
+        let listed = world.run(async move {
+            for _ in 0..10_000 {
+                spawn(async {}).await.expect("it does not panic");
+            }
+            [NodeId::HOST, node].map(|id| handle.core.executor.borrow().nodes[id.index()].tasks.0.len())
+        });
+        assert!(matches!(listed, Some([..=32, 1])), "{listed:?}");
     }
 }

@@ -301,6 +301,29 @@ fn faults_find_windows_points_and_roles() {
     assert_eq!(run.count("window opened: never passed"), Some(0));
 }
 
+#[test]
+fn a_moment_wakes_only_some_of_a_long_queue_of_faults_that_take_turns() {
+    const MOMENTS: u64 = 700;
+    async fn voter() {
+        for _ in 0..MOMENTS {
+            sleep(Duration::from_millis(1)).await;
+            if node::id() == NodeId(2) {
+                probe::point(VOTE_GRANTED);
+            }
+        }
+        std::future::pending().await
+    }
+    let kill = |id| PlannedFault {
+        when: When::Point { name: VOTE_GRANTED, after_ns: 0, delay_us: 1 },
+        ..fault(id, 0, 2_000, Kill { target: target(&[1]) })
+    };
+    let plan = Plan { take_turns: true, ..plan(1, (1..=4_000).map(kill).collect()) };
+
+    let run = carry_out(&plan, voter, |_| ());
+    assert_eq!(run.count("aimed faults fired"), Some(MOMENTS));
+    assert!(run.report.steps < MOMENTS * 600, "{}", run.report.steps);
+}
+
 fn reference() -> PlanConfig {
     let aims = vec![Aim::Window(FSYNC_IN_FLIGHT), Aim::Role(LEADER)];
     PlanConfig { aims, roles: vec![LEADER], ..PlanConfig::all() }.for_nodes(5, 3)

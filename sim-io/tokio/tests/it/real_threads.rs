@@ -229,8 +229,9 @@ fn node_polls_for_an_answer_that_comes_in_time() -> Simulation {
     with_worker(async |worker| {
         let (answer, answered) = mpsc::channel();
         worker.send(move || _ = answer.send(()));
+        // A probe holds the worker for five real seconds at most, in which even a busy machine must make all polls of the run.
         while answered.try_recv().is_err() {
-            sleep(ms(1)).await;
+            sleep(ms(50)).await;
         }
     })
 }
